@@ -2,7 +2,7 @@ using Grid.Storage.Pages;
 
 namespace Grid.Storage;
 
-/// <content>Releases the physical memory of free pages in slabs that are still in use.</content>
+/// <content>Maintains the physical memory of slabs that are in use.</content>
 public sealed unsafe partial class PagePool
 {
     /// <summary>Pages are released only if they make up at least 1/IdlePart of a slab.</summary>
@@ -27,6 +27,31 @@ public sealed unsafe partial class PagePool
                 if (_pages[number] is { } pages)
                     bytes += GiveBackIdle(pages);
             }
+        }
+
+        return bytes;
+    }
+
+    /// <summary>
+    /// Moves the used parts of slabs that were not prepared to huge pages. These are the first slabs of each page size, which hold the
+    /// whole index of most silos. Call this about once a second from a background thread.
+    /// </summary>
+    /// <returns>The number of bytes for which huge pages were requested.</returns>
+    internal long UseHugePages()
+    {
+        long bytes = 0;
+        for (int number = 1; number < Volatile.Read(ref _numbers); number++)
+        {
+            (byte[] Data, int Length) used;
+            lock (_gate)
+            {
+                if (_pages[number] is not { IsThinned: false } pages || pages.TouchedBytes - pages.HugeBytes < HugePages.PageBytes / 2)
+                    continue;
+                bytes += pages.TouchedBytes - pages.HugeBytes;
+                used = (_slabs[number].Data!, pages.HugeBytes = pages.TouchedBytes);
+            }
+
+            HugePages.Collapse(used.Data, used.Length);
         }
 
         return bytes;

@@ -132,6 +132,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
             {
                 List<SlabPages> list = _withFree[size];
                 Link(list, AddSlab(size + SmallestPageLog2, data));
+                list[^1].HugeBytes = SlabBytes;
                 // Move it to the front, so that slabs already in use are filled first.
                 (list[0], list[^1]) = (list[^1], list[0]);
                 (list[0].ListIndex, list[^1].ListIndex) = (0, list.Count - 1);

@@ -43,6 +43,7 @@ internal sealed class FreedMemory(PagePool pages, TimeProvider time, ILogger<Fre
         {
             if (second % IdleSeconds == 0)
                 pages.GiveBackIdle();
+            pages.UseHugePages();
             NoteCollections();
             long slabBytes = pages.GiveBack();
             _garbageBytes += slabBytes + pages.Memory.TakeDropped();

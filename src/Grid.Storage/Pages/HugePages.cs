@@ -9,18 +9,34 @@ namespace Grid.Storage.Pages;
 /// </summary>
 internal static unsafe partial class HugePages
 {
+    public const int PageBytes = 2 << 20;
+
     private const int AdviseDontNeed = 4;
     private const int AdviseHugePage = 14;
     private const int AdviseNoHugePage = 15;
+    private const int AdviseCollapse = 25;
     private const int SmallPageBytes = 4096;
 
     /// <summary>Requests huge pages for a pinned array and commits it by touching each page.</summary>
     public static void Back(byte[] pinned)
     {
         (nint first, nint end) = WholePages(StartOf(pinned), pinned.Length);
-        Advise(first, end, AdviseHugePage);
+
+        // A huge page must lie entirely within the advised range, and the array is not aligned.
+        Advise(first & -PageBytes, (end + PageBytes - 1) & -PageBytes, AdviseHugePage);
         for (nint page = first; page < end; page += SmallPageBytes)
             *(byte*)page = 0;
+    }
+
+    /// <summary>Moves the start of a pinned array, which is in use, to huge pages. Requires Linux 6.1. Can take milliseconds.</summary>
+    public static void Collapse(byte[] pinned, int length)
+    {
+        nint start = StartOf(pinned);
+
+        // One at a time, because the system call stops at the first page that it cannot move.
+        for (nint page = start & -PageBytes; page < start + length; page += PageBytes)
+            Advise(page, page + PageBytes, AdviseCollapse);
+        GC.KeepAlive(pinned);
     }
 
     /// <summary>

@@ -60,11 +60,18 @@ internal sealed class SlabPages
     /// <summary>Whether huge pages are disabled because part of the slab was released.</summary>
     public bool IsThinned { get; set; }
 
+    /// <summary>The size of the part at the start of the slab that has ever been in use.</summary>
+    public int TouchedBytes { get; private set; }
+
+    /// <summary>The size of the part at the start of the slab for which huge pages have been requested.</summary>
+    public int HugeBytes { get; set; }
+
     public int Take()
     {
         int page = _free[--Free];
         _leastFree = Math.Min(_leastFree, Free);
         Hollow = Math.Min(Hollow, Free);
+        TouchedBytes = Math.Max(TouchedBytes, (page + 1) << PageLog2);
         return page;
     }
 
