@@ -1,3 +1,5 @@
 using Grid.Server;
+using Grid.Server.Serving;
 
+SiloRuntime.Configure(args);
 return await GridCommand.RunAsync(args);
