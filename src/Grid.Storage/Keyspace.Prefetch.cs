@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
 using Grid.Storage.Index;
 using Grid.Storage.Records;
 
@@ -10,8 +9,6 @@ namespace Grid.Storage;
 /// <remarks>These methods may read torn data, so every access is bounds-checked. A wrong hint only fetches the wrong cache line.</remarks>
 public sealed partial class Keyspace
 {
-    private const int CacheLineBytes = 64;
-
     /// <summary>The number of index slots that a hint examines.</summary>
     private const int MaxProbedSlots = 8;
 
@@ -22,7 +19,7 @@ public sealed partial class Keyspace
     public void PrefetchSlotShared(ulong hash)
     {
         if (TryFindSlots(hash, out ReadOnlySpan<ulong> slots, out _))
-            Prefetch(MemoryMarshal.AsBytes(slots), lines: 1);
+            CacheHints.Prefetch(MemoryMarshal.AsBytes(slots), lines: 1);
     }
 
     /// <summary>Like <see cref="PrefetchRecord"/>, but callable from any thread.</summary>
@@ -38,18 +35,9 @@ public sealed partial class Keyspace
             if (Segment.TagOf(slot) < tag || (address & RecordHeap.LargeBit) != 0)
                 continue;
             if (TrySlab(_store.Pool.SharedSlabs, address >> PagePool.SlabUnitsLog2, out ReadOnlySpan<byte> slab, out int start))
-                Prefetch(slab[(start + (int)((address & PagePool.UnitMask) << PagePool.UnitLog2))..], PrefetchedLines);
+                CacheHints.Prefetch(slab[(start + (int)((address & PagePool.UnitMask) << PagePool.UnitLog2))..], PrefetchedLines);
             return;
         }
-    }
-
-    private static unsafe void Prefetch(ReadOnlySpan<byte> bytes, int lines)
-    {
-        if (!Sse.IsSupported)
-            return;
-        byte* first = (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(bytes));
-        for (int line = 0; line < lines; line++)
-            Sse.Prefetch0(first + (line * CacheLineBytes));
     }
 
     /// <summary>Finds the index slots from the home position of a hash to the end of its segment.</summary>

@@ -17,14 +17,13 @@ namespace Grid.Storage;
 /// </remarks>
 public sealed partial class Keyspace
 {
-    private enum Attempt
-    {
-        Torn,
-        Found,
-        NotFound,
+    private ulong _removedAt;
 
-        /// <summary>The entry is a collection, which only the writer can read.</summary>
-        Collection,
+    /// <summary>The version of the latest delete or clear, which is set before that mutation becomes visible. Thread-safe.</summary>
+    internal ulong RemovedAt
+    {
+        get => Volatile.Read(ref _removedAt);
+        private set => Volatile.Write(ref _removedAt, value);
     }
 
     /// <summary>Looks up a key from any thread and copies its value.</summary>
@@ -39,67 +38,71 @@ public sealed partial class Keyspace
     public SharedReadStatus TryReadShared(
         ReadOnlySpan<byte> key, ulong hash, long nowMs, IBufferWriter<byte>? value, out ulong version, out long expiryMs)
     {
+        (version, expiryMs) = (0, 0);
         for (int attempt = 0; attempt < _store.Options.SharedReadAttemptsMax; attempt++)
         {
             if (attempt > 0)
                 Thread.SpinWait(1 << Math.Min(attempt, 6));
-            Attempt result = TryOnce(key, hash, nowMs, value, out version, out expiryMs);
-            if (result == Attempt.Torn)
-                continue;
-            if (result == Attempt.Collection)
+            SharedLookup result = LookupShared(key, hash, out SharedEntry entry);
+            if (result == SharedLookup.Collection)
                 break;
-            _sharedCounters.Count(result == Attempt.Found);
-            if (result == Attempt.Found)
-                Touch(hash);
-            return result == Attempt.Found ? SharedReadStatus.Found : SharedReadStatus.NotFound;
+            bool isFound = result == SharedLookup.Found && !entry.IsExpiredAt(nowMs);
+            if (result == SharedLookup.Torn || (isFound && value is not null && !TryCopy(entry, value)))
+                continue;
+            CountSharedRead(hash, isFound);
+            (version, expiryMs) = (entry.Version, entry.ExpiryUnixMs);
+            return isFound ? SharedReadStatus.Found : SharedReadStatus.NotFound;
         }
 
-        version = 0;
-        expiryMs = 0;
         return SharedReadStatus.Busy;
     }
 
-    private Attempt TryOnce(
-        ReadOnlySpan<byte> key, ulong hash, long nowMs, IBufferWriter<byte>? value, out ulong version, out long expiryMs)
+    /// <summary>Counts a read that <see cref="LookupShared"/> served, and records the use of its key. Callable from any thread.</summary>
+    internal void CountSharedRead(ulong hash, bool isFound)
     {
-        version = 0;
-        expiryMs = 0;
+        _sharedCounters.Count(isFound);
+        if (isFound)
+            Touch(hash);
+    }
+
+    /// <summary>Makes one attempt to look up a key from any thread.</summary>
+    internal SharedLookup LookupShared(scoped ReadOnlySpan<byte> key, ulong hash, out SharedEntry found)
+    {
+        found = default;
         KeyspaceContents? contents = Volatile.Read(ref _contents);
         if (contents is null)
-            return Attempt.NotFound;
+            return SharedLookup.NotFound;
         ulong[] directory = contents.Index.Directory;
         if (directory.Length == 0)
-            return Attempt.Torn;
+            return SharedLookup.Torn;
         int at = HashIndex.DirectoryIndex(hash, System.Numerics.BitOperations.Log2((uint)directory.Length));
         ulong entry = Volatile.Read(ref directory[at]);
         uint page = HashIndex.PageOf(entry);
         if (!_stripes.TryBegin(page, out long number))
-            return Attempt.Torn;
+            return SharedLookup.Torn;
         // Confirm that the directory still points to the segment whose sequence number was read.
         if (Volatile.Read(ref _contents) != contents || contents.Index.Directory != directory || Volatile.Read(ref directory[at]) != entry)
-            return Attempt.Torn;
+            return SharedLookup.Torn;
 
-        Attempt result = Probe(contents, key, hash, entry, number, out ReadOnlySpan<byte> found, out version, out expiryMs);
-        if (result != Attempt.Found)
-            return _stripes.IsUnchanged(page, number) ? result : Attempt.Torn;
-        // Validate the length before requesting a buffer of that size.
+        SharedLookup result = Probe(contents, key, hash, entry, number, out ReadOnlySpan<byte> value, out ulong version, out long expiryMs);
         if (!_stripes.IsUnchanged(page, number))
-            return Attempt.Torn;
-        if (expiryMs != 0 && expiryMs <= nowMs)
-            return Attempt.NotFound;
-        if (value is null)
-            return Attempt.Found;
-        Span<byte> target = value.GetSpan(found.Length);
-        found.CopyTo(target);
-        if (!_stripes.IsUnchanged(page, number))
-            return Attempt.Torn;
-        value.Advance(found.Length);
-        return Attempt.Found;
+            return SharedLookup.Torn;
+        found = new SharedEntry(_stripes, page, number) { Value = value, Version = version, ExpiryUnixMs = expiryMs };
+        return result;
     }
 
-    private Attempt Probe(
+    private static bool TryCopy(in SharedEntry entry, IBufferWriter<byte> value)
+    {
+        entry.Value.CopyTo(value.GetSpan(entry.Value.Length));
+        if (!entry.IsUnchanged)
+            return false;
+        value.Advance(entry.Value.Length);
+        return true;
+    }
+
+    private SharedLookup Probe(
         KeyspaceContents contents,
-        ReadOnlySpan<byte> key,
+        scoped ReadOnlySpan<byte> key,
         ulong hash,
         ulong entry,
         long number,
@@ -114,13 +117,13 @@ public sealed partial class Keyspace
         int depth = HashIndex.DepthOf(entry);
         uint tag = Segment.Tag(hash, depth);
         if (!TryWords(slabs, HashIndex.PageOf(entry), out ReadOnlySpan<ulong> words))
-            return Attempt.Torn;
+            return SharedLookup.Torn;
         for (int at = Segment.Home(tag, depth); at < words.Length && words[at] != 0 && Segment.TagOf(words[at]) <= tag; at++)
         {
             if (Segment.TagOf(words[at]) != tag)
                 continue;
-            Attempt match = Match(contents, slabs, words[at] & Segment.AddressMask, key, out value, out version, out expiryMs);
-            if (match != Attempt.NotFound)
+            SharedLookup match = Match(contents, slabs, words[at] & Segment.AddressMask, key, out value, out version, out expiryMs);
+            if (match != SharedLookup.NotFound)
                 return match;
         }
 
@@ -128,26 +131,26 @@ public sealed partial class Keyspace
         {
             // Validate at every link, because a torn chain might be endless.
             if (!TryWords(slabs, next, out words) || !_stripes.IsUnchanged(HashIndex.PageOf(entry), number))
-                return Attempt.Torn;
+                return SharedLookup.Torn;
             int count = Math.Min((int)(uint)words[0], Segment.Words - 1);
             for (int at = 1; at <= count; at++)
             {
                 if (Segment.TagOf(words[at]) != tag)
                     continue;
-                Attempt match = Match(contents, slabs, words[at] & Segment.AddressMask, key, out value, out version, out expiryMs);
-                if (match != Attempt.NotFound)
+                SharedLookup match = Match(contents, slabs, words[at] & Segment.AddressMask, key, out value, out version, out expiryMs);
+                if (match != SharedLookup.NotFound)
                     return match;
             }
         }
 
-        return Attempt.NotFound;
+        return SharedLookup.NotFound;
     }
 
-    private static Attempt Match(
+    private static SharedLookup Match(
         KeyspaceContents contents,
         Slab[] slabs,
         ulong address,
-        ReadOnlySpan<byte> key,
+        scoped ReadOnlySpan<byte> key,
         out ReadOnlySpan<byte> value,
         out ulong version,
         out long expiryMs)
@@ -162,7 +165,7 @@ public sealed partial class Keyspace
         }
         else if (!TrySlab(slabs, address >> PagePool.SlabUnitsLog2, out bytes, out int start))
         {
-            return Attempt.Torn;
+            return SharedLookup.Torn;
         }
         else
         {
@@ -172,13 +175,13 @@ public sealed partial class Keyspace
         // Read each field once, so that a concurrent write cannot change a value after it is checked.
         var shape = new RecordShape(bytes);
         if (!shape.Fits(bytes.Length))
-            return Attempt.Torn;
+            return SharedLookup.Torn;
         if (!bytes.Slice(shape.KeyOffset, shape.KeyLength).SequenceEqual(key))
-            return Attempt.NotFound;
+            return SharedLookup.NotFound;
         value = bytes.Slice(shape.KeyOffset + shape.KeyLength, shape.ValueLength);
         version = shape.Version;
         expiryMs = shape.Expiry;
-        return shape.IsCollection ? Attempt.Collection : Attempt.Found;
+        return shape.IsCollection ? SharedLookup.Collection : SharedLookup.Found;
     }
 
     private static bool TryWords(Slab[] slabs, uint page, out ReadOnlySpan<ulong> words)

@@ -49,6 +49,7 @@ public sealed partial class Keyspace
             _store.KeepForSnapshots(this, contents, hash, place.Address);
         if (contents.TryGetTree(place.Address, out Tree tree))
             ReleaseTree(contents, tree, version);
+        RemovedAt = version;
         contents.Delete(hash, place);
         _indexes?.AfterChange(key, hash);
         _expired += expired ? 1 : 0;
@@ -86,6 +87,7 @@ public sealed partial class Keyspace
     public void Clear(ulong version)
     {
         _store.NoteVersion(version);
+        RemovedAt = version;
         Detach();
     }
 

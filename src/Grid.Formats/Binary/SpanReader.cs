@@ -18,7 +18,15 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
     public readonly int Remaining => _data.Length - Position;
 
     /// <summary>Reads one byte.</summary>
-    public byte ReadByte() => Read(1)[0];
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public byte ReadByte()
+    {
+        int position = Position;
+        if ((uint)position >= (uint)_data.Length)
+            ThrowIncomplete(1, position, 0);
+        Position = position + 1;
+        return _data[position];
+    }
 
     /// <summary>Reads a 32-bit number.</summary>
     public uint ReadUInt32() => BinaryPrimitives.ReadUInt32LittleEndian(Read(4));

@@ -117,7 +117,7 @@ public sealed class ShardCopy : IDisposable
 
     /// <summary>
     /// The time on the silo's monotonic clock until which the primary's lease guarantees that this copy is current, or
-    /// <see cref="long.MinValue"/> without a lease. Thread-safe.
+    /// <see cref="long.MinValue"/> without a lease. <see cref="LeasedRead"/> relies on it, so it never outlasts the lease. Thread-safe.
     /// </summary>
     internal long VouchedUntilMs
     {
@@ -147,6 +147,8 @@ public sealed class ShardCopy : IDisposable
     /// <summary>Records an observed epoch and shard record version.</summary>
     public void Observe(long epoch, long recordVersion)
     {
+        if (epoch > EpochSeen)
+            VouchedUntilMs = long.MinValue;
         EpochSeen = Math.Max(EpochSeen, epoch);
         RecordVersionSeen = Math.Max(RecordVersionSeen, recordVersion);
     }

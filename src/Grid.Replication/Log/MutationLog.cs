@@ -31,8 +31,12 @@ public readonly ref struct LogSlice
 public sealed class MutationLog : IDisposable
 {
     private const int ChunkBytes = PagePool.BlockBytes;
+    private const int MaxPrefetchedBytes = 2048;
 
-    private readonly List<Chunk> _chunks = [];
+    private readonly List<LogChunk> _chunks = [];
+
+    /// <summary>The last chunk, or null if there is none.</summary>
+    private LogChunk? _last;
     private int _head;
     private long _appended;
     private int _lastFound;
@@ -74,7 +78,7 @@ public sealed class MutationLog : IDisposable
     /// </summary>
     /// <remarks>
     /// The result must be exact, because it decides whether writes are rejected and links are closed, and mutation sizes in a chunk can
-    /// differ widely. Each chunk is indexed once, after which a call scans at most <see cref="Chunk.MarkEvery"/> mutations.
+    /// differ widely. Each chunk is indexed once, after which a call scans at most <see cref="LogChunk.MarkEvery"/> mutations.
     /// </remarks>
     public long BytesFrom(long offset)
     {
@@ -82,28 +86,38 @@ public sealed class MutationLog : IDisposable
             return 0;
         if (offset <= FirstOffset)
             return Bytes;
-        Chunk chunk = Find(offset);
+        LogChunk chunk = Find(offset);
         return _appended - chunk.Start - chunk.PositionOf(offset);
     }
 
     /// <summary>Reserves space at the end for one mutation of at most <paramref name="lengthMax"/> bytes.</summary>
     public Span<byte> Reserve(long epoch, int lengthMax)
     {
-        Chunk? last = _chunks.Count > _head ? _chunks[^1] : null;
+        LogChunk? last = _last;
         if (last is null || last.Epoch != epoch || last.Buffer.Count - last.Used < lengthMax)
         {
             last = MakeChunk(lengthMax, epoch);
             _chunks.Add(last);
+            _last = last;
         }
 
         return last.Buffer.AsSpan(last.Used);
+    }
+
+    /// <summary>Prefetches the space for the next mutations, which is rarely in the cache. Callable from any thread.</summary>
+    internal void PrefetchEnd(int bytes)
+    {
+        if (_last is not { Used: var used } last)
+            return;
+        int wanted = Math.Min(Math.Min(bytes, MaxPrefetchedBytes), last.Buffer.Count - used);
+        CacheHints.Prefetch(last.Buffer.AsSpan(used), (wanted / CacheHints.LineBytes) + 1);
     }
 
     /// <summary>Appends the mutation of <paramref name="length"/> bytes that was written to the space from <see cref="Reserve"/>.</summary>
     /// <returns>The mutation's offset.</returns>
     public long Commit(int length)
     {
-        Chunk last = _chunks[^1];
+        LogChunk last = _last!;
         last.Used += length;
         last.Count++;
         Bytes += length;
@@ -117,7 +131,7 @@ public sealed class MutationLog : IDisposable
         if (slice.FirstOffset != EndOffset + 1)
             throw new InvalidOperationException($"The log ends at {EndOffset}; mutations from {slice.FirstOffset} on do not follow.");
         slice.Bytes.CopyTo(Reserve(slice.Epoch, slice.Bytes.Length));
-        Chunk last = _chunks[^1];
+        LogChunk last = _last!;
         last.Used += slice.Bytes.Length;
         last.Count += slice.Count;
         Bytes += slice.Bytes.Length;
@@ -157,7 +171,7 @@ public sealed class MutationLog : IDisposable
     {
         if (!Holds(offset))
             throw new ArgumentOutOfRangeException(nameof(offset), offset, $"The log holds {FirstOffset} to {EndOffset}.");
-        Chunk chunk = Find(offset);
+        LogChunk chunk = Find(offset);
         int start = chunk.Seek(offset);
         int end = start;
         int count = 0;
@@ -198,7 +212,7 @@ public sealed class MutationLog : IDisposable
 
         while (_head < _chunks.Count && Bytes > bytesKept)
         {
-            Chunk oldest = _chunks[_head];
+            LogChunk oldest = _chunks[_head];
             long after = oldest.FirstOffset + oldest.Count;
             if (after > offset || after > EndOffset)
                 break;
@@ -206,6 +220,7 @@ public sealed class MutationLog : IDisposable
             FirstOffset = after;
             Free(oldest);
             _chunks[_head++] = null!;
+            _last = oldest == _last ? null : _last;
             Older = null;
         }
 
@@ -230,9 +245,9 @@ public sealed class MutationLog : IDisposable
             _chunks.RemoveAt(_chunks.Count - 1);
         }
 
-        if (_chunks.Count > _head)
+        _last = _chunks.Count > _head ? _chunks[^1] : null;
+        if (_last is { } last)
         {
-            Chunk last = _chunks[^1];
             int used = last.Seek(offset + 1);
             Bytes -= last.Used - used;
             _appended -= last.Used - used;
@@ -252,6 +267,7 @@ public sealed class MutationLog : IDisposable
         for (int i = _head; i < _chunks.Count; i++)
             Free(_chunks[i]);
         _chunks.Clear();
+        _last = null;
         _head = 0;
         Bytes = 0;
         FirstOffset = EndOffset + 1;
@@ -262,17 +278,19 @@ public sealed class MutationLog : IDisposable
     private void PutInFront(MutationLog older)
     {
         long start = (_head < _chunks.Count ? _chunks[_head].Start : _appended) - older.Bytes;
-        foreach (Chunk chunk in older._chunks)
+        foreach (LogChunk chunk in older._chunks)
             chunk.Start += start;
         _chunks.RemoveRange(0, _head);
         _chunks.InsertRange(0, older._chunks);
         _head = _lastFound = 0;
+        _last = _chunks.Count > 0 ? _chunks[^1] : null;
         Bytes += older.Bytes;
         FirstOffset = older.FirstOffset;
         older._chunks.Clear();
+        older._last = null;
     }
 
-    private Chunk MakeChunk(int bytesMin, long epoch)
+    private LogChunk MakeChunk(int bytesMin, long epoch)
     {
         ArraySegment<byte> buffer;
         ulong block = 0;
@@ -286,10 +304,10 @@ public sealed class MutationLog : IDisposable
             Pages?.Memory.Take(buffer.Count);
         }
 
-        return new Chunk(buffer, block, epoch, EndOffset + 1, _appended);
+        return new LogChunk(buffer, block, epoch, EndOffset + 1, _appended);
     }
 
-    private void Free(Chunk chunk)
+    private void Free(LogChunk chunk)
     {
         if (chunk.Block != 0)
         {
@@ -301,7 +319,7 @@ public sealed class MutationLog : IDisposable
         BytePool.Instance.Return(chunk.Buffer.Array!);
     }
 
-    private Chunk Find(long offset)
+    private LogChunk Find(long offset)
     {
         for (int i = Math.Max(_lastFound, _head); i < Math.Min(_lastFound + 2, _chunks.Count); i++)
         {
@@ -320,74 +338,5 @@ public sealed class MutationLog : IDisposable
         }
 
         return _chunks[_lastFound = low];
-    }
-
-    private sealed class Chunk(ArraySegment<byte> buffer, ulong block, long epoch, long firstOffset, long start)
-    {
-        /// <summary>The number of mutations between two indexed positions.</summary>
-        public const int MarkEvery = 16;
-
-        private long _markOffset = firstOffset;
-        private int _markPosition;
-        private List<int>? _marks;
-
-        public ArraySegment<byte> Buffer { get; } = buffer;
-
-        /// <summary>The page pool's block handle, or 0 for an array.</summary>
-        public ulong Block { get; } = block;
-
-        public long Epoch { get; } = epoch;
-
-        public long FirstOffset { get; } = firstOffset;
-
-        /// <summary>The total number of bytes appended to the log before this chunk.</summary>
-        public long Start { get; set; } = start;
-
-        public int Used { get; set; }
-
-        public int Count { get; set; }
-
-        public bool Contains(long offset) => offset >= FirstOffset && offset < FirstOffset + Count;
-
-        /// <summary>
-        /// Returns the byte position of <paramref name="offset"/>. A sequential reader continues from the last position, and others use the
-        /// index.
-        /// </summary>
-        public int Seek(long offset)
-        {
-            long behindMark = offset - _markOffset;
-            return behindMark is >= 0 and <= MarkEvery ? Walk(_markPosition, (int)behindMark) : PositionOf(offset);
-        }
-
-        public void Remember(long offset, int position)
-        {
-            _markOffset = offset;
-            _markPosition = position;
-        }
-
-        /// <summary>Returns the byte position of <paramref name="offset"/>, using a sparse index that is built on demand.</summary>
-        public int PositionOf(long offset)
-        {
-            int index = (int)(offset - FirstOffset);
-            _marks ??= [0];
-            while (_marks.Count <= index / MarkEvery)
-                _marks.Add(Walk(_marks[^1], MarkEvery));
-            return Walk(_marks[index / MarkEvery], index % MarkEvery);
-        }
-
-        /// <summary>Discards the indexed positions after a truncation.</summary>
-        public void ForgetBeyond()
-        {
-            Remember(FirstOffset, 0);
-            if (_marks is not null && _marks.Count > (Count / MarkEvery) + 1)
-                _marks.RemoveRange((Count / MarkEvery) + 1, _marks.Count - (Count / MarkEvery) - 1);
-        }
-
-        private int Walk(int position, int count)
-        {
-            for (; count > 0; count--)
-                position += Mutation.Read(Buffer.AsSpan(position, Used - position)).Length;
-            return position;
-        }
     }
 }

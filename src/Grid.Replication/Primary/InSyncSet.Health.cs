@@ -29,6 +29,7 @@ internal sealed partial class InSyncSet
     {
         bool wasCutOff = !IsInTouch(now) && _majorityAtMs != NeverMs;
         _majorityAtMs = atMs;
+        LeaseChanged?.Invoke();
         if (wasCutOff || !IsInTouch(now))
             _cutOffAtMs = now.MonotonicMs;
     }

@@ -22,6 +22,9 @@ internal sealed partial class InSyncSet
     /// <summary>The time when the lease expires unless it is renewed. It may be in the past.</summary>
     public long LeaseUntilMs => Required.Length > 0 ? _leaseEndsMs : HeardOfUntilMs;
 
+    /// <summary>Called when <see cref="LeaseUntilMs"/> may have become earlier, for example because a member joins.</summary>
+    public Action? LeaseChanged { get; init; }
+
     /// <summary>Records a copy's grant.</summary>
     public void Grant(CopyName copy, long number)
     {
@@ -51,5 +54,9 @@ internal sealed partial class InSyncSet
     private bool IsHeardOf(Instant now) => now.MonotonicMs < HeardOfUntilMs;
 
     /// <summary>Recomputes the lease expiry after the grants or the required set have changed.</summary>
-    private void RecomputeLeaseExpiry() => _leaseEndsMs = _lease.EndsAtMs(Required);
+    private void RecomputeLeaseExpiry()
+    {
+        _leaseEndsMs = _lease.EndsAtMs(Required);
+        LeaseChanged?.Invoke();
+    }
 }

@@ -95,8 +95,7 @@ internal sealed partial class InSyncSet
     }
 
     /// <summary>Returns whether enough members are healthy to accept a replicated write.</summary>
-    public bool IsWritable(Instant now) =>
-        Options.MinInSync == 0 || (IsEnough && Record.Members.Count(member => IsWell(member, now)) >= Options.MinInSync);
+    public bool IsWritable(Instant now) => Options.MinInSync == 0 || (IsEnough && CountWell(now) >= Options.MinInSync);
 
     /// <summary>
     /// Returns true once, for the shard's first write. That write cannot commit until the record marks the shard as written.
@@ -163,6 +162,15 @@ internal sealed partial class InSyncSet
         IEnumerable<CopyName> silent = Record.Members.Where(member => !kept.Contains(member) && IsSilent(member));
         kept.AddRange(silent.Take(Math.Max(0, Options.MinInSync - kept.Count - joining)));
         return kept;
+    }
+
+    /// <summary>Counts the healthy replicas in the record. Every batch with a write calls this, so it does not allocate.</summary>
+    private int CountWell(Instant now)
+    {
+        int well = 0;
+        foreach (CopyName copy in Record.InSync)
+            well += copy != Record.Primary && IsWell(copy, now) ? 1 : 0;
+        return well;
     }
 
     /// <summary>Returns the number of replicas that are in both the current and the proposed set.</summary>

@@ -87,7 +87,7 @@ public sealed partial class ShardPrimary
     }
 
     /// <summary>Whether the term is not ending and no handover is in progress that a reply could advance.</summary>
-    private bool IsSteady => !_down && _handOver is null && _copy.IsOwnedBy(_ownerToken) && _copy.EpochSeen <= _epoch;
+    internal bool IsSteady => !_down && _handOver is null && _copy.IsOwnedBy(_ownerToken) && _copy.EpochSeen <= _epoch;
 
     /// <summary>
     /// Brings a link online after its snapshot has loaded, and applies changed settings. Returns false if that closed the link.

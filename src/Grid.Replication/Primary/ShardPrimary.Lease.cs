@@ -12,6 +12,7 @@ public sealed partial class ShardPrimary
         if (!IsStillPrimary())
             return;
         _inSync.Grant(copy, number);
+        NoteFreshness(now);
         _replies.ReleaseLeased(now);
         ResumeWhenConfirmed(now);
         if (!_inSync.IsRequired(copy))
@@ -29,6 +30,8 @@ public sealed partial class ShardPrimary
             _copy.FreshAtMs = now.MonotonicMs;
         _copy.VouchedUntilMs = holdsLease ? _inSync.LeaseUntilMs : long.MinValue;
     }
+
+    private void LimitVouching() => _copy.VouchedUntilMs = Math.Min(_copy.VouchedUntilMs, _inSync.LeaseUntilMs);
 
     private void AskGrants(CopyName[] copies, Instant now)
     {

@@ -19,6 +19,7 @@ public sealed partial class ShardPrimary
         if (options.LeaseMs != _term.Options.LeaseMs)
             _inSync.RenewLeaseSoon();
         _term.Options = _inSync.Options = _retention.Options = _fullSyncs.Options = options;
+        LimitVouching();
         _executor.Keyspaces.BoundAll();
         foreach (PrimaryLink link in _links.ToArray())
             RenegotiateIfNeeded(link, now);

@@ -61,7 +61,7 @@ public sealed partial class ShardPrimary
         _epoch = record.Epoch;
         _clients = new ClientOrder(options);
         _targets = new ReplicaTargets(copy.Shard, copy.Name.Silo, _links);
-        _inSync = new InSyncSet(record, _links, _targets) { Options = options };
+        _inSync = new InSyncSet(record, _links, _targets) { Options = options, LeaseChanged = LimitVouching };
         _retention = new LogRetention(copy.Log, _links) { Options = options };
         _fullSyncs = new FullSyncs(copy, _links, entropy, output, this) { Options = options };
         _term = new PrimaryTerm(copy, _inSync, output) { Options = options };

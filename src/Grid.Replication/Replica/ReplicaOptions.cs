@@ -40,6 +40,12 @@ public sealed record ReplicaOptions
     /// <summary>The number of storage maintenance steps per tick. Each takes less than a microsecond.</summary>
     public int UpkeepSteps { get; init; } = 256;
 
+    /// <summary>
+    /// The number of committed mutations from which an item with further mutations applies them. Fewer wait for the next tick or heartbeat,
+    /// because applying many at once overlaps their cache misses and acknowledging does not depend on it.
+    /// </summary>
+    internal int MinAppliedTogether { get; init; } = 1;
+
     /// <summary>The maximum key size in a snapshot, in bytes.</summary>
     public int KeyBytesMax { get; init; } = 64 << 10;
 

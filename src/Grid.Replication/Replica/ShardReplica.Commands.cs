@@ -192,6 +192,7 @@ public sealed partial class ShardReplica
             throw new MalformedException($"Mutations from {slice.FirstOffset} on do not follow {target.Log.EndOffset}.");
         if (slice.Epoch < target.History.LastEpoch || slice.Epoch > _epoch)
             throw new MalformedException($"Mutations of epoch {slice.Epoch} cannot follow epoch {target.History.LastEpoch} on a link of epoch {_epoch}.");
+        target.Log.PrefetchEnd(mutations.Length);
         CheckWhole(slice);
         if (_loading is not null && _loading.Log.Bytes + slice.Bytes.Length > _keptBytesMax)
         {
@@ -200,7 +201,7 @@ public sealed partial class ShardReplica
         }
 
         target.Append(slice);
-        Advance(item.Committed, now);
+        Advance(item.Committed, now, _options.MinAppliedTogether);
     }
 
     /// <summary>Verifies that the mutations can be parsed before they enter the log.</summary>
@@ -231,13 +232,15 @@ public sealed partial class ShardReplica
         }
     }
 
-    /// <summary>Applies the committed mutations and acknowledges the log.</summary>
-    private void Advance(long committed, Instant now)
+    /// <summary>Applies the committed mutations if there are at least <paramref name="minApplied"/>, and acknowledges the log.</summary>
+    private void Advance(long committed, Instant now, int minApplied = 1)
     {
         _committed = Math.Max(_committed, committed);
         if (Phase == ReplicaPhase.Following)
         {
-            Copy.ApplyUpTo(committed);
+            Copy.CommittedSeen = Math.Max(Copy.CommittedSeen, committed);
+            if (committed - Copy.Applied >= minApplied)
+                Copy.ApplyUpTo(committed);
             Copy.Log.DropBefore(Copy.Applied + 1, _options.BacklogBytesMax);
             Acknowledge(Copy.Log.EndOffset, now);
         }

@@ -282,6 +282,7 @@ public sealed partial class ShardReplica : IDisposable
     /// </summary>
     private void RunFollowerMaintenance(Instant now)
     {
+        Copy.ApplyUpTo(_committed);
         if (now.MonotonicMs - _followsSinceMs >= _options.ReplicaTimeoutMs)
         {
             _failures = 0;

@@ -10,7 +10,7 @@ namespace Grid.Tests.Replication;
 
 /// <summary>
 /// One shard that is written, fails over, restarts from disk, and is rolled back to snapshots of its record and disk. Backups and watchers
-/// keep every position that they were given. The simulation asserts invariant 18 of the replication protocol.
+/// keep every position that they were given. The simulation asserts invariant 21 of the replication protocol.
 /// </summary>
 internal sealed class RollbackSimulation(int seed)
 {

@@ -42,8 +42,10 @@ internal sealed partial class Oracle(World world, int shard)
                 CheckPrimary(ghost);
             if (slot.Primary is { } primary)
                 CheckPrimary(primary);
-            if (slot.Copy is { } copy)
-                CheckCopy(slot, copy);
+            if (slot.Copy is not { } copy)
+                continue;
+            CheckCopy(slot, copy);
+            CheckLeasedRead(silo, slot, copy);
         }
 
         CheckRecord(world.Store.Current(shard), "the record");

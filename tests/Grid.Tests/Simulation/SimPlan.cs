@@ -224,6 +224,7 @@ internal sealed record SimPlan
                 KeptBytesMax = random.Chance(0.3) ? 2 << 10 : 16 << 20,
                 ReplicaTimeoutMs = timeout,
                 BackoffMs = 20,
+                MinAppliedTogether = tight ? 1 : 4,
                 BackoffMaxMs = 500,
                 FaultedMs = 2000,
             },

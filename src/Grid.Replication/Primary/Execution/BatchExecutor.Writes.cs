@@ -18,7 +18,7 @@ internal sealed partial class BatchExecutor
     private void ExecuteWrite(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
         run.MeansToWrite = true;
-        OperationStatus obstacle = ObstacleToWrite(ref run, operation);
+        OperationStatus obstacle = ObstacleToWrite(ref run, keyspace, operation);
         if (obstacle != OperationStatus.Ok)
         {
             run.LacksReplicas |= obstacle == OperationStatus.NotEnoughReplicas;
@@ -84,14 +84,14 @@ internal sealed partial class BatchExecutor
     }
 
     /// <summary>Returns the status with which to reject a write before applying it, or <see cref="OperationStatus.Ok"/>.</summary>
-    private OperationStatus ObstacleToWrite(ref BatchRun run, in Operation operation)
+    private OperationStatus ObstacleToWrite(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
         bool keyless = operation.Kind == OperationKind.Clear;
         if (operation.Key.Length > _term.Options.KeyBytesMax || operation.Value.Length > _term.Options.ValueBytesMax)
             return OperationStatus.Invalid;
         if (operation.Key.IsEmpty && !keyless)
             return OperationStatus.Invalid;
-        if (operation.Keyspace.Length > KeyspaceNameBytesMax || !Utf8.IsValid(operation.Keyspace))
+        if (keyspace is null && (operation.Keyspace.Length > KeyspaceNameBytesMax || !Utf8.IsValid(operation.Keyspace)))
             return OperationStatus.Invalid;
         if (_term.LogEnd >= EntryVersion.OffsetMax || operation.TimeToLiveMs > TimeToLiveMsMax)
             return OperationStatus.Invalid;

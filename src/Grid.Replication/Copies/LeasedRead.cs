@@ -1,0 +1,73 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
+using Grid.Replication.Time;
+using Grid.Storage;
+
+namespace Grid.Replication.Copies;
+
+/// <summary>A linearizable read of a primary's copy that takes no lock and changes nothing.</summary>
+/// <remarks>
+/// The lease proves that no other primary has committed anything, so the newest state of a key in this copy is the shard's newest state.
+/// If that state is committed, it is the result. In every other case the read needs the state machine, which can wait or delete.
+/// </remarks>
+internal static class LeasedRead
+{
+    /// <summary>A larger value is read in a batch, because copying it would often overlap with a write.</summary>
+    public const int MaxValueBytes = 1 << 20;
+
+    /// <summary>Begins a read by finding its keyspace, which is null if the copy has none. Callable from any thread.</summary>
+    /// <returns>False if the copy's primary does not hold the lease, so that the read must be declined.</returns>
+    public static bool TryBegin(ShardCopy copy, string name, Instant now, out Keyspace? keyspace)
+    {
+        bool isLeased = now.MonotonicMs < copy.VouchedUntilMs;
+        keyspace = isLeased ? copy.Store.Find(name) : null;
+        return isLeased;
+    }
+
+    /// <summary>Reads a key and appends the result. Callable from any thread.</summary>
+    /// <param name="copy">The copy of the key's shard.</param>
+    /// <param name="keyspace">The keyspace from <see cref="TryBegin"/>.</param>
+    /// <param name="kind">A get or a peek.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="hash">Its hash.</param>
+    /// <param name="now">A time after the request arrived.</param>
+    /// <param name="reply">Receives the result, unless the read is declined.</param>
+    /// <returns>The status of the result, or <see cref="DirectReadReader.Declined"/>.</returns>
+    public static OperationStatus Execute(
+        ShardCopy copy, Keyspace? keyspace, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now, PooledBuffer reply)
+    {
+        SharedEntry entry = default;
+        SharedLookup lookup = keyspace is null ? SharedLookup.NotFound : keyspace.LookupShared(key, hash, out entry);
+        bool isFound = lookup == SharedLookup.Found;
+        if (isFound ? entry.IsExpiredAt(now.UnixMs) || entry.Value.Length > MaxValueBytes : lookup != SharedLookup.NotFound)
+            return DirectReadReader.Declined;
+
+        // A term ends its lease before its copy changes hands, so checking the lease again covers everything read in between.
+        ulong dependsOn = isFound ? entry.Version : keyspace?.RemovedAt ?? 0;
+        if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= copy.VouchedUntilMs)
+            return DirectReadReader.Declined;
+
+        int start = reply.Length;
+        OperationResult result = new() { Status = OperationStatus.NotFound };
+        if (isFound)
+        {
+            result = new OperationResult
+            {
+                HasValue = kind == OperationKind.Get,
+                Value = kind == OperationKind.Get ? entry.Value : default,
+                Version = entry.Version,
+                ExpiryUnixMs = now.ToWall(entry.ExpiryUnixMs),
+            };
+        }
+
+        result.Write(reply);
+        if (isFound && !entry.IsUnchanged)
+        {
+            reply.Truncate(start);
+            return DirectReadReader.Declined;
+        }
+
+        return result.Status;
+    }
+}

@@ -1,0 +1,73 @@
+using Grid.Formats.Mutations;
+
+namespace Grid.Replication.Log;
+
+/// <summary>One block of a <see cref="MutationLog"/>: consecutive mutations of one epoch.</summary>
+internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoch, long firstOffset, long start)
+{
+    /// <summary>The number of mutations between two indexed positions.</summary>
+    public const int MarkEvery = 16;
+
+    private long _markOffset = firstOffset;
+    private int _markPosition;
+    private List<int>? _marks;
+
+    public ArraySegment<byte> Buffer { get; } = buffer;
+
+    /// <summary>The page pool's block handle, or 0 for an array.</summary>
+    public ulong Block { get; } = block;
+
+    public long Epoch { get; } = epoch;
+
+    public long FirstOffset { get; } = firstOffset;
+
+    /// <summary>The total number of bytes appended to the log before this chunk.</summary>
+    public long Start { get; set; } = start;
+
+    public int Used { get; set; }
+
+    public int Count { get; set; }
+
+    public bool Contains(long offset) => offset >= FirstOffset && offset < FirstOffset + Count;
+
+    /// <summary>
+    /// Returns the byte position of <paramref name="offset"/>. A sequential reader continues from the last position, and others use the
+    /// index.
+    /// </summary>
+    public int Seek(long offset)
+    {
+        long behindMark = offset - _markOffset;
+        return behindMark is >= 0 and <= MarkEvery ? Walk(_markPosition, (int)behindMark) : PositionOf(offset);
+    }
+
+    public void Remember(long offset, int position)
+    {
+        _markOffset = offset;
+        _markPosition = position;
+    }
+
+    /// <summary>Returns the byte position of <paramref name="offset"/>, using a sparse index that is built on demand.</summary>
+    public int PositionOf(long offset)
+    {
+        int index = (int)(offset - FirstOffset);
+        _marks ??= [0];
+        while (_marks.Count <= index / MarkEvery)
+            _marks.Add(Walk(_marks[^1], MarkEvery));
+        return Walk(_marks[index / MarkEvery], index % MarkEvery);
+    }
+
+    /// <summary>Discards the indexed positions after a truncation.</summary>
+    public void ForgetBeyond()
+    {
+        Remember(FirstOffset, 0);
+        if (_marks is not null && _marks.Count > (Count / MarkEvery) + 1)
+            _marks.RemoveRange((Count / MarkEvery) + 1, _marks.Count - (Count / MarkEvery) - 1);
+    }
+
+    private int Walk(int position, int count)
+    {
+        for (; count > 0; count--)
+            position += Mutation.Read(Buffer.AsSpan(position, Used - position)).Length;
+        return position;
+    }
+}

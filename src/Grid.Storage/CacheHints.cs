@@ -1,0 +1,22 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
+
+namespace Grid.Storage;
+
+/// <summary>Asks the CPU to load memory into its cache. A hint never faults and changes nothing.</summary>
+internal static class CacheHints
+{
+    public const int LineBytes = 64;
+
+    /// <summary>Prefetches cache lines from the start of <paramref name="bytes"/>, whatever its length.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static unsafe void Prefetch(ReadOnlySpan<byte> bytes, int lines)
+    {
+        if (!Sse.IsSupported)
+            return;
+        byte* first = (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(bytes));
+        for (int line = 0; line < lines; line++)
+            Sse.Prefetch0(first + (line * LineBytes));
+    }
+}
