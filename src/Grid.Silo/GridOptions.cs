@@ -276,6 +276,7 @@ public sealed partial class GridOptions
         BacklogBytesMax = BacklogBytes,
         BacklogMsMax = BacklogMsMax,
         KeptBytesMax = KeptBytesMax,
+        MinAppliedTogether = 32,
         ReplicaTimeoutMs = ReplicaTimeoutMs,
         FaultedMs = FaultedMs,
     };

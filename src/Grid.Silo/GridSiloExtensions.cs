@@ -144,8 +144,9 @@ public static class GridSiloExtensions
 
         services.AddSingleton<ILocalCopies, LocalCopies>();
         services.AddSingleton<LocalShards>();
-        services.AddSingleton(static sp => new FrontCalls(TimeProvider.System));
+        services.AddSingleton<FrontCalls>();
         services.AddSingleton<SiloFront>();
+        services.AddSingleton<ReadExecutor>();
         services.AddSingleton<SiloTransport>();
         services.AddSingleton<IGridTransport>(static sp => sp.GetRequiredService<SiloTransport>());
         services.AddLoop<PrimaryMap>();

@@ -66,6 +66,12 @@ internal sealed class FrontTransport : IGridTransport
 
     public bool CanSendInline(int shard) => _routing.CanSendInline(shard);
 
+    public RequestConnection? FindConnection(int shard)
+    {
+        NoteUse();
+        return _routing.FindConnection(shard);
+    }
+
     public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
     {
         NoteUse();
@@ -111,7 +117,7 @@ internal sealed class FrontTransport : IGridTransport
         }
         catch (OperationCanceledException) when (closing.IsCancellationRequested)
         {
-            _routing.Routes = [];
+            SetRoutes(null);
             foreach (Front front in _fronts.Values)
                 front.Connection.Dispose();
         }
@@ -166,7 +172,7 @@ internal sealed class FrontTransport : IGridTransport
         _complete = newest is not null && newest.Silos.All(_fronts.ContainsKey);
         if (_fronts.Count == 0)
             _nextKey = 0;
-        _routing.Routes = newest is null ? [] : RoutesBy(newest);
+        SetRoutes(newest);
     }
 
     private async Task<(int Key, FrontInfo? Info)> AskAsync(int key)
@@ -195,12 +201,13 @@ internal sealed class FrontTransport : IGridTransport
         return new Front(key, connection, new SiloRoute(() => connection.Current, bundles));
     }
 
-    private SiloRoute?[] RoutesBy(FrontInfo info)
+    private void SetRoutes(FrontInfo? info)
     {
         SiloRoute[] all = [.. _fronts.OrderBy(static front => front.Key, StringComparer.Ordinal).Select(static front => front.Value.Route)];
-        return [.. info.SiloOfShard.Select((silo, shard) =>
-            (uint)silo < (uint)info.Silos.Length && _fronts.TryGetValue(info.Silos[silo], out Front? direct)
-                ? direct.Route
-                : all.Length == 0 ? null : all[shard % all.Length])];
+        SiloRoute?[] primaries = info is null
+            ? []
+            : [.. info.SiloOfShard.Select(silo => (uint)silo < (uint)info.Silos.Length ? _fronts.GetValueOrDefault(info.Silos[silo])?.Route : null)];
+        _routing.PrimaryRoutes = primaries;
+        _routing.Routes = [.. primaries.Select((route, shard) => route ?? (all.Length == 0 ? null : all[shard % all.Length]))];
     }
 }

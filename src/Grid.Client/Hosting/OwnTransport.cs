@@ -2,6 +2,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Transport;
+using Grid.Transport.Connections;
 
 namespace Grid.Client.Hosting;
 
@@ -13,6 +14,8 @@ internal sealed class OwnTransport(OwnClient client, FrontTransport through) : I
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request) => through.ExecuteAsync(shard, request);
 
     public bool CanSendInline(int shard) => through.CanSendInline(shard);
+
+    public RequestConnection? FindConnection(int shard) => through.FindConnection(shard);
 
     public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) => through.Send(shard, request, receiver, inline);
 

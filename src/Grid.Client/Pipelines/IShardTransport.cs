@@ -1,5 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Transport;
+using Grid.Transport.Connections;
 
 namespace Grid.Client.Pipelines;
 
@@ -16,6 +17,9 @@ internal interface IShardTransport
 
     /// <summary>Returns whether a request for the shard can be sent inline, without blocking or capturing the caller's context.</summary>
     bool CanSendInline(int shard) => false;
+
+    /// <summary>Returns the open connection to the silo of the shard's primary, or null if there is none.</summary>
+    RequestConnection? FindConnection(int shard) => null;
 
     /// <summary>Sends one request like <see cref="ExecuteAsync"/>, but reports the outcome to a receiver, which needs no task.</summary>
     /// <param name="shard">The shard.</param>

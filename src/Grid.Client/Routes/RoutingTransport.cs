@@ -1,6 +1,7 @@
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Transport;
+using Grid.Transport.Connections;
 
 namespace Grid.Client.Routes;
 
@@ -19,12 +20,26 @@ internal sealed class RoutingTransport(IShardTransport grainCalls, bool throughO
     public const int LargeBatchBytes = 128 * 1024;
 
     private IRequestChannel?[] _routes = [];
+    private SiloRoute?[] _primaryRoutes = [];
 
     /// <summary>Gets or replaces the route of each shard; null where it is unknown.</summary>
     public IReadOnlyList<IRequestChannel?> Routes
     {
         get => Volatile.Read(ref _routes);
         set => Volatile.Write(ref _routes, [.. value]);
+    }
+
+    /// <summary>Gets or replaces the route to the silo of each shard's primary; null where batches must be forwarded.</summary>
+    public IReadOnlyList<SiloRoute?> PrimaryRoutes
+    {
+        get => Volatile.Read(ref _primaryRoutes);
+        set => Volatile.Write(ref _primaryRoutes, [.. value]);
+    }
+
+    public RequestConnection? FindConnection(int shard)
+    {
+        SiloRoute?[] routes = Volatile.Read(ref _primaryRoutes);
+        return (uint)shard < (uint)routes.Length ? routes[shard]?.FindOpenConnection() : null;
     }
 
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)

@@ -23,12 +23,12 @@ internal sealed class SiloRoute(Func<RequestConnection?> findConnection, BundleC
 
     public bool CanSendInline => _connection is { IsOpen: true };
 
-    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
-    {
-        if (_connection is not { IsOpen: true } && findConnection() is { IsOpen: true } opened)
-            _connection = opened;
-        return _connection?.TrySend(shard, request, receiver, inline) is true || (!IsBroken && bundles.TrySend(shard, request, receiver, inline));
-    }
+    /// <summary>Returns the direct connection if it accepts requests.</summary>
+    public RequestConnection? FindOpenConnection() =>
+        _connection is { IsOpen: true } current ? current : findConnection() is { IsOpen: true } opened ? _connection = opened : null;
+
+    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
+        FindOpenConnection()?.TrySend(shard, request, receiver, inline) is true || (!IsBroken && bundles.TrySend(shard, request, receiver, inline));
 
     /// <summary>Fails the Orleans calls in flight immediately, because the silo is known to be gone.</summary>
     public void Abandon(string reason) => bundles.Abandon(reason);

@@ -128,7 +128,7 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
     /// <summary>Limits each kind of message to one per procedure and interval, because logging also holds up the shard.</summary>
     private bool ShouldLog(string procedure, bool isSlow)
     {
-        long nowMs = Environment.TickCount64;
+        long nowMs = (long)Stopwatch.GetElapsedTime(0).TotalMilliseconds;
         return _loggedAtMs.TryGetValue((procedure, isSlow), out long lastMs)
             ? nowMs - lastMs >= LogIntervalMs && _loggedAtMs.TryUpdate((procedure, isSlow), nowMs, lastMs)
             : _loggedAtMs.TryAdd((procedure, isSlow), nowMs);

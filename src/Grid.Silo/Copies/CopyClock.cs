@@ -1,5 +1,6 @@
 using Grid.Replication.Time;
 using Grid.Silo.Time;
+using Grid.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Copies;
@@ -10,7 +11,7 @@ namespace Grid.Silo.Copies;
 /// </summary>
 /// <remarks>
 /// Thread-safe. At most one tick per copy is queued. Large numbers of copies are ticked in staggered groups, so that client requests do not
-/// wait behind all of them. A grain timer per copy would cost one message per tick.
+/// wait behind all of them. A turn costs more than a typical tick, so the timer's thread runs ticks itself for as long as they are short.
 /// </remarks>
 internal sealed partial class CopyClock : IDisposable
 {
@@ -28,6 +29,9 @@ internal sealed partial class CopyClock : IDisposable
 
     private const long Never = long.MaxValue;
     private static readonly TimeSpan Beat = Period / Parts;
+
+    /// <summary>How long the timer's thread runs ticks before it leaves the rest to their turns, which run in parallel.</summary>
+    private static readonly TimeSpan MaxInline = TimeSpan.FromMilliseconds(2);
 
     private readonly Lock _gate = new();
     private readonly ILogger<CopyClock> _logger;
@@ -57,9 +61,10 @@ internal sealed partial class CopyClock : IDisposable
     /// <summary>Ticks a copy until the returned registration is disposed. No tick starts after that.</summary>
     /// <param name="turns">The scheduler for the copy's turns.</param>
     /// <param name="turn">The tick callback. An exception is logged and does not stop later ticks.</param>
-    public CopyWaker Wake(TaskScheduler turns, Action turn)
+    /// <param name="tryInline">Ticks the copy on any thread, or returns false if this tick needs a turn.</param>
+    public CopyWaker Wake(TaskScheduler turns, Action turn, Func<bool>? tryInline = null)
     {
-        CopyWaker waker = new(this, turns, turn);
+        CopyWaker waker = new(this, turns, turn, tryInline);
         lock (_gate)
         {
             Volatile.Write(ref _wakers, [.. _wakers, waker]);
@@ -122,10 +127,13 @@ internal sealed partial class CopyClock : IDisposable
             SetTimer();
         }
 
+        // All heartbeats to one silo then share a call.
+        using FlushScope scope = FlushScope.Begin();
+        long began = _time.GetTimestamp();
         for (int i = 0; i < wakers.Length; i++)
         {
             if (NextFor(wakers[i].Rests, PartOf(i, wakers.Length), from) <= to)
-                wakers[i].Wake();
+                wakers[i].Wake(mayRunInline: _time.GetElapsedTime(began) <= MaxInline);
         }
     }
 

@@ -129,7 +129,10 @@ internal sealed class HostedCopy(ShardCopy copy)
     public bool IsFreed => Volatile.Read(ref _freed);
 
     /// <summary>Runs <paramref name="use"/> under the lock of the current copy and of any copy that it installs.</summary>
-    public T Use<T>(Func<ShardCopy, T> use)
+    public T Use<T>(Func<ShardCopy, T> use) => Use(use, static (copy, use) => use(copy));
+
+    /// <summary>Like the other overload, with an argument instead of a closure.</summary>
+    public T Use<TArgument, T>(TArgument argument, Func<ShardCopy, TArgument, T> use)
     {
         while (true)
         {
@@ -141,7 +144,7 @@ internal sealed class HostedCopy(ShardCopy copy)
                 int before = _installed.Count;
                 try
                 {
-                    return use(copy);
+                    return use(copy, argument);
                 }
                 finally
                 {
@@ -152,7 +155,7 @@ internal sealed class HostedCopy(ShardCopy copy)
     }
 
     /// <summary>
-    /// Installs a loaded copy. Call this only within <see cref="Use"/>, which holds the new copy's lock until it returns, because the
+    /// Installs a loaded copy. Call this only within <see cref="Use{T}"/>, which holds the new copy's lock until it returns, because the
     /// calling step continues with the copy while other threads can already find it.
     /// </summary>
     /// <exception cref="InvalidOperationException">The calling thread does not hold the current copy's lock.</exception>

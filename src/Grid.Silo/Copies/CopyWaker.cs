@@ -2,7 +2,7 @@ namespace Grid.Silo.Copies;
 
 /// <summary>A copy's registration with the silo's clock. Dispose it to stop the ticks.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class CopyWaker(CopyClock clock, TaskScheduler turns, Action turn) : IDisposable
+internal sealed class CopyWaker(CopyClock clock, TaskScheduler turns, Action turn, Func<bool>? tryInline) : IDisposable
 {
     private int _waits;
     private volatile bool _rests;
@@ -22,10 +22,15 @@ internal sealed class CopyWaker(CopyClock clock, TaskScheduler turns, Action tur
     /// <inheritdoc/>
     public void Dispose() => clock.Remove(this);
 
-    /// <summary>Schedules a tick unless one is already queued.</summary>
-    internal void Wake()
+    /// <summary>Runs or schedules a tick, unless one is already queued.</summary>
+    /// <param name="mayRunInline">Whether the tick may run on the calling thread.</param>
+    internal void Wake(bool mayRunInline = false)
     {
-        if (Interlocked.Exchange(ref _waits, 1) == 0)
+        if (Interlocked.Exchange(ref _waits, 1) != 0)
+            return;
+        if (mayRunInline && TryInline())
+            Volatile.Write(ref _waits, 0);
+        else
             _ = Task.Factory.StartNew(static waker => ((CopyWaker)waker!).Turn(), this, CancellationToken.None, TaskCreationOptions.DenyChildAttach, turns);
     }
 
@@ -46,6 +51,19 @@ internal sealed class CopyWaker(CopyClock clock, TaskScheduler turns, Action tur
         bool isNews = !_isOver;
         _isOver = true;
         return isNews;
+    }
+
+    private bool TryInline()
+    {
+        try
+        {
+            return !_isOver && tryInline?.Invoke() == true;
+        }
+        catch (Exception failure)
+        {
+            clock.LogTurnFailed(failure);
+            return false;
+        }
     }
 
     private void Turn()

@@ -17,7 +17,7 @@ namespace Grid.Silo.Copies;
 /// anything is uncommitted, falls back to the primary. Freshness is checked before and after the read, because a copy that is being taken
 /// over loses its freshness before its tail is applied.</para>
 /// </remarks>
-internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, GridSettings settings) : ILocalCopies
+internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, GridSettings settings, TimeProvider time) : ILocalCopies
 {
     public bool TryRead(string keyspace, ReadOnlySpan<byte> key, long maxStalenessMs, IBufferWriter<byte>? value, out LocalEntry entry)
     {
@@ -31,12 +31,12 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
         return outcome == LocalReadOutcome.Answered;
     }
 
-    private static LocalReadOutcome Read(
+    private LocalReadOutcome Read(
         HostedCopy hosted, string keyspace, ReadOnlySpan<byte> key, long maxStalenessMs, IBufferWriter<byte>? value, out LocalEntry entry)
     {
         entry = default;
         ShardCopy copy = hosted.Copy;
-        Instant now = SiloClock.Now;
+        Instant now = time.Now;
         long freshFromMs = now.MonotonicMs - maxStalenessMs;
         if (copy.State != CopyState.Complete || !IsFresh())
             return LocalReadOutcome.Stale;

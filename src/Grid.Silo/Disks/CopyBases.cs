@@ -24,7 +24,7 @@ namespace Grid.Silo.Disks;
 /// the checkpoint (<see cref="LogHold"/>); if they exceed the limit, the checkpoint restarts with twice the limit. Only the journal writer
 /// may call <see cref="Tend"/>; all other members are thread-safe.
 /// </remarks>
-internal sealed partial class CopyBases(CopyHost host, GridSettings settings, ILogger<CopyBases> logger) : IDisposable
+internal sealed partial class CopyBases(CopyHost host, GridSettings settings, ILogger<CopyBases> logger, TimeProvider time) : IDisposable
 {
     private const int PieceBytes = 1 << 20;
 
@@ -87,7 +87,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
             Take(journal, complete.Made, complete.Hold);
         if (!_making.IsCompleted || _stopping.IsCancellationRequested)
             return;
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         int[] wanted = [.. journal.WantBase().Where(shard => !_attempts.TryGetValue(shard, out Attempts made) || nowMs - made.LastAtMs >= RetryMs)];
 
         // A copy whose log is held already has a checkpoint in progress.

@@ -10,7 +10,7 @@ namespace Grid.Silo.Disks;
 
 /// <summary>The state of this silo's on-disk copies: their location, the disk's health and the restore progress.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, Troubles troubles)
+internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, Troubles troubles, TimeProvider time)
 {
     private const string Subject = "disk";
 
@@ -47,7 +47,7 @@ internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, Tr
     public ClockMoment? LastFlush { get; set; }
 
     /// <summary>The wall-clock time since <see cref="LastFlush"/>. Unlike file times, it survives copying the directory.</summary>
-    public TimeSpan Age => TimeSpan.FromMilliseconds(LastFlush is { } last ? SiloClock.Wall.UnixMs - last.UnixMs - last.WallAheadMs : 0);
+    public TimeSpan Age => TimeSpan.FromMilliseconds(LastFlush is { } last ? SiloClock.Of(time).Wall.UnixMs - last.UnixMs - last.WallAheadMs : 0);
 
     /// <summary>The maximum age of the writes that are not on disk yet.</summary>
     public TimeSpan Lag => Volatile.Read(ref _safeAt) is not 0 and var safeAt ? Stopwatch.GetElapsedTime(safeAt) : TimeSpan.Zero;

@@ -100,16 +100,16 @@ internal sealed partial class CopyRestart(
         try
         {
             _folder = FileFolder.Open(folder);
-            _heldSinceMs = SiloClock.Now.MonotonicMs;
+            _heldSinceMs = time.NowMs;
             disk.LookBack();
             _journal = CopyJournal.Open(_folder, new JournalOptions
             {
                 Cluster = cluster.Value.ClusterId,
-                Clock = static () => SiloClock.Moment,
+                Clock = () => SiloClock.Of(time).Moment,
                 ForAll = (count, act) => DedicatedParallel.Run(count, act, cancellation),
             });
             disk.LastFlush = _journal.LastMoment;
-            if (_journal.LastMoment is { } last && SiloClock.GoOn(last) is var setMs and not 0)
+            if (_journal.LastMoment is { } last && SiloClock.Of(time).GoOn(last) is var setMs and not 0)
                 LogClockSet(TimeSpan.FromMilliseconds(Math.Abs(setMs)), setMs > 0 ? "behind" : "ahead of");
             if (_journal.Found.FirstOrDefault(found => found.Shard >= settings.Current.ShardCount) is { } beyond)
                 throw new JournalRefusedException($"it contains data of shard {beyond.Shard}, but the cluster is configured with {settings.Current.ShardCount} shards ({GridConstants.ConfigurationSection}:{nameof(GridOptions.ShardCount)}); the shard count of a cluster cannot be changed");

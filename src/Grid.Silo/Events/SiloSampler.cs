@@ -90,13 +90,13 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
         };
     }
 
-    private static (long Bytes, long Lag, double LagMs) Look(HostedCopy hosted, Replication.Copies.ShardCopy copy)
+    private (long Bytes, long Lag, double LagMs) Look(HostedCopy hosted, Replication.Copies.ShardCopy copy)
     {
         if (hosted.IsFreed)
             return default;
         if (hosted.Primary is { IsDown: false } primary)
             return (copy.Store.MemoryBytes, primary.ViewLinks().Where(static link => link.Phase == LinkPhase.Online).Select(static link => link.LagMutations).DefaultIfEmpty().Max(), 0);
         long freshAtMs = copy.FreshAtMs;
-        return (copy.Store.MemoryBytes, 0, freshAtMs == long.MinValue ? 0 : Math.Max(0, SiloClock.Now.MonotonicMs - freshAtMs));
+        return (copy.Store.MemoryBytes, 0, freshAtMs == long.MinValue ? 0 : Math.Max(0, time.NowMs - freshAtMs));
     }
 }

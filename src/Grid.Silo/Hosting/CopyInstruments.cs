@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
 using Grid.Replication.Primary;
@@ -6,6 +5,7 @@ using Grid.Silo.Copies;
 using Grid.Silo.Metadata;
 using Grid.Silo.Shards;
 using Grid.Silo.Telemetry;
+using Grid.Silo.Time;
 using Grid.Storage;
 
 namespace Grid.Silo.Hosting;
@@ -24,12 +24,23 @@ internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
     private readonly ShardRecordStore _records;
     private readonly PagePool _pages;
     private readonly Meter _meter;
+    private readonly TimeProvider _time;
     private readonly Lock _gate = new();
     private CopyMetricsSnapshot[] _looks = [];
     private long _lookedAt;
 
-    public CopyInstruments(CopyHost host, OperationMeter operations, GridSettings settings, GridHealth health, ShardSupervisor supervisor, ShardRecordStore records, PagePool pages, IMeterFactory meters)
+    public CopyInstruments(
+        CopyHost host,
+        OperationMeter operations,
+        GridSettings settings,
+        GridHealth health,
+        ShardSupervisor supervisor,
+        ShardRecordStore records,
+        PagePool pages,
+        IMeterFactory meters,
+        TimeProvider time)
     {
+        _time = time;
         _host = host;
         _operations = operations;
         _settings = settings;
@@ -133,10 +144,10 @@ internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
     {
         lock (_gate)
         {
-            if (_lookedAt == 0 || Stopwatch.GetElapsedTime(_lookedAt) > LookGoodFor)
+            if (_lookedAt == 0 || _time.GetElapsedTime(_lookedAt) > LookGoodFor)
             {
-                _looks = CopyMetricsSnapshot.All(_host);
-                _lookedAt = Stopwatch.GetTimestamp();
+                _looks = CopyMetricsSnapshot.All(_host, _time.NowMs);
+                _lookedAt = _time.GetTimestamp();
             }
 
             return _looks;

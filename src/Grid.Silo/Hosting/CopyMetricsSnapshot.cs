@@ -2,7 +2,6 @@ using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Silo.Copies;
-using Grid.Silo.Time;
 using Grid.Storage;
 
 namespace Grid.Silo.Hosting;
@@ -44,19 +43,19 @@ internal sealed record CopyMetricsSnapshot
     public required IReadOnlyList<(string Keyspace, KeyspaceStatistics Statistics)> Keyspaces { get; init; }
 
     /// <summary>Takes a snapshot of every copy on the silo, each under its lock.</summary>
-    public static CopyMetricsSnapshot[] All(CopyHost host)
+    public static CopyMetricsSnapshot[] All(CopyHost host, long nowMs)
     {
         List<CopyMetricsSnapshot> looks = [];
         foreach (HostedCopy hosted in host.All)
         {
-            if (hosted.Use(copy => hosted.IsFreed ? null : Of(hosted, copy)) is { } look)
+            if (hosted.Use(copy => hosted.IsFreed ? null : Of(hosted, copy, nowMs)) is { } look)
                 looks.Add(look);
         }
 
         return [.. looks];
     }
 
-    private static CopyMetricsSnapshot Of(HostedCopy hosted, ShardCopy copy)
+    private static CopyMetricsSnapshot Of(HostedCopy hosted, ShardCopy copy, long nowMs)
     {
         ShardPrimary? primary = hosted.Primary is { IsDown: false } current ? current : null;
         ReplicaPhase phase = hosted.Replica?.Phase ?? ReplicaPhase.Detached;
@@ -72,7 +71,7 @@ internal sealed record CopyMetricsSnapshot
             Applied = copy.Applied,
             Committed = primary?.Committed ?? copy.CommittedSeen,
             BacklogBytes = copy.Log.Bytes,
-            LagSeconds = primary is not null || freshAtMs == long.MinValue ? null : Math.Max(0, SiloClock.Now.MonotonicMs - freshAtMs) / 1000.0,
+            LagSeconds = primary is not null || freshAtMs == long.MinValue ? null : Math.Max(0, nowMs - freshAtMs) / 1000.0,
             InSync = primary is null ? 0 : primary.Record.InSync.Length,
             Faulted = hosted.Replica?.IsFaulted ?? false,
             Links = primary?.ViewLinks() ?? [],

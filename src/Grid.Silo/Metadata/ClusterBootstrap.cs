@@ -34,7 +34,8 @@ internal sealed partial class ClusterBootstrap(
     CopyHost host,
     IOptions<GridOptions> options,
     EventRing events,
-    ILogger<ClusterBootstrap> logger)
+    ILogger<ClusterBootstrap> logger,
+    TimeProvider time)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
@@ -82,13 +83,13 @@ internal sealed partial class ClusterBootstrap(
         set
         {
             if (Known is null)
-                Volatile.Write(ref _knownSinceMs, SiloClock.Now.MonotonicMs);
+                Volatile.Write(ref _knownSinceMs, time.NowMs);
             Volatile.Write(ref _known, value);
         }
     }
 
     /// <summary>How long this silo has known the cluster; zero until it does.</summary>
-    public TimeSpan KnownFor => Known is null ? TimeSpan.Zero : TimeSpan.FromMilliseconds(SiloClock.Now.MonotonicMs - Volatile.Read(ref _knownSinceMs));
+    public TimeSpan KnownFor => Known is null ? TimeSpan.Zero : TimeSpan.FromMilliseconds(time.NowMs - Volatile.Read(ref _knownSinceMs));
 
     /// <summary>Verifies that this silo's settings match the cluster.</summary>
     /// <exception cref="OrleansConfigurationException">The cluster has a different shard count, or the metadata or the other silos belong
@@ -259,7 +260,7 @@ internal sealed partial class ClusterBootstrap(
         {
             ShardCount = _mark.ShardCount > 0 ? _mark.ShardCount : options.Value.ShardCount,
             Bootstrapped = true,
-            LostUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            LostUnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             Founding = MarkedFounding(),
         });
         await _store.WriteAsync(state, found);
@@ -272,7 +273,7 @@ internal sealed partial class ClusterBootstrap(
     /// <summary>Returns whether a claim has stayed unchanged for long enough.</summary>
     private bool HasStood(StoredCluster claim)
     {
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         if (_claim.Tag != claim.ETag)
             _claim = (claim.ETag, nowMs);
         return nowMs - _claim.SinceMs >= ClaimTime.TotalMilliseconds;

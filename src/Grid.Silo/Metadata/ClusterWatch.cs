@@ -58,7 +58,7 @@ internal sealed partial class ClusterWatch(
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            long nowMs = SiloClock.Now.MonotonicMs;
+            long nowMs = time.NowMs;
             if (!IsDue(nowMs))
                 continue;
             try
@@ -97,7 +97,7 @@ internal sealed partial class ClusterWatch(
         else
             await AcceptAsync(found);
         if (!bootstrap.Store.IsDevelopment)
-            await _members.LookAsync(isLost: SiloClock.Now.MonotonicMs - records.LostAtMs <= CalmMs, stopping);
+            await _members.LookAsync(isLost: time.NowMs - records.LostAtMs <= CalmMs, stopping);
     }
 
     /// <summary>
@@ -155,7 +155,7 @@ internal sealed partial class ClusterWatch(
         bootstrap.Known = found.State;
         Keep(found.State);
         AdoptLevel(found.State);
-        if (SiloClock.Now.MonotonicMs - records.LostAtMs > CalmMs)
+        if (time.NowMs - records.LostAtMs > CalmMs)
             records.NoteKept();
     }
 

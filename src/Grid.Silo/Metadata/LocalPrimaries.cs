@@ -15,7 +15,7 @@ namespace Grid.Silo.Metadata;
 /// If a deposed primary still restores its record, copies that have seen a newer record report it at the next takeover
 /// (<see cref="Replication.Takeover.TakeoverPlan"/>), and the current primary replaces it.
 /// </remarks>
-internal sealed class LocalPrimaries(IServiceProvider services) : IRecordWitness
+internal sealed class LocalPrimaries(IServiceProvider services, TimeProvider time) : IRecordWitness
 {
     /// <inheritdoc/>
     public bool Vouches(ShardRecord record)
@@ -31,7 +31,7 @@ internal sealed class LocalPrimaries(IServiceProvider services) : IRecordWitness
 
     private bool IsInTouch()
     {
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         return nowMs - services.GetRequiredService<PeerHeartbeat>().MajorityAtMs(nowMs) < services.GetRequiredService<GridSettings>().Current.ReplicaTimeoutMs / 2;
     }
 }

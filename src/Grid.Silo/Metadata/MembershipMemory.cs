@@ -13,7 +13,12 @@ namespace Grid.Silo.Metadata;
 /// silo keeps its row. Missing rows are inserted one at a time by compare-and-set on the table version. The version is then raised above
 /// the one that the silos know, because they ignore older versions. Any number of silos may do this concurrently.
 /// </remarks>
-internal sealed partial class MembershipMemory(IServiceProvider services, IClusterMembershipService cluster, ILocalSiloDetails local, ILogger<MembershipMemory> logger)
+internal sealed partial class MembershipMemory(
+    IServiceProvider services,
+    IClusterMembershipService cluster,
+    ILocalSiloDetails local,
+    ILogger<MembershipMemory> logger,
+    TimeProvider time)
 {
     private const int LookPeriodMs = 5000;
 
@@ -39,7 +44,7 @@ internal sealed partial class MembershipMemory(IServiceProvider services, IClust
     public async Task<bool> LookAsync(bool isLost, CancellationToken stopping)
     {
         ClusterMembershipSnapshot view = cluster.CurrentSnapshot;
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         if (_table is null || view.GetSiloStatus(local.SiloAddress) != SiloStatus.Active || (!isLost && _lostAtMs == 0 && _seen == view.Version && nowMs - _lookedAtMs < LookPeriodMs))
             return false;
         MembershipTableData table = await ReadAsync(_table, stopping);

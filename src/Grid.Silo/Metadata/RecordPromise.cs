@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Silo.Metadata;
 
 /// <summary>Caches the warnings about guarantees that the metadata stores do not provide.</summary>
-internal sealed partial class RecordPromise(IEnumerable<IRecordStorageWarnings> stores, ILogger<RecordPromise> logger)
+internal sealed partial class RecordPromise(IEnumerable<IRecordStorageWarnings> stores, ILogger<RecordPromise> logger, TimeProvider time)
 {
     private const int AgeMsMax = 30_000;
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
@@ -19,9 +19,9 @@ internal sealed partial class RecordPromise(IEnumerable<IRecordStorageWarnings> 
     {
         lock (_lock)
         {
-            if (SiloClock.Now.MonotonicMs - _askedAtMs >= AgeMsMax)
+            if (time.NowMs - _askedAtMs >= AgeMsMax)
             {
-                _askedAtMs = SiloClock.Now.MonotonicMs;
+                _askedAtMs = time.NowMs;
                 _asked = AskAllAsync();
             }
 

@@ -21,7 +21,8 @@ namespace Grid.Silo.Metadata;
 /// (<see cref="IRecordWitness"/>), because the latest record is one that it knows or has requested. The restore is a compare-and-set
 /// against whatever was found, so a concurrent writer is detected.
 /// </remarks>
-internal sealed partial class ShardRecordStore(IServiceProvider services, IOptions<GridOptions> options, Troubles troubles, ILogger<ShardRecordStore> logger)
+internal sealed partial class ShardRecordStore(
+    IServiceProvider services, IOptions<GridOptions> options, Troubles troubles, ILogger<ShardRecordStore> logger, TimeProvider time)
 {
     private const string StateName = "shard-record";
 
@@ -31,7 +32,7 @@ internal sealed partial class ShardRecordStore(IServiceProvider services, IOptio
     private const string Memory = "record store, memory";
 
     private readonly MovingStorage _storage = RecordStorages.Open(services, options.Value.RecordStorage);
-    private readonly IRecordWitness _witness = services.GetService<IRecordWitness>() ?? new LocalPrimaries(services);
+    private readonly IRecordWitness _witness = services.GetService<IRecordWitness>() ?? new LocalPrimaries(services, time);
     private long _lostAtMs = long.MinValue / 2;
     private long _losses;
 
@@ -159,7 +160,7 @@ internal sealed partial class ShardRecordStore(IServiceProvider services, IOptio
     /// <summary>Reports that the store has lost data, which makes all local primaries check their records.</summary>
     public void NoteLost(EventSeverity severity, int? shard, string text)
     {
-        Volatile.Write(ref _lostAtMs, SiloClock.Now.MonotonicMs);
+        Volatile.Write(ref _lostAtMs, time.NowMs);
         Interlocked.Increment(ref _losses);
         troubles.Failed(Memory, severity, shard, text);
     }

@@ -12,7 +12,8 @@ namespace Grid.Silo.Operators;
 
 /// <summary>Runs one backup of a copy, on the copy's silo.</summary>
 [SiloBoundPlacement, Immovable, GrainType(Type)]
-internal sealed class BackupGrain(CopyHost host, ShardRecordStore records, IOptions<GridOptions> options, SyncServices syncs, CallGate gate)
+internal sealed class BackupGrain(
+    CopyHost host, ShardRecordStore records, IOptions<GridOptions> options, SyncServices syncs, CallGate gate, TimeProvider time)
     : CopyReaderGrain, IBackupGrain, IIncomingGrainCallFilter, IAsyncDisposable
 {
     /// <summary>The grain type in the silo manifest. Earlier releases do not have it.</summary>
@@ -35,7 +36,7 @@ internal sealed class BackupGrain(CopyHost host, ShardRecordStore records, IOpti
         NoteUse();
         if (_backup is not null)
             throw new InvalidOperationException($"The backup of shard {Shard} has already started.");
-        _backup = new CopyBackup(host, Shard, () => options.Value.SnapshotKeptBytesMax, syncs.Threads, syncs.RateLimiter);
+        _backup = new CopyBackup(host, Shard, () => options.Value.SnapshotKeptBytesMax, syncs.Threads, syncs.RateLimiter, time);
         try
         {
             BackupStart start = await _backup.BeginAsync(request, await ReadBranchesAsync());

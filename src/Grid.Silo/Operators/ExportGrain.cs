@@ -18,13 +18,17 @@ namespace Grid.Silo.Grains;
 /// Exports a copy's exact state at one offset, reading it in slices under its lock while writes continue. Runs on the copy's silo.
 /// </summary>
 [SiloBoundPlacement, Immovable, GrainType("grid-export")]
-internal sealed class ExportGrain(CopyHost host, IOptions<GridOptions> options, CallGate gate) : CopyReaderGrain, IExportGrain, IIncomingGrainCallFilter, IAsyncDisposable
+internal sealed class ExportGrain(
+    CopyHost host,
+    IOptions<GridOptions> options,
+    CallGate gate,
+    TimeProvider time) : CopyReaderGrain, IExportGrain, IIncomingGrainCallFilter, IAsyncDisposable
 {
     private const int PageBytesMax = 1 << 20;
     private const int SliceEntries = 1024;
     private const int SliceBytes = 256 << 10;
 
-    private readonly ExportPages _pages = new(PageBytesMax);
+    private readonly ExportPages _pages = new(PageBytesMax, time.Now);
     private CopyReading? _reading;
     private ShardSnapshot? _scan;
     private bool _scanned;
@@ -88,10 +92,9 @@ internal sealed class ExportGrain(CopyHost host, IOptions<GridOptions> options, 
     }
 
     /// <summary>Splits the scan into pages that each contain one keyspace.</summary>
-    private sealed class ExportPages(int bytesMax) : ISnapshotSink
+    private sealed class ExportPages(int bytesMax, Instant now) : ISnapshotSink
     {
         private readonly Queue<ExportPage> _full = new();
-        private readonly Instant _now = SiloClock.Now;
         private PooledBuffer? _buffer;
         private Formats.Operations.ScanPageWriter? _writer;
         private string _keyspace = "";
@@ -115,7 +118,7 @@ internal sealed class ExportGrain(CopyHost host, IOptions<GridOptions> options, 
         {
             if (!AcceptsCollections)
                 throw new InvalidOperationException($"Keyspace '{_keyspace}' has collections, which need a newer version of the grid tool.");
-            byte[] encoded = (piece with { ExpiryUnixMs = _now.ToWall(piece.ExpiryUnixMs) }).ToArray();
+            byte[] encoded = (piece with { ExpiryUnixMs = now.ToWall(piece.ExpiryUnixMs) }).ToArray();
             Add(piece.Type, key: [], encoded, piece.ExpiryUnixMs, piece.Version);
             _isInsideCollection = !piece.IsLast;
         }
@@ -141,7 +144,7 @@ internal sealed class ExportGrain(CopyHost host, IOptions<GridOptions> options, 
             }
 
             // Exported expiry times use the wall clock.
-            _writer!.Add(type, key, value, version, _now.ToWall(expiryUnixMs));
+            _writer!.Add(type, key, value, version, now.ToWall(expiryUnixMs));
         }
 
         private void EndPage()

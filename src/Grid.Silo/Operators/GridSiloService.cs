@@ -48,6 +48,7 @@ internal sealed class GridSiloService(
     Drainer drainer,
     Rebalancer rebalancer,
     SiloExaminer examiner,
+    TimeProvider time,
     DevelopmentTable development,
     EventRing events,
     SiloSampler sampler,
@@ -104,7 +105,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<bool> IsSilentAsync(string silo, long version) => new(suspicions.IsWitness(silo, version));
 
-    public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(LeaseRenewals.Grant(host, requests));
+    public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(LeaseRenewals.Grant(host, requests, time));
 
     public ValueTask<SiloCopies> GetCopiesAsync()
     {

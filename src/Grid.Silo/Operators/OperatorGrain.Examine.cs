@@ -13,7 +13,7 @@ internal sealed partial class OperatorGrain
 
     private async Task<SiloExamination> ExamineAsync(string silo)
     {
-        long before = SiloClock.Now.UnixMs;
+        long before = time.Now.UnixMs;
         long began = Stopwatch.GetTimestamp();
         SiloExamination answer = await silos.AskAsync(silo, static there => there.ExamineAsync(), AnswerTime, reason =>
         {

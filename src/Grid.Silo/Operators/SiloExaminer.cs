@@ -12,7 +12,13 @@ using Microsoft.Extensions.Options;
 namespace Grid.Silo.Operators;
 
 /// <summary>Collects diagnostics about this silo's process, machine and settings.</summary>
-internal sealed class SiloExaminer(CopyHost host, GridSettings settings, IOptions<GridGraceOptions> grace, IOptions<GridSecurityOptions> security, Callers callers)
+internal sealed class SiloExaminer(
+    CopyHost host,
+    GridSettings settings,
+    IOptions<GridGraceOptions> grace,
+    IOptions<GridSecurityOptions> security,
+    Callers callers,
+    TimeProvider time)
 {
     /// <summary>The build version of this silo.</summary>
     public static string Version { get; } = typeof(SiloExaminer).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
@@ -34,7 +40,7 @@ internal sealed class SiloExaminer(CopyHost host, GridSettings settings, IOption
             Silo = host.Silo,
             Version = Version,
             Runtime = RuntimeInformation.FrameworkDescription,
-            NowUnixMs = SiloClock.Now.UnixMs,
+            NowUnixMs = time.Now.UnixMs,
             MemoryLimitBytes = ProcessFacts.MemoryLimitBytes(),
             HeapLimitBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
             ResidentBytes = Environment.WorkingSet,

@@ -8,7 +8,7 @@ namespace Grid.Silo.Pairs;
 internal sealed class PairReceiver(CopyHost host)
 {
     /// <summary>The largest call that is processed inline, in bytes: a few tenths of a millisecond of work.</summary>
-    private const int BytesAtOnceMax = 16 << 10;
+    private const int BytesAtOnceMax = 256 << 10;
 
     /// <summary>
     /// Processes items and takes over their references. Large calls run on the thread pool, so that they do not delay later calls.

@@ -14,7 +14,8 @@ namespace Grid.Silo.Pairs;
 /// <summary>
 /// Opens direct connections to other silos. They use the Orleans silo port and the same connection middleware, such as TLS.
 /// </summary>
-internal sealed class SiloConnector(IServiceProvider services, SiloMembership membership, IOptions<SiloConnectionOptions> options)
+internal sealed class SiloConnector(
+    IServiceProvider services, SiloMembership membership, IOptions<SiloConnectionOptions> options, TimeProvider time)
 {
     private ConnectionDelegate? _pipeline;
 
@@ -24,7 +25,7 @@ internal sealed class SiloConnector(IServiceProvider services, SiloMembership me
     {
         _pipeline ??= Build();
         ConnectionContext context = await ReachAsync(SiloAddress.FromParsableString(silo).Endpoint, cancellation).ConfigureAwait(false);
-        ConnectionOpener opener = new(PairFrames.NameSilos(silo, membership.Local), ThreadPoolWorkQueue.Instance, TimeProvider.System, cancellation);
+        ConnectionOpener opener = new(PairFrames.NameSilos(silo, membership.Local), ThreadPoolWorkQueue.Instance, time, cancellation);
         return await opener.OpenAsync(context, _pipeline).ConfigureAwait(false);
     }
 

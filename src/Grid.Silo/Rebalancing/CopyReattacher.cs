@@ -39,13 +39,13 @@ internal sealed partial class CopyReattacher(
 
     private async Task ReattachAsync(CancellationToken stopping)
     {
-        long endsAtMs = SiloClock.Now.MonotonicMs + settings.Current.ReplicaTimeoutMs;
+        long endsAtMs = time.NowMs + settings.Current.ReplicaTimeoutMs;
 
         // The primaries ended all links when they learned of the suspension, whatever state the replicas are in.
         await Task.WhenAll(host.All.Where(static copy => copy.Primary is null).Select(copy => FollowAsync(copy, hasLinkEnded: true)));
 
         // A primary rejects the attach until it has learned that the suspension is over.
-        while (SiloClock.Now.MonotonicMs < endsAtMs && membership.Current.Active.Contains(membership.Local))
+        while (time.NowMs < endsAtMs && membership.Current.Active.Contains(membership.Local))
         {
             await Task.Delay(RetryDelay, time, stopping);
             await Task.WhenAll(host.All

@@ -25,7 +25,8 @@ internal sealed partial class Rebalancer(
     Troubles troubles,
     HandOvers handOvers,
     AwaitedSilos awaited,
-    ILogger<Rebalancer> logger) : SiloLoop
+    ILogger<Rebalancer> logger,
+    TimeProvider time) : SiloLoop
 {
     private const string Looking = "rebalance";
 
@@ -112,7 +113,7 @@ internal sealed partial class Rebalancer(
     private async Task<bool> LookAsync()
     {
         SiloMembership.View view = membership.Current;
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         if ((view.Version, view.Suspensions.Version) != _seen)
             (_seen, _changedAtMs) = ((view.Version, view.Suspensions.Version), nowMs);
         if (!Leads(view))
@@ -192,7 +193,7 @@ internal sealed partial class Rebalancer(
             if (!_since.TryGetValue(shard, out (long Epoch, long SinceMs) known))
                 _since[shard] = (epochs[shard], long.MinValue / 2);
             else if (epochs[shard] > known.Epoch)
-                _since[shard] = (epochs[shard], SiloClock.Now.MonotonicMs);
+                _since[shard] = (epochs[shard], time.NowMs);
         }
 
         return (present, isWhole);
@@ -228,7 +229,7 @@ internal sealed partial class Rebalancer(
 
     private bool MayHandOver(ShardPresent shard, string receiver) =>
         handOvers.Pauses.Left(shard.Shard, receiver) == TimeSpan.Zero
-        && (book.Draining.Contains(shard.Primary) || SiloClock.Now.MonotonicMs - _since.GetValueOrDefault(shard.Shard).SinceMs >= StaysMs);
+        && (book.Draining.Contains(shard.Primary) || time.NowMs - _since.GetValueOrDefault(shard.Shard).SinceMs >= StaysMs);
 
     private void NotMoved(int shard, string reason, string receiver, bool isPutOff)
     {

@@ -64,7 +64,7 @@ internal sealed partial class SiloSuspender(
             return;
         try
         {
-            long readAtMs = SiloClock.Now.MonotonicMs;
+            long readAtMs = time.NowMs;
             await store.RefreshAsync();
             suspicions.OnSuspensionsRead(readAtMs);
             if (membership.Current.Suspensions.Contains(membership.Local))

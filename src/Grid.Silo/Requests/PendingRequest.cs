@@ -51,6 +51,9 @@ internal abstract class ReplyToken(long arrivedAt)
     /// <summary>Whether the request may execute on the thread that received it, which must then be prepared to do the shard's work.</summary>
     public virtual bool CanExecuteInline => false;
 
+    /// <summary>The number of operations up to which an inline request needs no prefetching by its primary.</summary>
+    public virtual int MaxPrefetchedOperations => 1;
+
     /// <summary>Called when the state machine has executed or queued the request. The reply may come later.</summary>
     public virtual void OnExecuted()
     {

@@ -33,14 +33,21 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     protected override void BeginRead(ReadOnlySequence<byte> input)
     {
         _readAt = Stopwatch.GetTimestamp();
-        _prefetcher.Prefetch(input);
+        _prefetcher.Begin(input);
     }
 
     protected override void Handle(in Frame request)
     {
+        if (request.Kind == FrameKind.Reads)
+        {
+            Read(request);
+            return;
+        }
+
         if (request.Kind != FrameKind.Batch)
             throw new InvalidDataException($"Received a {request.Kind} frame, which this connection does not accept.");
         _batchesInRead++;
+        _prefetcher.BeforeBatch();
         PendingBatch pending = new(this, request.Id, request.Payload.Length);
         if (Interlocked.Add(ref _openBytes, pending.Weight) <= MaxOpenBytes)
             Admit(pending, Frame.Copy(request.Payload));
@@ -50,6 +57,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
 
     protected override void EndRead()
     {
+        _prefetcher.End();
         if (_batchesInRead > 0)
             OnBatchesRead(_batchesInRead);
         _batchesInRead = 0;
@@ -57,6 +65,12 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
 
     /// <summary>Called after all batches of one read have been executed or queued.</summary>
     protected virtual void OnBatchesRead(int batches) => front.EndRead(batches);
+
+    /// <summary>Answers a request with direct reads.</summary>
+    protected virtual void Read(in Frame request) => Read(request, static _ => true);
+
+    /// <summary>Answers a request with direct reads, and declines those that <paramref name="mayRead"/> does not allow.</summary>
+    protected void Read(in Frame request, ReadExecutor.MayRead mayRead) => Reply(request.Id, front.Reads.Execute(request.Payload, mayRead, _readAt));
 
     /// <summary>Decides whether a batch is executed. Takes ownership of the buffer.</summary>
     protected virtual void Admit(PendingBatch pending, PooledBuffer batch) => Execute(pending, batch);
@@ -95,6 +109,8 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
         public bool IsLimited { get; set; }
 
         public override bool CanExecuteInline => true;
+
+        public override int MaxPrefetchedOperations => BatchPrefetcher.MaxOperations;
 
         protected override void Answer(PooledBuffer reply)
         {

@@ -2,6 +2,7 @@ using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Silo.Security;
+using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Silo.Requests;
@@ -13,6 +14,27 @@ internal sealed class ServedClient(
 {
     private readonly Caller? _caller = context.Features.Get<Caller>();
     private readonly IdSpan _client = IdSpan.Create(context.Features.Get<Caller>()?.Client ?? context.ConnectionId);
+    private ReadExecutor.MayRead? _mayRead;
+
+    protected override void Read(in Frame request)
+    {
+        ClientWork work = new(limits.IsOn ? 1 : 0, request.Payload.Length);
+        if (limits.Enter(_client, work) is not null)
+        {
+            Read(request, static _ => false);
+            return;
+        }
+
+        try
+        {
+            Read(request, _mayRead ??= keyspace => gate.MayRead(_caller, keyspace));
+        }
+        finally
+        {
+            if (work.Requests > 0)
+                limits.Leave(_client, work);
+        }
+    }
 
     protected override void Admit(PendingBatch pending, PooledBuffer batch)
     {

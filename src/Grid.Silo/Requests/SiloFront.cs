@@ -13,8 +13,11 @@ namespace Grid.Silo.Requests;
 /// Dispatches batches on this silo. Each batch goes to its shard's primary, or is forwarded if the primary is on another silo.
 /// </summary>
 internal sealed partial class SiloFront(
-    LocalShards shards, CopyHost copies, FrontCalls calls, IOptions<GridOptions> options, ILogger<SiloFront> logger)
+    LocalShards shards, CopyHost copies, FrontCalls calls, ReadExecutor reads, IOptions<GridOptions> options, ILogger<SiloFront> logger)
 {
+    /// <summary>Executes the direct reads of connections.</summary>
+    public ReadExecutor Reads => reads;
+
     /// <summary>Executes a bundle.</summary>
     /// <param name="bundle">The bundle. This method takes ownership of its buffers.</param>
     /// <param name="elsewhere">The transport to shards on other silos.</param>

@@ -8,6 +8,7 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Grid.Silo.Services;
 using Grid.Transport;
+using Grid.Transport.Connections;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Requests;
@@ -35,14 +36,15 @@ internal sealed class SiloTransport : IGridTransport
         ISiloConnections connections,
         IGrainFactory grains,
         SiloMembership membership,
-        IOptions<GridClientOptions> options)
+        IOptions<GridClientOptions> options,
+        TimeProvider time)
     {
         _shards = shards;
         _grains = new OrleansTransport(grains);
         Plain = new InterruptibleCalls(_grains, membership);
         int maxBundles = options.Value.BundlesInFlightMax;
-        _own = new SiloRoutes(silos, connections, Plain, maxBundles);
-        _relayed = new SiloRoutes(silos, connections, Plain, maxBundles == 0 ? 0 : RelayedUnderWayMax);
+        _own = new SiloRoutes(silos, connections, Plain, maxBundles, time);
+        _relayed = new SiloRoutes(silos, connections, Plain, maxBundles == 0 ? 0 : RelayedUnderWayMax, time);
     }
 
     /// <summary>The transport that uses only plain grain calls.</summary>
@@ -61,6 +63,8 @@ internal sealed class SiloTransport : IGridTransport
     }
 
     public bool CanSendInline(int shard) => _shards.Find(shard) is null && _own.Transport.CanSendInline(shard);
+
+    public RequestConnection? FindConnection(int shard) => _shards.Find(shard) is null ? _own.Transport.FindConnection(shard) : null;
 
     public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
     {
@@ -89,9 +93,10 @@ internal sealed class SiloTransport : IGridTransport
 }
 
 /// <summary>The routes to the other silos.</summary>
-internal sealed class SiloRoutes(IGridSiloServiceClient silos, ISiloConnections connections, InterruptibleCalls plain, int maxBundles)
+internal sealed class SiloRoutes(
+    IGridSiloServiceClient silos, ISiloConnections connections, InterruptibleCalls plain, int maxBundles, TimeProvider time)
 {
-    private readonly MonotonicClock _clock = new(TimeProvider.System);
+    private readonly MonotonicClock _clock = new(time);
     private readonly Dictionary<string, SiloRoute> _routes = [];
 
     /// <summary>Sends bundles over the routes, and plain calls for shards without a route.</summary>
@@ -103,7 +108,8 @@ internal sealed class SiloRoutes(IGridSiloServiceClient silos, ISiloConnections 
             return;
         foreach (string gone in _routes.Where(route => route.Value.IsBroken || !siloOfShard.Contains(route.Key)).Select(static route => route.Key).ToArray())
             _routes.Remove(gone);
-        Transport.Routes = [.. siloOfShard.Select(silo => silo is null ? null : RouteTo(silo))];
+        SiloRoute?[] routes = [.. siloOfShard.Select(silo => silo is null ? null : RouteTo(silo))];
+        (Transport.Routes, Transport.PrimaryRoutes) = (routes, routes);
     }
 
     private SiloRoute RouteTo(string silo)

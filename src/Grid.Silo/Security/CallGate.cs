@@ -64,6 +64,10 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
             await mayUse.ConfigureAwait(false) ? null : DeniedNumber(user).Message;
     }
 
+    /// <summary>Returns whether the client of a direct connection may read the keyspace with this UTF-8 name.</summary>
+    public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace) =>
+        !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(GridRights.Read));
+
     /// <summary>Returns whether a call comes from an external client rather than a silo process.</summary>
     internal static bool IsOfClient(IIncomingGrainCallContext call) => call.SourceId is { } source && source.IsClient() && !source.Key.AsSpan().StartsWith("hosted-"u8);
 

@@ -1,4 +1,5 @@
 using Grid.Replication.Primary;
+using Grid.Replication.Time;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Time;
@@ -8,8 +9,15 @@ namespace Grid.Silo.Shards;
 /// <summary>
 /// Notifies a shard's primary of cluster changes: which silos are alive, draining or awaited, and whether a majority is reachable.
 /// </summary>
-/// <remarks>Each activation has its own instance and uses it only on its turns.</remarks>
-internal sealed class ClusterChanges(SiloMembership membership, PeerHeartbeat heartbeat, SiloBook book, AwaitedSilos awaited, SiloRole role, GridSettings settings)
+/// <remarks>Each activation has its own instance and uses it on its turns, except for <see cref="TryTick"/>.</remarks>
+internal sealed class ClusterChanges(
+    SiloMembership membership,
+    PeerHeartbeat heartbeat,
+    SiloBook book,
+    AwaitedSilos awaited,
+    SiloRole role,
+    GridSettings settings,
+    TimeProvider time)
 {
     private SiloMembership.View? _view;
     private string[] _avoided = [];
@@ -34,7 +42,7 @@ internal sealed class ClusterChanges(SiloMembership membership, PeerHeartbeat he
         _avoided = [];
         TellOfDraining(primary, turns);
         _awaits = false;
-        _lacksSinceMs = SiloClock.Now.MonotonicMs;
+        _lacksSinceMs = time.NowMs;
         TellOfAwaited(primary, turns);
         turns.Run(primary, static (primary, alive, now) => primary.Start(alive, now), _view.Active);
     }
@@ -52,14 +60,17 @@ internal sealed class ClusterChanges(SiloMembership membership, PeerHeartbeat he
         }
 
         TellOfDraining(primary, turns);
-        turns.Run(
-            primary,
-            static (primary, heartbeat, now) =>
-            {
-                primary.OnMajorityAnswered(heartbeat.MajorityAtMs(now.MonotonicMs), now);
-                primary.Tick(now);
-            },
-            heartbeat);
+        turns.Run(primary, TickNow, heartbeat);
+    }
+
+    /// <summary>Delivers a tick, unless there are changes to deliver first. Call this under the copy's lock, on any thread.</summary>
+    public bool TryTick(ShardPrimary primary, Instant now)
+    {
+        bool isUnchanged = ReferenceEquals(membership.Current, _view) && ReferenceEquals(book.Draining, _avoided) && Awaits(primary) == _awaits;
+        if (!isUnchanged || WhyInactive is not null)
+            return false;
+        TickNow(primary, heartbeat, now);
+        return true;
     }
 
     /// <summary>Returns whether all in-sync copies are on leaving silos while other silos remain.</summary>
@@ -67,6 +78,20 @@ internal sealed class ClusterChanges(SiloMembership membership, PeerHeartbeat he
     {
         string[] staying = book.Staying;
         return staying.Length > 0 && !primary.Record.InSync.Any(copy => staying.Contains(copy.Silo));
+    }
+
+    private static void TickNow(ShardPrimary primary, PeerHeartbeat heartbeat, Instant now)
+    {
+        primary.OnMajorityAnswered(heartbeat.MajorityAtMs(now.MonotonicMs), now);
+        primary.Tick(now);
+    }
+
+    private bool Awaits(ShardPrimary primary)
+    {
+        long nowMs = time.NowMs;
+        if (primary.Record.InSync.Length > settings.Current.Replicas)
+            _lacksSinceMs = nowMs;
+        return awaited.IsAnyFor(_lacksSinceMs, nowMs);
     }
 
     /// <summary>Prevents the primary from starting unrequested replicas on draining silos.</summary>
@@ -82,10 +107,7 @@ internal sealed class ClusterChanges(SiloMembership membership, PeerHeartbeat he
     /// <summary>Prevents the primary from replacing replicas whose silos are expected to return.</summary>
     private void TellOfAwaited(ShardPrimary primary, IPrimaryTurns turns)
     {
-        long nowMs = SiloClock.Now.MonotonicMs;
-        if (primary.Record.InSync.Length > settings.Current.Replicas)
-            _lacksSinceMs = nowMs;
-        bool awaits = awaited.IsAnyFor(_lacksSinceMs, nowMs);
+        bool awaits = Awaits(primary);
         if (awaits == _awaits)
             return;
         _awaits = awaits;

@@ -19,7 +19,8 @@ internal sealed class CopyTakeover(
     SiloMembership membership,
     ShardSupervisor supervisor,
     GridSettings settings,
-    CopyDisk disk)
+    CopyDisk disk,
+    TimeProvider time)
 {
     /// <summary>
     /// How long a handover receiver has to respond before the shard is sealed. A slower receiver would also be slow to take over.
@@ -35,7 +36,7 @@ internal sealed class CopyTakeover(
     public Task<(TakeoverPlan Plan, StoredRecord? Stored)> DecideAsync(int shard) => polls.DecideAsync(shard, ignoreLocalPrimary: true);
 
     /// <summary>Returns the remaining backoff after an internal error ended the copy's last term; 0 or less if there is none.</summary>
-    public long PauseMs(int shard) => host.Find(shard) is { } hosted ? hosted.Defects.NextTermAtMs - SiloClock.Now.MonotonicMs : 0;
+    public long PauseMs(int shard) => host.Find(shard) is { } hosted ? hosted.Defects.NextTermAtMs - time.NowMs : 0;
 
     /// <summary>Executes a takeover plan for this silo, up to the point where the copy may serve.</summary>
     /// <returns>The copy, or the reason why the takeover failed.</returns>
@@ -60,9 +61,9 @@ internal sealed class CopyTakeover(
 
         // The previous primary may serve reads until this copy's last lease grant expires, so the new epoch must not commit or serve
         // anything before then. The copy has rejected the old epoch since ownership was taken, so there is no later grant.
-        long waitMs = plan.WaitMs(copy, SiloClock.Now.MonotonicMs);
+        long waitMs = plan.WaitMs(copy, time.NowMs);
         if (waitMs > 0)
-            await Task.Delay(TimeSpan.FromMilliseconds(waitMs));
+            await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time);
         return (new TakenCopy(plan with { Epoch = next.Epoch }, hosted, copy, token, write.Current), null);
     }
 
@@ -111,7 +112,8 @@ internal sealed class CopyTakeover(
     private async Task<(TakenCopy? Taken, string? Problem)> BeginAnewAsync(int shard, StoredRecord stored)
     {
         // If the previous primary is alive and accepts a first write during this delay, the record changes and the write below fails.
-        await Task.Delay(TakeoverPlan.WaitBeforeAnewMs(settings.Current.LeaseMs, settings.Current.ReplicaTimeoutMs));
+        long waitMs = TakeoverPlan.WaitBeforeAnewMs(settings.Current.LeaseMs, settings.Current.ReplicaTimeoutMs);
+        await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time);
         if (await ConfirmAnewAsync(shard, stored.Record) is not { BeginsAnew: true } plan || plan.Silo != membership.Local)
             return (null, $"Shard {shard}: its first primary is gone, and not all silos have confirmed yet that nothing was written; try again.");
         ShardCopy fresh = host.MakeCopy(shard, Guid.NewGuid());

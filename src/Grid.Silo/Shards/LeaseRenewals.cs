@@ -40,14 +40,14 @@ internal sealed partial class LeaseRenewals
     }
 
     /// <summary>Evaluates lease requests against this silo's copies.</summary>
-    public static bool[] Grant(CopyHost host, LeaseCall[] requests)
+    public static bool[] Grant(CopyHost host, LeaseCall[] requests, TimeProvider time)
     {
         bool[] granted = new bool[requests.Length];
         for (int i = 0; i < requests.Length; i++)
         {
             LeaseCall request = requests[i];
             granted[i] = host.Find(request.Shard)?.Use(copy =>
-                copy.Name.CopyId == request.CopyId && copy.TryGrant(request.Epoch, request.RecordVersion, request.LeaseMs, SiloClock.Now.MonotonicMs)) ?? false;
+                copy.Name.CopyId == request.CopyId && copy.TryGrant(request.Epoch, request.RecordVersion, request.LeaseMs, time.NowMs)) ?? false;
         }
 
         return granted;

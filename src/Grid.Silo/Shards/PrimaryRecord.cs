@@ -16,12 +16,14 @@ namespace Grid.Silo.Shards;
 /// <param name="turns">The grain's turns.</param>
 /// <param name="records">The store.</param>
 /// <param name="etag">The record's ETag at the start of the term.</param>
-/// <param name="reports">Receives store failures.</param>
-internal sealed class PrimaryRecord(ShardPrimary primary, IPrimaryTurns turns, ShardRecordStore records, string? etag, PrimaryReports reports)
+/// <param name="reports">Receives store failures.</param>/// <param name="time">The clock.</param>
+
+internal sealed class PrimaryRecord(
+    ShardPrimary primary, IPrimaryTurns turns, ShardRecordStore records, string? etag, PrimaryReports reports, TimeProvider time)
 {
     private string? _etag = etag;
     private Task _looking = Task.CompletedTask;
-    private long _seenAtMs = SiloClock.Now.MonotonicMs;
+    private long _seenAtMs = time.NowMs;
 
     /// <summary>
     /// The interval between routine checks of the record, in milliseconds. The reads also keep an evicting store from treating the record
@@ -42,7 +44,7 @@ internal sealed class PrimaryRecord(ShardPrimary primary, IPrimaryTurns turns, S
     /// <returns>The latest check, which never faults.</returns>
     public Task LookWhenDueAsync()
     {
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         if (_looking.IsCompleted && (nowMs - _seenAtMs >= LookMs || records.LostAtMs > _seenAtMs))
             _looking = LookAsync(nowMs);
         return _looking;

@@ -16,7 +16,8 @@ namespace Grid.Silo.Shards;
 /// <param name="streams">The streams that carry the snapshots.</param>
 /// <param name="syncs">The services shared by all syncs on the silo.</param>
 /// <param name="settings">The settings.</param>
-/// <param name="reports">Receives the outcomes.</param>
+/// <param name="reports">Receives the outcomes.</param>/// <param name="time">The clock.</param>
+
 internal sealed class PrimarySnapshots(
     int shard,
     ShardPrimary primary,
@@ -25,7 +26,8 @@ internal sealed class PrimarySnapshots(
     ReplicaStreams streams,
     SyncServices syncs,
     GridSettings settings,
-    PrimaryReports reports) : IDisposable
+    PrimaryReports reports,
+    TimeProvider time) : IDisposable
 {
     private readonly SyncTraces _traces = new(shard);
     private SnapshotJob? _job;
@@ -66,7 +68,7 @@ internal sealed class PrimarySnapshots(
             PieceBytes = streams.NextPieceBytes,
             OnTurn = scanTurns.RunAsync,
             MemberFailed = (member, reason) => turns.Post(() => Fail(member, reason)),
-            Time = TimeProvider.System,
+            Time = time,
         });
         _ = plan.Transport == SyncTransport.Disk ? SaveAsync(_job, span) : SendAsync(_job, span);
     }

@@ -47,7 +47,8 @@ internal sealed partial class ReplicaGrain(
     CopyBases bases,
     CommandSubscribers subscribers,
     ShardSupervisor supervisor,
-    ILogger<ReplicaGrain> logger)
+    ILogger<ReplicaGrain> logger,
+    TimeProvider time)
     : Grain, IReplicaGrain, IReplicaOutput, ICommandReceiver, IStreamSubscriptionObserver
 {
     private TaskScheduler _turns = TaskScheduler.Default;
@@ -75,7 +76,7 @@ internal sealed partial class ReplicaGrain(
         // Resume a copy that a previous activation left behind. Otherwise, its primary would wait for the replica timeout.
         if (host.Find(_shard) is { Primary: null, Copy.State: CopyState.Complete })
             Take(epoch: 0);
-        _wakes = clock.Wake(_turns, OnTick);
+        _wakes = clock.Wake(_turns, OnTick, TryTick);
     }
 
     /// <inheritdoc/>
@@ -121,6 +122,22 @@ internal sealed partial class ReplicaGrain(
             _wakes!.Rests = true;
     }
 
+    /// <summary>Ticks a replica that follows its primary, on any thread. In other phases, a tick has effects that need a turn.</summary>
+    private bool TryTick()
+    {
+        if (_hosted is not { } hosted || _replica?.Phase != ReplicaPhase.Following || _base is not null || _dismissed)
+            return false;
+        (bool ownsCopy, Acknowledgement? acknowledgement) = Step(hosted, 0, static (replica, _, now) =>
+        {
+            if (replica.Phase == ReplicaPhase.Following)
+                replica.Tick(now);
+        });
+        if (acknowledgement is { } told)
+            acknowledgements.Send(AcknowledgeCall.From(told));
+        disk.KeepUp(hosted);
+        return ownsCopy;
+    }
+
     /// <summary>Takes ownership of the silo's copy, unless a primary is using it or this grain already owns it.</summary>
     private void Take(long epoch)
     {
@@ -153,7 +170,7 @@ internal sealed partial class ReplicaGrain(
     {
         if (_replica is null || _hosted is not { } hosted)
             return;
-        if (Step(hosted, step, out Acknowledgement? acknowledgement))
+        if (Step(hosted, step, static (replica, step, now) => step(replica, now)) is (true, var acknowledgement))
             AfterTurn(hosted, acknowledgement);
         else
             LetGo();
@@ -163,35 +180,29 @@ internal sealed partial class ReplicaGrain(
     /// Delivers one event to the state machine under the current copy's lock, on any thread. Effects that need the grain's turn are
     /// executed on the next tick.
     /// </summary>
-    /// <returns>False if the replica no longer owns the copy.</returns>
-    private bool Step(HostedCopy hosted, Action<ShardReplica, Instant> step, out Acknowledgement? acknowledgement)
-    {
-        Instant now = SiloClock.Now;
-        Acknowledgement? told = null;
-        bool isAt = hosted.Use(copy =>
-        {
-            if (_replica is not { } replica || !IsAt(hosted, copy, replica))
-                return false;
-            _acknowledgement = null;
-            try
-            {
-                step(replica, now);
-            }
-            catch (Exception defect)
-            {
-                // No thread may use this state machine again.
-                LogDefect(defect, _shard);
-                hosted.Replica = null;
-                return false;
-            }
+    private StepOutcome Step<T>(HostedCopy hosted, T argument, Action<ShardReplica, T, Instant> step) => hosted.Use(
+        (Grain: this, Hosted: hosted, Argument: argument, Step: step),
+        static (copy, call) => call.Grain.StepLocked(call.Hosted, copy, call.Argument, call.Step));
 
-            told = _acknowledgement;
-            if (_wakes is { } wakes)
-                wakes.Rests = replica.Rests && _base is null;
-            return true;
-        });
-        acknowledgement = told;
-        return isAt;
+    private StepOutcome StepLocked<T>(HostedCopy hosted, ShardCopy copy, T argument, Action<ShardReplica, T, Instant> step)
+    {
+        if (_replica is not { } replica || !IsAt(hosted, copy, replica))
+            return default;
+        _acknowledgement = null;
+        try
+        {
+            step(replica, argument, time.Now);
+        }
+        catch (Exception defect)
+        {
+            // No thread may use this state machine again.
+            LogDefect(defect, _shard);
+            hosted.Replica = null;
+            return default;
+        }
+
+        _wakes?.Rests = replica.Rests && _base is null;
+        return new StepOutcome(OwnsCopy: true, _acknowledgement);
     }
 
     private static bool IsAt(HostedCopy hosted, ShardCopy copy, ShardReplica replica) =>
@@ -200,14 +211,14 @@ internal sealed partial class ReplicaGrain(
     /// <inheritdoc/>
     bool ICommandReceiver.TryTake(HostedCopy hosted, BatchBundle items, int from, int to, out AcknowledgeCall? acknowledgement)
     {
-        bool taken = Step(
+        (bool taken, Acknowledgement? told) = Step(
             hosted,
-            (replica, now) =>
+            (Items: items, From: from, To: to),
+            static (replica, run, now) =>
             {
-                for (int i = from; i < to; i++)
-                    replica.OnCommand(items[i].Blob.Span, now);
-            },
-            out Acknowledgement? told);
+                for (int i = run.From; i < run.To; i++)
+                    replica.OnCommand(run.Items[i].Blob.Span, now);
+            });
         acknowledgement = told is { } newest ? AcknowledgeCall.From(newest) with { Silo = "" } : null;
         return taken;
     }
@@ -286,6 +297,8 @@ internal sealed partial class ReplicaGrain(
         bool isLoaded = _hosted?.Copy is { State: CopyState.Complete } copy && copy == received.Copy;
         _ = received.EndAsync(isLoaded);
     }
+
+    private readonly record struct StepOutcome(bool OwnsCopy, Acknowledgement? Acknowledgement);
 
     private sealed class ItemObserver(ReplicaGrain grain, bool commands) : IAsyncBatchObserver<PooledBuffer>
     {

@@ -41,11 +41,11 @@ internal sealed partial class ShardGrain : IPrimaryOutput
     void IPrimaryOutput.StartReplica(string silo, long endedAttach) =>
         OnTurn(() => _ = StartReplicaAsync(silo, _primary!.Epoch, endedAttach));
 
-    void IPrimaryOutput.AskGrants(LeaseRequest request, IReadOnlyList<CopyName> copies) => OnTurn(() =>
+    void IPrimaryOutput.AskGrants(LeaseRequest request, IReadOnlyList<CopyName> copies)
     {
         foreach (CopyName copy in copies)
             leases.Ask(request, copy, _onGranted ??= OnGranted);
-    });
+    }
 
     void IPrimaryOutput.AbandonLink(string silo) => OnTurn(() =>
     {
@@ -76,11 +76,18 @@ internal sealed partial class ShardGrain : IPrimaryOutput
     /// <summary>
     /// Delivers a lease grant from any thread. Grants from an earlier term are ignored, because each term numbers its own requests.
     /// </summary>
-    private void OnGranted(LeaseRequest request, CopyName copy) => Post(() =>
+    private void OnGranted(LeaseRequest request, CopyName copy)
     {
-        if (_primary?.Epoch == request.Epoch)
-            Run(static (primary, grant, now) => primary.OnGranted(grant.copy, grant.Number, now), (copy, request.Number));
-    });
+        if (!TryInline((request, copy), static (_, primary, grant, now) => primary.IsSteady && Deliver(primary, grant, now)))
+            Post(() => Run(static (primary, grant, now) => Deliver(primary, grant, now), (request, copy)));
+
+        static bool Deliver(ShardPrimary primary, (LeaseRequest Request, CopyName Copy) grant, Instant now)
+        {
+            if (primary.Epoch == grant.Request.Epoch)
+                primary.OnGranted(grant.Copy, grant.Request.Number, now);
+            return true;
+        }
+    }
 
     /// <summary>Called on the disk writer thread.</summary>
     private void OnPersisted()

@@ -10,8 +10,9 @@ using Grid.Transport;
 namespace Grid.Silo.Grains;
 
 /// <content>
-/// Runs the common steps on the thread that brings them: a batch, an acknowledgement, a completed disk flush. A turn would cost more than
-/// the step. The copy's lock serializes these steps with the turns, and effects that need a turn are deferred to the next one, in order.
+/// Runs the common steps on the thread that brings them: a batch, an acknowledgement, a grant, a tick, a completed disk flush. A turn
+/// would cost more than the step. The copy's lock serializes these steps with the turns, and effects that need a turn are deferred to the
+/// next one, in order.
 /// </content>
 internal sealed partial class ShardGrain
 {
@@ -35,13 +36,21 @@ internal sealed partial class ShardGrain
         acknowledgement,
         static (grain, primary, call, now) => grain._awaited.IsEmpty && primary.TryAcknowledge(call.ToAcknowledgement(), now));
 
+    private bool TryTick()
+    {
+        if (!TryInline(cluster, static (_, primary, cluster, now) => primary.IsSteady && cluster.TryTick(primary, now)))
+            return false;
+        disk.KeepUp(_hosted!);
+        return true;
+    }
+
     private void ExecuteInline(ShardPrimary primary, ReplyToken token, PooledBuffer request, Instant now)
     {
         // Only a thread that is reading a connection starts the shared disk flush afterward.
         _isGathered = FlushScope.IsActive;
         try
         {
-            if (RequestHeader.ReadCount(request.Span) > 1)
+            if (RequestHeader.ReadCount(request.Span) > token.MaxPrefetchedOperations)
             {
                 primary.Expect(request);
                 primary.EndExpecting();
@@ -73,7 +82,7 @@ internal sealed partial class ShardGrain
             if (_defect is not null || _deferred.Count > 0 || _primary is not { IsDown: false } primary)
                 return false;
             _isInline = true;
-            Instant now = SiloClock.Now;
+            Instant now = time.Now;
             if (!step(this, primary, argument, now))
                 return false;
             ReportSent(primary, now);

@@ -14,7 +14,7 @@ internal sealed partial class ShardGrain
     {
         if (await WaitForPrimaryAsync() is { } problem)
             return problem;
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         if (byOperator)
             _operatorSpokeAtMs = nowMs;
         else if (nowMs - _operatorSpokeAtMs < OperatorWordMs && !(_primary is { } primary && cluster.WouldBeLost(primary)))

@@ -41,7 +41,8 @@ internal sealed partial class ShardGrain(
     SiloCommands commands,
     SiloFormat format,
     ShardSupervisor supervisor,
-    GridSettings settings) : Grain, IShardGrain, IShardReplicationGrain, IPrimaryTurns, IDisposable
+    GridSettings settings,
+    TimeProvider time) : Grain, IShardGrain, IShardReplicationGrain, IPrimaryTurns, IDisposable
 {
     private TaskScheduler _turns = TaskScheduler.Default;
     private CancellationTokenRegistration _siloEnds;
@@ -64,8 +65,8 @@ internal sealed partial class ShardGrain(
         await supervisor.Prepared.WaitAsync(cancellationToken);
         _turns = TaskScheduler.Current;
         _streams = ActivatorUtilities.CreateInstance<ReplicaStreams>(ServiceProvider, _shard, (Action<string, long, string>)OnRefused);
-        _attempts = new TakeoverAttempts(_shard, takeover, reports, BeginTerm, MoveOn, cluster.SiloEnds);
-        _wakes = clock.Wake(_turns, OnTick);
+        _attempts = new TakeoverAttempts(_shard, takeover, reports, BeginTerm, MoveOn, cluster.SiloEnds, time);
+        _wakes = clock.Wake(_turns, OnTick, TryTick);
         settings.Changed += OnSettingsChanged;
 
         // Step down immediately rather than on the next tick, because deactivation waits for pending calls.
@@ -207,7 +208,7 @@ internal sealed partial class ShardGrain(
     {
         if (_primary is not { } primary || _hosted is not { } hosted)
             return;
-        Instant now = SiloClock.Now;
+        Instant now = time.Now;
         lock (hosted.Copy.Gate)
         {
             try

@@ -11,7 +11,11 @@ namespace Grid.Silo.Shards;
 
 /// <summary>Removes primaries on suspended silos from Orleans' location cache, which only drops the entries of dead silos.</summary>
 internal sealed class ShardLocationCache(
-    SiloMembership membership, IGrainDirectoryCache cache, IOptions<GridOptions> options, ILogger<ShardLocationCache> logger) : SiloLoop
+    SiloMembership membership,
+    IGrainDirectoryCache cache,
+    IOptions<GridOptions> options,
+    ILogger<ShardLocationCache> logger,
+    TimeProvider time) : SiloLoop
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(AlignedTime.BeatMs);
 
@@ -38,7 +42,7 @@ internal sealed class ShardLocationCache(
         membership.SiloSuspended += Evict;
         try
         {
-            using PeriodicTimer timer = new(Period, AlignedTime.Of(TimeProvider.System));
+            using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
             while (await timer.WaitForNextTickAsync(stopping))
             {
                 foreach (string silo in membership.Current.Suspended)

@@ -25,7 +25,8 @@ internal sealed partial class ShardSupervisor(
     SiloRole role,
     IGrainFactory grains,
     IOptions<GridOptions> options,
-    ILogger<ShardSupervisor> logger) : SiloLoop
+    ILogger<ShardSupervisor> logger,
+    TimeProvider time) : SiloLoop
 {
     /// <summary>A shard with a known primary is checked only once in this many ticks.</summary>
     internal const int LooksPerRound = 20;
@@ -98,11 +99,11 @@ internal sealed partial class ShardSupervisor(
 
     private async Task KeepAsync(CancellationToken stopping)
     {
-        using PeriodicTimer timer = new(LookPeriod, AlignedTime.Of(TimeProvider.System));
+        using PeriodicTimer timer = new(LookPeriod, AlignedTime.Of(time));
         for (int look = 0; await timer.WaitForNextTickAsync(stopping); look++)
         {
             int present = look;
-            bool isLost = SiloClock.Now.MonotonicMs - _records.LostAtMs <= LossMs;
+            bool isLost = time.NowMs - _records.LostAtMs <= LossMs;
             await EnsureMineAsync(shard => IsDue(shard, present, isServed: !isLost && !_problems.ContainsKey(shard) && _map?.SiloOf(shard) is not null), stopping);
         }
     }

@@ -15,8 +15,16 @@ namespace Grid.Silo.Shards;
 /// <param name="reports">Receives the outcomes.</param>
 /// <param name="beginTerm">Makes a taken copy the primary. Returns false if the copy has a new owner.</param>
 /// <param name="moveOn">Ends the activation and forwards its pending calls to the right silo.</param>
-/// <param name="siloEnds">Canceled when attempts must stop.</param>
-internal sealed class TakeoverAttempts(int shard, CopyTakeover takeover, PrimaryReports reports, Func<TakenCopy, bool> beginTerm, Action moveOn, CancellationToken siloEnds)
+/// <param name="siloEnds">Canceled when attempts must stop.</param>/// <param name="time">The clock.</param>
+
+internal sealed class TakeoverAttempts(
+    int shard,
+    CopyTakeover takeover,
+    PrimaryReports reports,
+    Func<TakenCopy, bool> beginTerm,
+    Action moveOn,
+    CancellationToken siloEnds,
+    TimeProvider time)
 {
     private const int RetryPauseMs = 200;
 
@@ -85,7 +93,7 @@ internal sealed class TakeoverAttempts(int shard, CopyTakeover takeover, Primary
     /// <summary>Starts the next attempt if it is due. Call this on every tick without a primary.</summary>
     public void RetryWhenDue()
     {
-        if (_attempt is { IsCompleted: true } && SiloClock.Now.MonotonicMs >= _retryAtMs)
+        if (_attempt is { IsCompleted: true } && time.NowMs >= _retryAtMs)
             Begin(null);
     }
 
@@ -110,7 +118,7 @@ internal sealed class TakeoverAttempts(int shard, CopyTakeover takeover, Primary
             reports.OnTakeoverFailed(shard, failure);
         }
 
-        _retryAtMs = SiloClock.Now.MonotonicMs + RetryPauseMs;
+        _retryAtMs = time.NowMs + RetryPauseMs;
         return problem;
     }
 

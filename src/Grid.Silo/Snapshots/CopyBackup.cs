@@ -16,7 +16,13 @@ namespace Grid.Silo.Snapshots;
 /// limit applies.
 /// </summary>
 /// <remarks>Not thread-safe.</remarks>
-internal sealed class CopyBackup(CopyHost host, int shard, Func<long> keptBytesMax, BackgroundThreads threads, SyncRateLimiter rateLimiter) : IAsyncDisposable
+internal sealed class CopyBackup(
+    CopyHost host,
+    int shard,
+    Func<long> keptBytesMax,
+    BackgroundThreads threads,
+    SyncRateLimiter rateLimiter,
+    TimeProvider time) : IAsyncDisposable
 {
     private const int PieceBytes = 1 << 20;
     private static readonly TimeSpan RatePeriod = TimeSpan.FromSeconds(1);
@@ -56,7 +62,7 @@ internal sealed class CopyBackup(CopyHost host, int shard, Func<long> keptBytesM
             Point = at.Point,
             Branch = branches?.Current ?? BranchHistory.Unknown,
             Entries = at.Entries,
-            WallAheadMs = SiloClock.Now.WallAheadMs,
+            WallAheadMs = time.Now.WallAheadMs,
         };
     }
 

@@ -15,7 +15,7 @@ internal sealed class TopicService(GrainId id, Orleans.Runtime.Silo silo, ILogge
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<ITopicNetwork, TopicNetwork>();
-        services.AddSingleton(static sp => new TopicHub(sp.GetRequiredService<ITopicNetwork>(), TimeProvider.System));
+        services.AddSingleton(static sp => new TopicHub(sp.GetRequiredService<ITopicNetwork>(), sp.GetRequiredService<TimeProvider>()));
         services.AddSingleton<ITopicBus>(static sp => sp.GetRequiredService<TopicHub>());
         services.AddSingleton<TopicSessionLimit>();
         services.AddGrainService<TopicService>();

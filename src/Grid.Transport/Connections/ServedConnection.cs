@@ -57,7 +57,7 @@ internal abstract class ServedConnection
         }
     }
 
-    /// <summary>Handles a request. Answer it once, now or later, with <see cref="Reply"/> or <see cref="Fail"/>. Must not block.</summary>
+    /// <summary>Handles a request. Answer it once, now or later, with a reply or <see cref="Fail"/>. Must not block.</summary>
     /// <exception cref="InvalidDataException">This connection does not accept such frames.</exception>
     protected abstract void Handle(in Frame request);
 
@@ -78,6 +78,9 @@ internal abstract class ServedConnection
         reply.ReleaseReceived();
         Schedule(flush);
     }
+
+    /// <summary>Sends a copy of a reply.</summary>
+    protected void Reply(int id, ReadOnlySpan<byte> reply) => Schedule(_writer.Append(FrameKind.Reply, id, reply));
 
     /// <summary>Ends a request without a reply.</summary>
     protected void Fail(int id, string reason)

@@ -26,6 +26,9 @@ internal enum FrameKind : byte
 
     /// <summary>A request from another silo with command stream items for replicas.</summary>
     Replicate = 7,
+
+    /// <summary>A request with reads of any shards. The silo answers it immediately.</summary>
+    Reads = 8,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -62,7 +65,7 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Replicate)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Reads)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

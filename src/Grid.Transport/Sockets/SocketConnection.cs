@@ -12,7 +12,7 @@ namespace Grid.Transport.Sockets;
 /// </summary>
 internal sealed class SocketConnection : DefaultConnectionContext
 {
-    private const int ReadBufferBytes = 32 * 1024;
+    private const int ReadBufferBytes = 64 * 1024;
 
     /// <summary>Starts another buffer rather than reading into a small remainder.</summary>
     private const int MinReadBytes = 4 * 1024;

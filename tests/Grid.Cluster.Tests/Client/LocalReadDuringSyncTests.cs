@@ -63,7 +63,7 @@ public sealed class LocalReadDuringSyncTests
         for (int i = 0; i < 40 || primary.Use(static copy => copy.Log.FirstOffset) <= needed; i++)
             await keyspace.SetAsync(Encoding.ASCII.GetBytes($"filler:{i % 40}"), new byte[4000], cancellationToken: TestContext.Current.CancellationToken);
         faults.EndTraps(GridConstants.CommandStreams);
-        await UntilLoadingAsync(replica, () => replica.Copy.FreshAtMs < SiloClock.Now.MonotonicMs - Fresh.MaxStaleness!.Value.TotalMilliseconds);
+        await UntilLoadingAsync(replica, () => replica.Copy.FreshAtMs < TimeProvider.System.Now.MonotonicMs - Fresh.MaxStaleness!.Value.TotalMilliseconds);
 
         if (mode == LoadMode.Swap)
         {

@@ -44,11 +44,11 @@ public sealed class LocalReadTests(LivingSilos living)
             () => Answered(counters, () => keyspace.GetAsync(key, new CallOptions { ReadMode = ReadMode.Local }), out byte[]? value) && Text(value) == "old");
 
         wire.IsCut = true;
-        long cutAtMs = SiloClock.Now.MonotonicMs;
+        long cutAtMs = TimeProvider.System.Now.MonotonicMs;
         await keyspace.SetAsync(key, "new"u8, options: new CallOptions { Durability = Durability.Primary }, cancellationToken: TestContext.Current.CancellationToken);
         await Until.TrueAsync(
             "the replica's state is older than the bound, whatever was still on its way there",
-            () => SiloClock.Now.MonotonicMs - Math.Max(cutAtMs, replica.Copy.FreshAtMs) > Fresh.MaxStaleness!.Value.TotalMilliseconds);
+            () => TimeProvider.System.Now.MonotonicMs - Math.Max(cutAtMs, replica.Copy.FreshAtMs) > Fresh.MaxStaleness!.Value.TotalMilliseconds);
         await Until.TrueAsync(
             "it answers whoever does not mind",
             () => Answered(counters, () => keyspace.GetAsync(key, HoweverOld), out byte[]? value) && Text(value) == "old");

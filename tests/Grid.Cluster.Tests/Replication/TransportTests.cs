@@ -55,10 +55,10 @@ public sealed class TransportTests(ChangedSilos silos)
             select cluster.DropReplicaAsync(shard, silo));
 
         string state = "";
-        long began = SiloClock.Now.MonotonicMs;
+        long began = TimeProvider.System.Now.MonotonicMs;
         for (int round = 0; round == 0 || !cluster.IsWhole(ChangedSilos.Copies, out state); round++)
         {
-            Assert.True(SiloClock.Now.MonotonicMs - began < Until.Limit.TotalMilliseconds, state);
+            Assert.True(TimeProvider.System.Now.MonotonicMs - began < Until.Limit.TotalMilliseconds, state);
             await WriteAsync($"round{round}");
         }
 
@@ -105,7 +105,7 @@ public sealed class TransportTests(ChangedSilos silos)
     {
         await silos.ChangeAsync(static _ => { });
         await WriteAsync("first");
-        long since = SiloClock.Now.MonotonicMs;
+        long since = TimeProvider.System.Now.MonotonicMs;
         await Until.TrueAsync(() => silos.Cluster.Replicas.All(replica => replica.Copy.FreshAtMs > since), silos.Cluster.DescribeReplicas);
     }
 

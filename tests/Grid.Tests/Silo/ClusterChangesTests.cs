@@ -40,11 +40,11 @@ public sealed class ClusterChangesTests : IDisposable
         SiloMembership membership = new(_members, new FakeSilo());
         GridSettings settings = new(Options.Create(new GridOptions { Replicas = 1, NodeLeftDelayMs = 60_000 }));
         AwaitedSilos awaited = new(membership, settings, NullLogger<AwaitedSilos>.Instance);
-        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()));
+        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()), TimeProvider.System);
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
-        _book = new SiloBook(null!, membership, _host, _role, settings, stalls, awaited, disk, Options.Create(new GridZoneOptions()), NullLogger<SiloBook>.Instance);
+        _book = new SiloBook(null!, membership, _host, _role, settings, stalls, awaited, disk, Options.Create(new GridZoneOptions()), NullLogger<SiloBook>.Instance, TimeProvider.System);
         _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
-        _changes = new ClusterChanges(membership, _heartbeat, _book, awaited, _role, settings);
+        _changes = new ClusterChanges(membership, _heartbeat, _book, awaited, _role, settings, TimeProvider.System);
         _primary = new PrimaryRig(copy: PrimaryRig.NewCopy(_host.Silo)).Core;
     }
 

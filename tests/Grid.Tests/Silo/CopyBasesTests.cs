@@ -30,8 +30,8 @@ public sealed class CopyBasesTests : IAsyncLifetime
     public CopyBasesTests()
     {
         _folder = FileFolder.Open(_home.FullName);
-        _bases = new CopyBases(_host, _settings, NullLogger<CopyBases>.Instance) { RetryMs = 10 };
-        CopyDisk disk = new(new FakeSilo(), _settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()));
+        _bases = new CopyBases(_host, _settings, NullLogger<CopyBases>.Instance, TimeProvider.System) { RetryMs = 10 };
+        CopyDisk disk = new(new FakeSilo(), _settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()), TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, _settings, NullLogger<CopyWriter>.Instance);
     }
 

@@ -31,8 +31,8 @@ public sealed class CopyWriterTests : IDisposable
     {
         // After the first round the next one is half a minute away. The memory limit leaves a backlog of 64 KiB for each of 64 shards.
         GridSettings settings = new(Options.Create(new GridOptions { FlushMs = 60_000, MemoryMax = "32MiB", ShardCount = 64 }));
-        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()));
-        _bases = new CopyBases(_host, settings, NullLogger<CopyBases>.Instance);
+        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()), TimeProvider.System);
+        _bases = new CopyBases(_host, settings, NullLogger<CopyBases>.Instance, TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, settings, NullLogger<CopyWriter>.Instance);
     }
 

@@ -30,7 +30,7 @@ public sealed class LocalCopiesTests : IDisposable
     private long _answered;
 
     public LocalCopiesTests() =>
-        _copies = new LocalCopies(_host, _counters, new GridSettings(Options.Create(new GridOptions { ShardCount = Shards })));
+        _copies = new LocalCopies(_host, _counters, new GridSettings(Options.Create(new GridOptions { ShardCount = Shards })), TimeProvider.System);
 
     public void Dispose()
     {
@@ -53,7 +53,7 @@ public sealed class LocalCopiesTests : IDisposable
     {
         ShardCopy copy = Put("a"u8, [1], offset: 5);
         Assert.Equal(LocalReadOutcome.Stale, Read("a"u8, out _, out _));
-        copy.FreshAtMs = SiloClock.Now.MonotonicMs - 10_000;
+        copy.FreshAtMs = TimeProvider.System.Now.MonotonicMs - 10_000;
         Assert.Equal(LocalReadOutcome.Answered, Read("a"u8, out _, out _));
         Assert.Equal(LocalReadOutcome.Stale, Read("a"u8, out _, out _, boundMs: 9_000));
     }
@@ -62,7 +62,7 @@ public sealed class LocalCopiesTests : IDisposable
     public void A_copy_is_not_old_while_its_primary_vouches_for_it()
     {
         ShardCopy copy = Put("a"u8, [1], offset: 5);
-        copy.VouchedUntilMs = SiloClock.Now.MonotonicMs + BoundMs;
+        copy.VouchedUntilMs = TimeProvider.System.Now.MonotonicMs + BoundMs;
         Assert.Equal(LocalReadOutcome.Answered, Read("a"u8, out _, out _, boundMs: 1));
         copy.TakeOwnership();
         Assert.Equal(LocalReadOutcome.Stale, Read("a"u8, out _, out _, boundMs: 1));
@@ -83,11 +83,11 @@ public sealed class LocalCopiesTests : IDisposable
     [Fact]
     public void Expired_entries_are_hidden_by_the_local_clock()
     {
-        ShardCopy copy = Put("a"u8, [1], offset: 5, expiryMs: SiloClock.Now.UnixMs - 1);
+        ShardCopy copy = Put("a"u8, [1], offset: 5, expiryMs: TimeProvider.System.Now.UnixMs - 1);
         Fresh(copy);
         Assert.Equal(LocalReadOutcome.Answered, Read("a"u8, out LocalEntry entry, out _));
         Assert.False(entry.Found);
-        Fresh(Put("a"u8, [1], offset: 6, expiryMs: SiloClock.Now.UnixMs + BoundMs));
+        Fresh(Put("a"u8, [1], offset: 6, expiryMs: TimeProvider.System.Now.UnixMs + BoundMs));
         Assert.Equal(LocalReadOutcome.Answered, Read("a"u8, out entry, out _));
         Assert.True(entry is { Found: true, ExpiryUnixMs: > 0 });
     }
@@ -142,15 +142,15 @@ public sealed class LocalCopiesTests : IDisposable
     public void While_a_snapshot_is_loaded_the_old_copy_answers_as_far_as_its_age_allows_unless_it_is_discarded(LoadMode mode, object withinBound)
     {
         ShardCopy copy = Put("a"u8, [1], offset: 5);
-        copy.FreshAtMs = SiloClock.Now.MonotonicMs - 10_000;
+        copy.FreshAtMs = TimeProvider.System.Now.MonotonicMs - 10_000;
         HostedCopy hosted = _host.Find(copy.Shard)!;
         ShardReplica replica = new(copy, copy.TakeOwnership(), 0, new ReplicaOptions { LoadMode = mode }, SiloEntropy.Instance, new Installer(_host, hosted));
         hosted.Replica = replica;
-        replica.Follow(0, SiloClock.Now);
+        replica.Follow(0, TimeProvider.System.Now);
         PooledBuffer announcement = new SyncAnnouncement(1, 10, false, Guid.NewGuid(), [new EpochStart(1, 1)]).ToItem(replica.AttachNumber, 0, 1, 0);
         hosted.Use(_ =>
         {
-            replica.OnSnapshot(announcement.Span, SiloClock.Now);
+            replica.OnSnapshot(announcement.Span, TimeProvider.System.Now);
             return true;
         });
         announcement.Release();
@@ -219,7 +219,7 @@ public sealed class LocalCopiesTests : IDisposable
                         Fill(next, Key(key), Value(round, key), (round * keys) + key, 0);
                 }
 
-                next.FreshAtMs = SiloClock.Now.MonotonicMs;
+                next.FreshAtMs = TimeProvider.System.Now.MonotonicMs;
                 HostedCopy hosted = _host.GetOrCreate(shard);
                 if (round % 10 == 0)
                 {
@@ -295,7 +295,7 @@ public sealed class LocalCopiesTests : IDisposable
         return true;
     });
 
-    private static void Fresh(ShardCopy copy) => copy.FreshAtMs = SiloClock.Now.MonotonicMs;
+    private static void Fresh(ShardCopy copy) => copy.FreshAtMs = TimeProvider.System.Now.MonotonicMs;
 
     /// <summary>Installs copies as a replica's grain does, and ignores all other outputs.</summary>
     private sealed class Installer(CopyHost host, HostedCopy hosted) : IReplicaOutput

@@ -106,6 +106,6 @@ public sealed class LostRecordTests
     {
         GridOptions options = new();
         ServiceProvider services = new ServiceCollection().AddKeyedSingleton<IGrainStorage>(options.RecordStorage, _storage).AddSingleton<IRecordWitness>(_witness).BuildServiceProvider();
-        return new ShardRecordStore(services, Options.Create(options), new Troubles(_events, new FakeTime()), NullLogger<ShardRecordStore>.Instance) { AttemptTimeMax = attempt ?? TimeSpan.FromSeconds(5) };
+        return new ShardRecordStore(services, Options.Create(options), new Troubles(_events, new FakeTime()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System) { AttemptTimeMax = attempt ?? TimeSpan.FromSeconds(5) };
     }
 }

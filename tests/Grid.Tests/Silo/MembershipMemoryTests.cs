@@ -82,7 +82,7 @@ public sealed class MembershipMemoryTests
         _table.Seen = [.. Silos.Where(seen => _table.Rows.Any(row => row.SiloAddress.Equals(seen)))];
         _table.SeenVersion = _table.Version;
         Assert.All(others, other => Assert.Contains(Silos[other], _table.Seen));
-        return new MembershipMemory(services, _table, new Local(Silos[silo]), NullLogger<MembershipMemory>.Instance) { AttemptTimeMax = _table.Patience };
+        return new MembershipMemory(services, _table, new Local(Silos[silo]), NullLogger<MembershipMemory>.Instance, TimeProvider.System) { AttemptTimeMax = _table.Patience };
     }
 
     /// <summary>

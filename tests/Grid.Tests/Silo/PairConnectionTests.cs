@@ -57,8 +57,8 @@ public sealed class PairConnectionTests : IDisposable
         LocalShards farShards = new();
         PairListener listener = new(
             new PairReceiver(_host),
-            new SiloFront(farShards, _host, _calls, Options.Create(new GridOptions()), NullLogger<SiloFront>.Instance),
-            new SiloTransport(farShards, _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions())),
+            new SiloFront(farShards, _host, _calls, reads: null!, Options.Create(new GridOptions()), NullLogger<SiloFront>.Instance),
+            new SiloTransport(farShards, _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions()), TimeProvider.System),
             _farConnections,
             new SiloMembership(_members, There),
             NullLogger<PairListener>.Instance)

@@ -27,7 +27,7 @@ internal sealed class PairPeers : IConnectionFactory
     public static PairConnections Connections(IServiceProvider services, IClusterMembershipService members)
     {
         SiloMembership membership = new(members, new FakeSilo());
-        return new PairConnections(new SiloConnector(services, membership, Options.Create(new SiloConnectionOptions())), membership, TimeProvider.System, NullLogger<PairConnections>.Instance) { ConnectTime = TimeSpan.FromMinutes(2) };
+        return new PairConnections(new SiloConnector(services, membership, Options.Create(new SiloConnectionOptions()), TimeProvider.System), membership, TimeProvider.System, NullLogger<PairConnections>.Instance) { ConnectTime = TimeSpan.FromMinutes(2) };
     }
 
     public ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)

@@ -16,7 +16,7 @@ public sealed class PrimaryRecordTests : IDisposable
     private readonly ShardPrimary _primary = new PrimaryRig().Core;
     private readonly PrimaryRecord _record;
 
-    public PrimaryRecordTests() => _record = new PrimaryRecord(_primary, _turns, _services.Records, _services.Store(Known), _services.Reports) { LookMs = int.MaxValue };
+    public PrimaryRecordTests() => _record = new PrimaryRecord(_primary, _turns, _services.Records, _services.Store(Known), _services.Reports, TimeProvider.System) { LookMs = int.MaxValue };
 
     private ShardRecord Known => _primary.Record;
 
@@ -64,8 +64,8 @@ public sealed class PrimaryRecordTests : IDisposable
     /// <summary>Reports a loss after the start of the term, as measured by a millisecond clock.</summary>
     private void NoticeLoss()
     {
-        long began = SiloClock.Now.MonotonicMs;
-        SpinWait.SpinUntil(() => SiloClock.Now.MonotonicMs > began);
+        long began = TimeProvider.System.Now.MonotonicMs;
+        SpinWait.SpinUntil(() => TimeProvider.System.Now.MonotonicMs > began);
         _services.Records.NoteLost(EventSeverity.Error, null, "the store was emptied");
     }
 

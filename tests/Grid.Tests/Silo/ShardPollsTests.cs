@@ -44,9 +44,9 @@ public sealed class ShardPollsTests : IDisposable
         IOptions<GridOptions> options = Options.Create(new GridOptions());
         _events = new EventRing(_host.Silo, new FakeTime());
         ServiceProvider services = new ServiceCollection().AddOptions().AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _store).BuildServiceProvider();
-        ShardRecordStore records = new(services, options, new Troubles(_events, new FakeTime()), NullLogger<ShardRecordStore>.Instance);
+        ShardRecordStore records = new(services, options, new Troubles(_events, new FakeTime()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
         SiloMembership membership = new(_seen, new FakeSilo());
-        _bootstrap = new ClusterBootstrap(services, records, membership, _host, options, _events, NullLogger<ClusterBootstrap>.Instance) { WriteBackTime = TimeSpan.FromHours(1) };
+        _bootstrap = new ClusterBootstrap(services, records, membership, _host, options, _events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System) { WriteBackTime = TimeSpan.FromHours(1) };
 
         // Only this silo is alive, and it polls itself without a call.
         _polls = new ShardPolls(records, _bootstrap, null!, membership, _host, options, NullLogger<ShardPolls>.Instance);

@@ -70,7 +70,7 @@ public sealed class ShardRecordStoreTests
         GridOptions options = new();
         ServiceProvider services = new ServiceCollection().AddKeyedSingleton<IGrainStorage>(options.RecordStorage, _storage).BuildServiceProvider();
         FakeTime time = new();
-        return new ShardRecordStore(services, Options.Create(options), new Troubles(new EventRing("127.0.0.1:11111@1", time), time), NullLogger<ShardRecordStore>.Instance);
+        return new ShardRecordStore(services, Options.Create(options), new Troubles(new EventRing("127.0.0.1:11111@1", time), time), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
     }
 
     /// <summary>A single-value store that loses writes or their replies.</summary>

@@ -23,7 +23,7 @@ internal sealed class ShardServices : IDisposable
     public ShardServices()
     {
         Provider = new ServiceCollection().AddOptions().AddMetrics().AddKeyedSingleton<IGrainStorage>(Options.Value.RecordStorage, Storage).AddSingleton<IRecordWitness>(Witness).BuildServiceProvider();
-        Records = new ShardRecordStore(Provider, Options, new Troubles(Events, new FakeTime()), NullLogger<ShardRecordStore>.Instance);
+        Records = new ShardRecordStore(Provider, Options, new Troubles(Events, new FakeTime()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
         IMeterFactory meters = Provider.GetRequiredService<IMeterFactory>();
         Reports = new PrimaryReports(new ReplicationInstruments(meters), new TakeoverInstruments(meters), Events, new GridSettings(Options), NullLogger<ShardGrain>.Instance);
     }

@@ -38,7 +38,7 @@ public sealed class ShardSupervisorTests
         IGrainFactory grains = DispatchProxy.Create<IGrainFactory, OneGrain>();
         using SiloRole role = new();
         using ShardSupervisor supervisor = new(
-            services, services.GetRequiredService<ClusterBootstrap>(), new RecordPromise([], NullLogger<RecordPromise>.Instance), membership, role, grains, options, NullLogger<ShardSupervisor>.Instance)
+            services, services.GetRequiredService<ClusterBootstrap>(), new RecordPromise([], NullLogger<RecordPromise>.Instance, TimeProvider.System), membership, role, grains, options, NullLogger<ShardSupervisor>.Instance, TimeProvider.System)
         {
             AnswerTime = TimeSpan.FromMilliseconds(1),
         };

@@ -28,12 +28,12 @@ public sealed class TakeoverAttemptsTests : IDisposable
     public TakeoverAttemptsTests()
     {
         SiloMembership membership = new(_members, new FakeSilo());
-        ClusterBootstrap bootstrap = new(_services.Provider, _services.Records, membership, _host, _services.Options, _services.Events, NullLogger<ClusterBootstrap>.Instance);
+        ClusterBootstrap bootstrap = new(_services.Provider, _services.Records, membership, _host, _services.Options, _services.Events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System);
 
         // Only this silo is alive, and it polls itself without a call.
         ShardPolls polls = new(_services.Records, bootstrap, null!, membership, _host, _services.Options, NullLogger<ShardPolls>.Instance);
-        CopyTakeover takeover = new(_host, _services.Records, polls, membership, null!, new GridSettings(_services.Options), null!);
-        _attempts = new TakeoverAttempts(Shard, takeover, _services.Reports, Begin, () => _moves++, _siloEnds.Token) { Patience = TimeSpan.FromMinutes(2) };
+        CopyTakeover takeover = new(_host, _services.Records, polls, membership, null!, new GridSettings(_services.Options), null!, TimeProvider.System);
+        _attempts = new TakeoverAttempts(Shard, takeover, _services.Reports, Begin, () => _moves++, _siloEnds.Token, TimeProvider.System) { Patience = TimeSpan.FromMinutes(2) };
         _services.Store(ShardRecord.Fresh(Shard, Guid.NewGuid(), Guid.NewGuid()));
         _members.Set(new FakeSilo().SiloAddress, SiloStatus.Active);
     }
@@ -113,7 +113,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
     public async Task After_a_defect_no_epoch_is_taken_before_the_pause_is_over()
     {
         HostedCopy hosted = _host.GetOrCreate(Shard);
-        hosted.Defects.Note(SiloClock.Now.MonotonicMs + 3_600_000);
+        hosted.Defects.Note(TimeProvider.System.Now.MonotonicMs + 3_600_000);
         _services.Storage.Writes = () => Assert.Fail("It takes an epoch.");
         Assert.Contains("an internal error ended its last term", await _attempts.WaitAsync());
         Assert.Empty(_taken);

@@ -49,6 +49,23 @@ public sealed partial class TidyTests
         Assert.Empty(found);
     }
 
+    [Fact]
+    public void The_silo_reads_the_time_from_its_provider()
+    {
+        // These adapt the system's provider, or need the real time: for file times, spans, unique numbers and the scripts' CPU limit.
+        string[] exempt =
+        [
+            "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions", "ScriptCommands",
+            "SiloClock", "SnapshotFiles", "SyncTraces",
+        ];
+        string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
+        Assert.Equal(exempt, Sources()
+            .Where(file => Shown(file).StartsWith("src/Grid.Silo/", StringComparison.Ordinal))
+            .Where(file => File.ReadLines(file).Any(line => clocks.Any(WithoutComment(line).Contains)))
+            .Select(Path.GetFileNameWithoutExtension)
+            .Order(StringComparer.Ordinal));
+    }
+
     /// <summary>On Unix, these methods report success after a failed <c>fsync</c>.</summary>
     [Fact]
     public void Only_DiskFlush_calls_the_flush_methods_of_the_runtime()

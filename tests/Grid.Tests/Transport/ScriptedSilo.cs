@@ -15,6 +15,9 @@ internal sealed class ScriptedSilo(IDuplexPipe pipe, IWorkQueue work, ScriptedSi
 
     public delegate void Handler(ScriptedSilo silo, int id, ReadOnlySpan<byte> request);
 
+    /// <summary>Gets the handler for requests with direct reads.</summary>
+    public Handler? HandleReads { get; init; }
+
     /// <summary>Gets the number of reads that the silo has handled.</summary>
     public int Reads { get; private set; }
 
@@ -23,7 +26,8 @@ internal sealed class ScriptedSilo(IDuplexPipe pipe, IWorkQueue work, ScriptedSi
 
     public void Refuse(int id, string reason) => Fail(id, reason);
 
-    protected override void Handle(in Frame request) => handle(this, request.Id, request.Payload);
+    protected override void Handle(in Frame request) =>
+        (request.Kind == FrameKind.Reads ? HandleReads! : handle)(this, request.Id, request.Payload);
 
     protected override void EndRead() => Reads++;
 }

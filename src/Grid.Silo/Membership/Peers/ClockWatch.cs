@@ -42,20 +42,20 @@ internal sealed partial class ClockWatch(IGridSiloServiceClient silos, SiloMembe
     protected override async Task RunAsync(CancellationToken stopping)
     {
         long?[] aheadMs = await Task.WhenAll(membership.Current.Active.Where(silo => silo != membership.Local).Select(AheadMsAsync)).ConfigureAwait(false);
-        if (SiloClock.Join([.. aheadMs.OfType<long>()]) is var setMs and not 0)
+        if (SiloClock.Of(time).Join([.. aheadMs.OfType<long>()]) is var setMs and not 0)
             LogJoined(Text(setMs), setMs > 0 ? "ahead of" : "behind");
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         do
-            Look(SiloClock.Wall, SiloClock.FollowWall());
+            Look(SiloClock.Of(time).Wall, SiloClock.Of(time).FollowWall());
         while (await timer.WaitForNextTickAsync(stopping).ConfigureAwait(false));
     }
 
     /// <summary>Returns how far another silo's expiry clock is ahead of this silo's, or null if it does not respond.</summary>
     private async Task<long?> AheadMsAsync(string silo)
     {
-        long askedAtMs = SiloClock.Now.MonotonicMs;
+        long askedAtMs = time.NowMs;
         SiloFacts facts = await silos.AskAsync(silo, static there => there.GetFactsAsync(), AnswerTime, LogNoTime).ConfigureAwait(false);
-        Instant now = SiloClock.Now;
+        Instant now = time.Now;
         return facts.UnixMs == 0 ? null : facts.UnixMs + ((now.MonotonicMs - askedAtMs) / 2) - now.UnixMs;
     }
 

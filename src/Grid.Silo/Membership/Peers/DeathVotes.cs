@@ -42,7 +42,7 @@ internal sealed partial class DeathVotes(
     {
         if (!orleans.Value.LivenessEnabled || services.GetService<IMembershipTable>() is not { } table)
             return;
-        if (_votedAtMs.TryGetValue(silo, out long atMs) && SiloClock.Now.MonotonicMs - atMs < grid.Value.ProbeTimeoutMs)
+        if (_votedAtMs.TryGetValue(silo, out long atMs) && time.NowMs - atMs < grid.Value.ProbeTimeoutMs)
             return;
         try
         {
@@ -112,7 +112,7 @@ internal sealed partial class DeathVotes(
             return;
         if (!await table.UpdateRowAsync(voted, row.Item2, read.Version.Next(), cancellation).ConfigureAwait(false))
             return;
-        _votedAtMs[name] = SiloClock.Now.MonotonicMs;
+        _votedAtMs[name] = time.NowMs;
         if (voted.Status != SiloStatus.Dead)
             return;
         LogDeclaredDead(name, voted.SuspectTimes!.Count);

@@ -38,11 +38,11 @@ internal sealed partial class PeerHeartbeat(
     public Contact LastOf(string silo) => _last.GetValueOrDefault(silo, Contact.None);
 
     /// <summary>Returns how long a silo has left heartbeats unanswered while this silo was running.</summary>
-    public long SilenceMs(string silo) => _silence.SilenceMs(silo, SiloClock.Now.MonotonicMs);
+    public long SilenceMs(string silo) => _silence.SilenceMs(silo, time.NowMs);
 
     /// <summary>Returns whether a silo has answered one of the latest heartbeats.</summary>
     public bool IsResponsive(string silo) =>
-        SiloClock.Now.MonotonicMs - LastOf(silo).AnsweredAtMs < Period.TotalMilliseconds + settings.Current.ProbeTimeoutMs;
+        time.NowMs - LastOf(silo).AnsweredAtMs < Period.TotalMilliseconds + settings.Current.ProbeTimeoutMs;
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
@@ -53,7 +53,7 @@ internal sealed partial class PeerHeartbeat(
             do
             {
                 string[] others = [.. membership.Current.Joined.Where(silo => silo != membership.Local)];
-                _silence.OnRound(others, (long)timer.Period.TotalMilliseconds, SiloClock.Now.MonotonicMs);
+                _silence.OnRound(others, (long)timer.Period.TotalMilliseconds, time.NowMs);
                 foreach (string silo in others)
                     _ = AskAsync(silo, stopping);
                 foreach (string gone in _last.Keys.Except(membership.Current.Alive))
@@ -71,7 +71,7 @@ internal sealed partial class PeerHeartbeat(
 
     private async Task AskAsync(string silo, CancellationToken stopping)
     {
-        long askedAtMs = SiloClock.Now.MonotonicMs;
+        long askedAtMs = time.NowMs;
         try
         {
             // Even a late response proves that the silo is running. It counts toward the majority as of the time of the request.

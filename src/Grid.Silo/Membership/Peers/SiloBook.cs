@@ -27,7 +27,8 @@ internal sealed partial class SiloBook(
     AwaitedSilos awaited,
     CopyDisk disk,
     IOptions<GridZoneOptions> zone,
-    ILogger<SiloBook> logger) : SiloLoop
+    ILogger<SiloBook> logger,
+    TimeProvider time) : SiloLoop
 {
     private static readonly TimeSpan AskPeriod = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(500);
@@ -49,7 +50,7 @@ internal sealed partial class SiloBook(
         role.Leaves,
         host.All.Count(static copy => copy.Primary is { IsDown: false }),
         (long)stalls.Longest(SiloStalls.Remembered).TotalMilliseconds,
-        SiloClock.Now.UnixMs,
+        time.Now.UnixMs,
         IsOnDisk && !role.DrainsByHand && settings.Current.NodeLeftDelayMs > 0,
         host.All.Count(static copy => copy is { Copy.RestoredFrom: not null, Primary: null, Replica: not { Phase: ReplicaPhase.Following } }))
     {
@@ -146,7 +147,7 @@ internal sealed partial class SiloBook(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        using PeriodicTimer timer = new(AskPeriod, AlignedTime.Of(TimeProvider.System));
+        using PeriodicTimer timer = new(AskPeriod, AlignedTime.Of(time));
         do
             await RefreshAsync();
         while (await timer.WaitForNextTickAsync(stopping));

@@ -22,7 +22,8 @@ internal sealed partial class Suspicions(
     HeartbeatTimes table,
     SilenceLimits limits,
     IOptions<GridOptions> options,
-    ILogger<Suspicions> logger) : SiloLoop
+    ILogger<Suspicions> logger,
+    TimeProvider time) : SiloLoop
 {
     /// <summary>How long a read of the suspensions justifies a vote, in addition to the time between two reads.</summary>
     private const int SuspensionsMaxAgeMs = 1000;
@@ -76,7 +77,7 @@ internal sealed partial class Suspicions(
                 ?? (evidence with { IsDebugged = book.Own.IsDebugged }).JoinerObjection(limits, hasOtherVoters);
         }
 
-        long readAgeMs = SiloClock.Now.MonotonicMs - Volatile.Read(ref _suspensionsReadAtMs);
+        long readAgeMs = time.NowMs - Volatile.Read(ref _suspensionsReadAtMs);
         bool isReadFresh = readAgeMs < heartbeat.Period.TotalMilliseconds + SuspensionsMaxAgeMs;
         evidence = evidence with
         {
@@ -120,7 +121,7 @@ internal sealed partial class Suspicions(
                 _refuses.TryRemove(left, out bool _);
             foreach (string left in _gone.Keys.Except(view.Alive))
                 _gone.TryRemove(left, out bool _);
-            sinceMs = SiloClock.Now.MonotonicMs;
+            sinceMs = time.NowMs;
         }
     }
 
@@ -132,7 +133,7 @@ internal sealed partial class Suspicions(
         PeerHeartbeat.Contact contact = heartbeat.LastOf(silo);
         if (contact.WasRefused)
             return null;
-        long nowMs = SiloClock.Now.MonotonicMs;
+        long nowMs = time.NowMs;
         Silence silence = new(
             OwnStallMs: (long)stalls.Longest(TimeSpan.FromMilliseconds(limits.SuspendMs)).TotalMilliseconds,
             ActiveForMs: nowMs - _joinedSinceMs.GetValueOrDefault(silo, nowMs),

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
@@ -21,7 +22,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
 
     private readonly ConcurrentDictionary<Guid, VoterSet> _heard = new();
     private volatile bool _isIsolated;
-    private long _toldAt = Environment.TickCount64 - (long)RejectionLogPeriod.TotalMilliseconds + 3000;
+    private TimeSpan _logsAt = Stopwatch.GetElapsedTime(0) + TimeSpan.FromSeconds(3);
 
     /// <summary>The reason why the search is taking long, or null during the first seconds.</summary>
     public string? Waiting { get; private set; }
@@ -172,9 +173,9 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
 
     private bool IsTimeToTell()
     {
-        if (Environment.TickCount64 - _toldAt < RejectionLogPeriod.TotalMilliseconds)
+        if (Stopwatch.GetElapsedTime(0) < _logsAt)
             return false;
-        _toldAt = Environment.TickCount64;
+        _logsAt = Stopwatch.GetElapsedTime(0) + RejectionLogPeriod;
         return true;
     }
 

@@ -149,7 +149,7 @@ internal sealed partial class VoterSupervisor(
             return false;
         }
 
-        long now = SiloClock.Now.MonotonicMs;
+        long now = time.NowMs;
         _missedSince.TryAdd(voter.Id, now);
         return now - _missedSince[voter.Id] < ReturnMs && able.All(one => one.Address != voter.Address);
     }

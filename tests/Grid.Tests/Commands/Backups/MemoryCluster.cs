@@ -130,7 +130,7 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
     public Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {
         Opening?.Invoke(shard);
-        return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter), Branches));
+        return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System), Branches));
     }
 
     public void Dispose()
