@@ -6,7 +6,11 @@ namespace Grid.Client.Operations;
 /// <param name="Status">The rejection status, or null for a transport fault.</param>
 /// <param name="Message">The error message.</param>
 /// <param name="Fault">The transport's exception.</param>
-internal sealed record Trouble(BatchStatus? Status, string Message, Exception? Fault);
+internal sealed record Trouble(BatchStatus? Status, string Message, Exception? Fault)
+{
+    /// <summary>The reason for failing the calls that are pending when the client is disposed.</summary>
+    public static readonly Trouble ShuttingDown = new(BatchStatus.Unavailable, "the client is shutting down", null);
+}
 
 /// <summary>Creates the exceptions for operations that received no result.</summary>
 internal static class PipelineErrors

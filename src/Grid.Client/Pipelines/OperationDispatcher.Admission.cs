@@ -58,9 +58,11 @@ internal sealed partial class OperationDispatcher
     /// only adds latency. Traced calls are excluded so that their span is not current during the send, and queued calls because they are
     /// admitted under a lock.
     /// </summary>
-    public bool SendsInline(PendingOperation operation, int shard) =>
-        Volatile.Read(ref _outstanding) >> BytesBits == 1 && !CompletionRun.IsResumingSeveral
-        && Volatile.Read(ref _lineIsClosed) == 0 && operation.Span is null && Transport.CanSendInline(shard);
+    public bool SendsInline(PendingOperation operation, int shard) => IsOnlyOperation && operation.Span is null && Transport.CanSendInline(shard);
+
+    /// <summary>Whether the operation that is being started is the only one, and no other is about to follow on this thread.</summary>
+    public bool IsOnlyOperation =>
+        Volatile.Read(ref _outstanding) >> BytesBits == 1 && !CompletionRun.IsResumingSeveral && Volatile.Read(ref _lineIsClosed) == 0;
 
     /// <summary>Reserves capacity regardless of the limits, for parts of admitted calls and for shard-wide operations.</summary>
     public void ReserveMore(int operations, long bytes) => Interlocked.Add(ref _outstanding, Pack(operations, bytes));
@@ -328,8 +330,7 @@ internal sealed partial class OperationDispatcher
                 return;
             }
 
-            ShardPipeline[] pipelines = dispatcher._pipelines!;
-            dispatcher.PipelineOf(pipelines, operation, data.Key).Enqueue(operation, _index++, data);
+            dispatcher.Route(operation, _index++, data);
         }
 
         /// <summary>Completes the call after its last operation has been added.</summary>

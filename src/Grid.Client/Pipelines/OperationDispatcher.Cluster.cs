@@ -105,7 +105,7 @@ internal sealed partial class OperationDispatcher
             {
                 ClusterInfo info = await _source.GetAsync().ConfigureAwait(false);
                 Check(info);
-                Volatile.Write(ref _pipelines, MakePipelines(info));
+                Use(MakePipelines(info));
                 Admit();
                 _opened.TrySetResult();
                 return;
@@ -171,10 +171,10 @@ internal sealed partial class OperationDispatcher
             // New calls queue behind the operations that are being moved.
             Volatile.Write(ref _lineIsClosed, 1);
             ShardPipeline[] old = Shards;
-            ShardPipeline[] next = MakePipelines(info);
+            DirectReads next = MakePipelines(info);
             foreach (ShardPipeline pipeline in old)
-                pipeline.Leave(next, ref over);
-            Volatile.Write(ref _pipelines, next);
+                pipeline.Leave(next.Pipelines, ref over);
+            Use(next);
             Volatile.Write(ref _infoToCome, null);
         }
 
@@ -183,7 +183,7 @@ internal sealed partial class OperationDispatcher
     }
 
     /// <summary>Creates pipelines with a new client id and fresh numbers, since a new cluster has no session for this client.</summary>
-    private ShardPipeline[] MakePipelines(ClusterInfo info)
+    private DirectReads MakePipelines(ClusterInfo info)
     {
         ulong client;
         lock (_random)
@@ -196,7 +196,13 @@ internal sealed partial class OperationDispatcher
             pipelines[shard].Address = new BatchAddress(shard, info.ShardCount, client, _routing.Version);
         }
 
-        return pipelines;
+        return new DirectReads(this, pipelines);
+    }
+
+    private void Use(DirectReads shards)
+    {
+        Volatile.Write(ref _reads, shards);
+        Volatile.Write(ref _pipelines, shards.Pipelines);
     }
 
     private sealed class Opening(OperationDispatcher dispatcher) : IThreadPoolWorkItem

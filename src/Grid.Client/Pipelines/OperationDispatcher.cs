@@ -1,5 +1,6 @@
 using Grid.Client.Local;
 using Grid.Client.Operations;
+using Grid.Client.Routing;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
 using Grid.Transport;
@@ -20,6 +21,7 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
     private readonly ITimer _timer;
     private readonly Random _random;
     private ShardPipeline[]? _pipelines;
+    private DirectReads? _reads;
     private int _ticking;
     private bool _armed;
     private int _ticksIdle;
@@ -95,7 +97,7 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
         }
 
         BeginClock(operation);
-        PipelineOf(_pipelines!, operation, data.Key).Enqueue(operation, 0, data);
+        Route(operation, 0, data);
     }
 
     /// <summary>Starts an operation on a specific shard, regardless of its key.</summary>
@@ -137,6 +139,7 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
         Volatile.Write(ref _closed, true);
         await _timer.DisposeAsync().ConfigureAwait(false);
         CloseWaiting();
+        Volatile.Read(ref _reads)?.Tick(long.MaxValue);
         foreach (ShardPipeline pipeline in Volatile.Read(ref _pipelines) ?? [])
             pipeline.Close();
     }
@@ -149,6 +152,15 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
     {
         long units = Math.Clamp((now.ToUnixTimeSeconds() - ClientIdsBeginUnixSeconds) >> 7, 0, (1 << 25) - 1);
         return ((ulong)units << 39) | (ulong)random.NextInt64(1, 1L << 39);
+    }
+
+    /// <summary>Starts an admitted operation on the shard of its key.</summary>
+    private void Route(PendingOperation operation, int index, in Operation data)
+    {
+        DirectReads reads = Volatile.Read(ref _reads)!;
+        int shard = _routing.ShardOf(operation.Keyspace, data.Key, reads.Pipelines.Length);
+        if (!reads.TryStart(shard, operation, index, data))
+            reads.Pipelines[shard].Enqueue(operation, index, data);
     }
 
     private void BeginClock(PendingOperation operation)
@@ -173,6 +185,7 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
         long now = Clock.NowMs;
         TickWaiting(now);
         TickMisrouted(now);
+        Volatile.Read(ref _reads)?.Tick(now);
         foreach (ShardPipeline pipeline in Volatile.Read(ref _pipelines) ?? [])
             pipeline.Tick(now);
         MoveWhenSettled(now);

@@ -133,7 +133,9 @@ internal partial class ShardPipeline
     {
         batch.Users++;
         batch.IsAnswered = true;
+        _isLatestAnswered |= batch.Number == _next - 1;
         MarkDone(batch);
+        OpenGateIfIdle();
 
         // Early silo versions do not report a changed shard count, so check it after repeated rejections.
         if (_refusals > 1)

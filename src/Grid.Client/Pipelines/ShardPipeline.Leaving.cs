@@ -17,10 +17,13 @@ internal partial class ShardPipeline
     public void BeginLeaving()
     {
         lock (_gate)
+        {
             _isLeaving = true;
+            CloseGate();
+        }
     }
 
-    /// <summary>Returns whether every attempt in flight has completed or timed out.</summary>
+    /// <summary>Returns whether every attempt and direct read in flight has completed or timed out.</summary>
     public bool IsSettled(long now)
     {
         lock (_gate)
@@ -31,7 +34,7 @@ internal partial class ShardPipeline
                     return false;
             }
 
-            return true;
+            return !_awaitsDirectReads;
         }
     }
 

@@ -1,5 +1,4 @@
 using Grid.Client.Operations;
-using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
@@ -16,6 +15,7 @@ internal partial class ShardPipeline
         bool pump;
         lock (_gate)
         {
+            OpenGateIfIdle();
             if (_head is null && _low == _next && _aside.Count == 0)
                 return;
             if (_aside.Count > 0)
@@ -46,7 +46,7 @@ internal partial class ShardPipeline
         CompletionRun? over = null;
         lock (_gate)
         {
-            _trouble ??= new Trouble(BatchStatus.Unavailable, "the client is shutting down", null);
+            _trouble ??= Trouble.ShuttingDown;
             TickAside(long.MaxValue, ref over);
             ExpireWindow(long.MaxValue, ref over);
             ExpireQueue(long.MaxValue, ref over);

@@ -93,6 +93,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
             lock (_gate)
             {
                 hasLeft = _hasLeft;
+                CloseGate();
                 if (hasLeft || (_aside.Count > 0 && JoinsAside(operation, index, data, ref over)))
                 {
                     alone.Close();
@@ -111,6 +112,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
             lock (_gate)
             {
                 hasLeft = _hasLeft;
+                CloseGate();
                 if (!hasLeft && (_aside.Count == 0 || !JoinsAside(operation, index, data, ref over)))
                     AddToOpenBatch(operation, index, data, size);
                 pump = WantsPump();
@@ -209,7 +211,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
     /// <summary>Returns true if the caller must queue the pump after releasing the lock.</summary>
     private bool WantsPump()
     {
-        if (_pumping || _isLeaving || _resumeAtMs != 0 || _epochToCome != 0 || (!_resending && !MaySendNew()))
+        if (_pumping || _isLeaving || _awaitsDirectReads || _resumeAtMs != 0 || _epochToCome != 0 || (!_resending && !MaySendNew()))
             return false;
         _pumping = true;
         return true;
@@ -226,7 +228,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
 
     private Attempt? NextAttempt()
     {
-        if (_isLeaving || _resumeAtMs != 0 || _epochToCome != 0)
+        if (_isLeaving || _awaitsDirectReads || _resumeAtMs != 0 || _epochToCome != 0)
             return null;
         if (_resending && NextResend() is { } again)
             return MakeAttempt(again);
@@ -240,6 +242,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
             }
 
             batch.Number = _next++;
+            _isLatestAnswered = false;
             batch.NeedsSend = true;
             _window[batch.Number % _window.Length] = batch;
             _unanswered++;

@@ -266,7 +266,8 @@ internal sealed class FakeShard(int number, TimeProvider time)
         return result;
     }
 
-    private OperationResult Execute(in Operation operation)
+    /// <summary>Executes an operation regardless of any numbers.</summary>
+    public OperationResult Execute(in Operation operation)
     {
         string keyspace = Encoding.Latin1.GetString(operation.Keyspace);
         string key = keyspace + "/" + Encoding.Latin1.GetString(operation.Key);

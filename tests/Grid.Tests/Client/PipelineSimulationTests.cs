@@ -44,6 +44,19 @@ public sealed class PipelineSimulationTests
     }
 
     [Fact]
+    public void Direct_reads_keep_their_order_with_writes_when_they_are_declined_or_lost()
+    {
+        (int Served, int Declined) reads = default;
+        for (int seed = 0; seed < Seeds; seed++)
+        {
+            Assert.Null(Simulate((4 * seed) + 3, bundles: true, readsMostly: true, look: cluster =>
+                reads = (reads.Served + cluster.DirectReads.Served, reads.Declined + cluster.DirectReads.Declined)));
+        }
+
+        Assert.True(reads.Served > 20 * Seeds && reads.Declined > 2 * Seeds, $"{reads.Served} served, {reads.Declined} declined");
+    }
+
+    [Fact]
     public void A_client_that_repeats_what_may_have_been_applied_is_caught() =>
         Assert.True(IsCaught("applied twice", (d, s, n) => new ForgetfulPipeline(d, s, n)));
 
@@ -108,7 +121,8 @@ public sealed class PipelineSimulationTests
         Func<OperationDispatcher, PipelineSettings, int, ShardPipeline>? makePipeline = null,
         Action<FakeShard>? breakShard = null,
         bool bundles = false,
-        Action<SimulatedCluster>? look = null)
+        Action<SimulatedCluster>? look = null,
+        bool readsMostly = false)
     {
         Random dice = new(seed);
         SimulatedCluster cluster = new(seed, shards: bundles ? 4 : 2, options => Configure(options, dice), makePipeline, bundles ? dice.Next(1, 4) : 0);
@@ -121,13 +135,14 @@ public sealed class PipelineSimulationTests
         cluster.IsDirect = seed % 4 >= 2;
         cluster.DelayMaxMs = dice.Next(1, 40);
         cluster.Misfortunes = new Misfortunes(Some(dice), Some(dice), Some(dice), Some(dice) / 2, Some(dice));
+        cluster.DeclinedReads = seed % 3 * 0.1;
         Trouble(cluster, dice);
         Workload workload = new(cluster, dice);
         for (int i = 0; i < Operations; i++)
         {
-            workload.StartOne();
+            workload.StartOne(readsMostly);
             if (dice.Next(3) == 0)
-                cluster.Run(dice.Next(12));
+                cluster.Run(dice.Next(readsMostly ? 120 : 12));
         }
 
         cluster.Run(8_000);
@@ -214,14 +229,14 @@ public sealed class PipelineSimulationTests
         private readonly IKeyspace _keyspace = cluster.Grid.GetKeyspace("k");
         private readonly List<Started> _started = [];
 
-        public void StartOne()
+        public void StartOne(bool readsMostly)
         {
             CallOptions options = new() { Timeout = TimeSpan.FromMilliseconds(dice.Next(30, 3000)) };
             CancellationTokenSource? cancel = dice.Next(12) == 0 ? new() : null;
             CancellationToken token = cancel?.Token ?? default;
             if (cancel is not null)
                 cluster.After(dice.Next(300), cancel.Cancel);
-            switch (dice.Next(10))
+            switch (readsMostly && dice.Next(3) > 0 ? 5 : dice.Next(10))
             {
                 case < 5:
                     Started set = Add(isWrite: true);

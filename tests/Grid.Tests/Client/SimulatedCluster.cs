@@ -3,6 +3,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Local;
 using Grid.Client.Pipelines;
+using Grid.Client.Routing;
 using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -79,6 +80,12 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
     /// <summary>Whether the client has direct connections and sends inline. A reply may then arrive before its call is awaited.</summary>
     public bool IsDirect { get; set; }
+
+    /// <summary>The probability that a direct read is declined.</summary>
+    public double DeclinedReads { get; set; }
+
+    /// <summary>The number of direct reads that arrived.</summary>
+    public (int Served, int Declined) DirectReads { get; private set; }
 
     /// <summary>The number of calls made.</summary>
     public int Calls { get; private set; }
@@ -199,6 +206,22 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
             if (shard < Shards.Length && told is null or BatchStatus.Ok or BatchStatus.Indeterminate)
                 Shards[shard].Handle(bytes, Time.NowMs, static reply => reply.Release());
         });
+    }
+
+    /// <summary>Answers a request with direct reads.</summary>
+    public PooledBuffer ReadDirectly(ReadOnlySpan<byte> request)
+    {
+        PooledBuffer reply = PooledBuffer.Rent(256);
+        for (DirectReadReader reads = new(request); reads.MoveNext();)
+        {
+            FakeShard shard = Shards[ShardHash.Shard(reads.Key, Shards.Length)];
+            bool declines = shard.Refusing != Refusing.Nothing || Random.NextDouble() < DeclinedReads;
+            DirectReads = (DirectReads.Served + (declines ? 0 : 1), DirectReads.Declined + (declines ? 1 : 0));
+            Operation read = new() { Kind = reads.Kind, Keyspace = reads.Keyspace, Key = reads.Key };
+            (declines ? new OperationResult { Status = DirectReadReader.Declined } : shard.Execute(read)).Write(reply);
+        }
+
+        return reply;
     }
 
     private FakeShard[] MakeShards(int count, long lineage) =>

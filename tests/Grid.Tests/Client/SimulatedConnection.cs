@@ -26,7 +26,10 @@ internal sealed class SimulatedConnection
         {
             countBatch();
             Execute(id, request);
-        });
+        })
+        {
+            HandleReads = (silo, id, request) => silo.Answer(id, cluster.ReadDirectly(request)),
+        };
         _ = _silo.RunAsync();
         Client = new RequestConnection(new DuplexPipe(_replies.Output, _requests), cluster, cluster.Time);
         Client.Start();

@@ -52,8 +52,9 @@ internal sealed class SimulatedFronts
                 _routes[i] = new SiloRoute(() => _connections[silo], new BundleChannel(new Front(this), _cluster, _maxInFlight, _cluster, _clock));
         }
 
-        Transport.Routes = [.. _cluster.Shards.Select((_, shard) =>
+        SiloRoute?[] routes = [.. _cluster.Shards.Select((_, shard) =>
             _cluster.Random.Next(5) == 0 ? null : _routes[(shard + (_cluster.Random.Next(4) == 0 ? 1 : 0)) % _routes.Length])];
+        (Transport.Routes, Transport.PrimaryRoutes) = (routes, routes);
         _cluster.After(300 + _cluster.Random.Next(700), Look);
     }
 

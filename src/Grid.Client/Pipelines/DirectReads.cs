@@ -1,0 +1,87 @@
+using Grid.Client.Operations;
+using Grid.Formats.Operations;
+using Grid.Transport.Connections;
+
+namespace Grid.Client.Pipelines;
+
+/// <summary>
+/// Sends gets and peeks to the silos of their primaries without batches, numbers or sessions. Reads of all shards on a silo share one
+/// <see cref="ReadLane"/>, so their cost does not depend on the number of shards.
+/// </summary>
+/// <remarks>
+/// Thread-safe. A read uses its shard's pipeline instead if that has other operations (<see cref="ReadGates"/>), if there is no direct
+/// connection, or if it is traced, because spans belong to batches.
+/// </remarks>
+internal sealed class DirectReads
+{
+    private readonly Lock _lock = new();
+    private readonly OperationDispatcher _dispatcher;
+    private ReadLane[] _lanes = [];
+    private int _lastLane;
+
+    public DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines)
+    {
+        _dispatcher = dispatcher;
+        Pipelines = pipelines;
+        Gates = new ReadGates(pipelines.Length);
+        foreach (ShardPipeline pipeline in pipelines)
+            pipeline.Gates = Gates;
+    }
+
+    /// <summary>The pipeline of each shard.</summary>
+    public ShardPipeline[] Pipelines { get; }
+
+    public ReadGates Gates { get; }
+
+    /// <summary>Starts an operation whose capacity is reserved. Returns false if it must use the shard's pipeline.</summary>
+    public bool TryStart(int shard, PendingOperation operation, int index, in Operation data)
+    {
+        if (data.Kind is not (OperationKind.Get or OperationKind.Peek) || operation.Span is not null || Gates.IsClosed(shard))
+            return false;
+        if (_dispatcher.Transport.FindConnection(shard) is not { } connection)
+            return false;
+        ReadLane lane = LaneOf(connection);
+        if (!Gates.TryEnter(shard, lane.Id))
+            return false;
+        lane.Add(new DirectRead(operation, index, shard), data);
+        return true;
+    }
+
+    /// <summary>Fails the reads that have timed out, and forgets the lanes of closed connections.</summary>
+    public void Tick(long now)
+    {
+        foreach (ReadLane lane in Volatile.Read(ref _lanes))
+        {
+            lane.Expire(now);
+            if (!lane.Connection.IsClosed)
+                continue;
+
+            // A closed connection fails its requests, so the lane's reads need no timeout.
+            lock (_lock)
+                Volatile.Write(ref _lanes, Array.FindAll(_lanes, other => other != lane));
+        }
+    }
+
+    private ReadLane LaneOf(RequestConnection connection) => Find(connection) ?? AddLane(connection);
+
+    private ReadLane? Find(RequestConnection connection)
+    {
+        foreach (ReadLane lane in Volatile.Read(ref _lanes))
+        {
+            if (lane.Connection == connection)
+                return lane;
+        }
+
+        return null;
+    }
+
+    private ReadLane AddLane(RequestConnection connection)
+    {
+        lock (_lock)
+        {
+            if (Find(connection) is not { } lane)
+                Volatile.Write(ref _lanes, [.. _lanes, lane = new ReadLane(_dispatcher, this, connection, ++_lastLane)]);
+            return lane;
+        }
+    }
+}
