@@ -253,6 +253,7 @@ public sealed partial class GridOptions
         DualChannel = DualChannel,
         Transport = SyncTransport,
         SavedSnapshotMs = SavedSnapshotMs,
+        ClosesCompleteWindow = true,
         BacklogBytesMax = BacklogBytes,
         BacklogMsMax = BacklogMsMax,
         SyncPinBytes = SyncPinBytes,

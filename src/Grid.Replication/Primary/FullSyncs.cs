@@ -13,6 +13,9 @@ internal interface IFullSyncLinks
     /// <summary>Announces the snapshot on the replica's command stream, before any of its data is sent.</summary>
     void Announce(PrimaryLink link, SyncAnnouncement announcement, Instant now);
 
+    /// <summary>Gets whether every silo that should hold a replica has a link.</summary>
+    bool AreAllLinked { get; }
+
     /// <summary>Sends the mutations that the link has not been sent yet.</summary>
     void SendMutations(PrimaryLink link, Instant now);
 }
@@ -83,14 +86,15 @@ internal sealed partial class FullSyncs(ShardCopy copy, LinkTable links, IEntrop
         ReleasePlaceWhenIdle();
     }
 
-    /// <summary>Serves the waiting replicas once the window has elapsed or the cohort is full.</summary>
+    /// <summary>Serves the waiting replicas once the window has elapsed or no other replica can join the cohort.</summary>
     public void CloseWindowWhenDue(Instant now)
     {
         GiveUpWhenTooLarge(now);
         if (_windowClosesAtMs == long.MaxValue || IsBusy())
             return;
         List<PrimaryLink> waiting = [.. links.Where(link => link.Phase == LinkPhase.Waiting).OrderBy(link => link.EnteredWindow)];
-        bool full = Options.MaxCohort > 0 && waiting.Count >= Options.MaxCohort;
+        bool isComplete = Options.ClosesCompleteWindow && waiting.Count == links.Count() && primary.AreAllLinked;
+        bool full = isComplete || (Options.MaxCohort > 0 && waiting.Count >= Options.MaxCohort);
         if (waiting.Count == 0)
             CloseWindow(long.MaxValue);
         else if ((full || now.MonotonicMs >= _windowClosesAtMs) && HasPlace())

@@ -101,6 +101,9 @@ public sealed record PrimaryOptions
     /// </summary>
     public int SavedSnapshotMs { get; init; } = 10_000;
 
+    /// <summary>Whether a sync window closes as soon as all of the shard's replicas are waiting, since no other could join.</summary>
+    internal bool ClosesCompleteWindow { get; init; }
+
     /// <summary>The size in bytes of the backlog that is kept for partial resyncs.</summary>
     public long BacklogBytesMax { get; init; } = 16L << 20;
 

@@ -67,6 +67,8 @@ public sealed partial class ShardPrimary : IFullSyncLinks
             _fullSyncs.Suspect(snapshotId, _copy.Name.Silo, reason);
     }
 
+    bool IFullSyncLinks.AreAllLinked => _targets.AreAllLinked(_inSync.Alive, Record, _term.Options.Replicas);
+
     void IFullSyncLinks.End(PrimaryLink link, LinkEndReason why, string details, Instant now) => EndLink(link, why, details, now);
 
     void IFullSyncLinks.Announce(PrimaryLink link, SyncAnnouncement announcement, Instant now) =>

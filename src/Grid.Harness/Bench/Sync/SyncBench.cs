@@ -58,7 +58,8 @@ internal sealed class SyncBench
             _progress($"grid: {_options.Records:N0} records, {_dataBytes:N0} bytes, loaded in {loadSeconds:0.0} s");
             await UntilAsync(cluster, static status => status.Shards.All(static shard => shard.Primary is not null && shard.InSync.Count == 1), "every shard has a primary and no replica", cancellation);
             using SyncForeground foreground = new(_options.Data, _options.Records, _options.Foreground, async (key, value) => await keyspace.SetAsync(key.Span, value.Span));
-            SyncBenchRound round = new(_options, cluster, primary, foreground, _progress);
+            int shards = (await cluster.Operator.GetStatusAsync().WaitAsync(cancellation)).Shards.Count;
+            SyncBenchRound round = new(_options, cluster, primary, shards, foreground, _progress);
             await using ReplicaSilos replicas = new();
             await round.StartReplicasAsync(() => replicas.StartAsync(_options.Replicas, index => StartReplicaAsync(index, cancellation)), cancellation);
             AnsweringProcess replica = replicas.First;

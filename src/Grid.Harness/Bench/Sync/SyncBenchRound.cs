@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json;
 using Grid.Client.Contracts.Operator;
 using Grid.Harness.Processes;
@@ -7,11 +8,9 @@ using Grid.Server;
 namespace Grid.Harness.Bench.Sync;
 
 /// <summary>Triggers a full sync, by starting the replica silo or by dropping its replicas, and measures it.</summary>
-internal sealed class SyncBenchRound(SyncBenchOptions options, HarnessClient cluster, AnsweringProcess primary, SyncForeground foreground, Action<string> progress)
+internal sealed class SyncBenchRound(
+    SyncBenchOptions options, HarnessClient cluster, AnsweringProcess primary, int shards, SyncForeground foreground, Action<string> progress)
 {
-    private const int FewShards = 8;
-    private static readonly TimeSpan SeldomPause = TimeSpan.FromMilliseconds(50);
-
     private ForegroundLatency? _before;
     private long _began;
 
@@ -52,12 +51,12 @@ internal sealed class SyncBenchRound(SyncBenchOptions options, HarnessClient clu
     /// <summary>Waits until every shard has a complete, in-sync replica.</summary>
     public async Task<SyncRound> WaitAsync(AnsweringProcess replica, CancellationToken cancellation)
     {
-        // Status requests cost both silos CPU time, so poll slowly until few shards are left.
-        while ((await cluster.Operator.GetStatusAsync().WaitAsync(cancellation)).Shards.Count(shard => !IsInSync(shard)) is var left and > 0)
+        // A status request costs the silos a lot of CPU time, so it only confirms the end.
+        while (await CountMissingAsync(replica, cancellation) is var left and > 0)
         {
             if (Stopwatch.GetElapsedTime(_began) > SyncBench.SyncLimit)
                 throw new CommandException(ExitCode.Failed, $"{left} shards still have no in-sync replica after {SyncBench.SyncLimit.TotalMinutes} minutes.");
-            await Task.Delay(left > FewShards ? SeldomPause : SyncBench.StatusPause, cancellation);
+            await Task.Delay(SyncBench.StatusPause, cancellation);
         }
 
         double seconds = Stopwatch.GetElapsedTime(_began).TotalSeconds;
@@ -65,6 +64,14 @@ internal sealed class SyncBenchRound(SyncBenchOptions options, HarnessClient clu
         SyncRound round = new(seconds, _before!, during, await AskAsync(primary, SyncBenchSilo.ReportQuestion, cancellation), await AskAsync(replica, SyncBenchSilo.ReportQuestion, cancellation));
         progress($"grid: synced in {round.Seconds:0.00} s; write p99 {round.Before.P99Ms:0.00} ms before, {round.During.P99Ms:0.00} ms during, max {round.During.MaxMs:0.0} ms");
         return round;
+    }
+
+    private async Task<int> CountMissingAsync(AnsweringProcess replica, CancellationToken cancellation)
+    {
+        int loaded = int.Parse(await replica.AskAsync(SyncBenchSilo.CopiesQuestion, cancellation), CultureInfo.InvariantCulture);
+        return loaded < shards
+            ? shards - loaded
+            : (await cluster.Operator.GetStatusAsync().WaitAsync(cancellation)).Shards.Count(shard => !IsInSync(shard));
     }
 
     /// <summary>

@@ -23,6 +23,9 @@ internal static class SyncBenchSilo
     /// <summary>The request for a <see cref="SyncSiloReport"/>.</summary>
     public const string ReportQuestion = "report";
 
+    /// <summary>The request for the number of complete copies.</summary>
+    public const string CopiesQuestion = "copies";
+
     /// <summary>Starts a silo process.</summary>
     /// <param name="name">The silo's name.</param>
     /// <param name="address">The address to listen on.</param>
@@ -70,6 +73,8 @@ internal static class SyncBenchSilo
 
     private static string Answer(SyncSiloMeter meter, string question)
     {
+        if (question == CopiesQuestion)
+            return meter.CompleteCopies.ToString(CultureInfo.InvariantCulture);
         if (question == BeginQuestion)
             meter.Begin();
         else

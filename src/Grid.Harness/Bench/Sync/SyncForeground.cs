@@ -19,12 +19,15 @@ internal sealed class SyncForeground : IDisposable
 {
     private const int OutstandingMax = 20_000;
 
+    /// <summary>The values are generated in advance, because that would take a tenth of a core from the servers.</summary>
+    private const int DistinctValues = 1024;
+
     private readonly DataSet _set;
     private readonly long _records;
     private readonly int _perSecond;
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>, ValueTask> _write;
     private readonly byte[] _key = new byte[DataSet.KeyBytes];
-    private readonly byte[] _value = new byte[DataSet.ValueBytesMax];
+    private readonly byte[][] _values;
     private readonly Lock _gate = new();
     private readonly Thread _thread;
     private LatencyHistogram _latencies = new();
@@ -45,6 +48,8 @@ internal sealed class SyncForeground : IDisposable
         _records = records;
         _perSecond = perSecond;
         _write = write;
+        byte[] value = new byte[DataSet.ValueBytesMax];
+        _values = [.. Enumerable.Range(0, DistinctValues).Select(_ => value[..set.WriteValue(NextRecord(), value)])];
         _thread = new Thread(Run) { IsBackground = true, Name = "bench foreground" };
         _thread.Start();
     }
@@ -85,13 +90,15 @@ internal sealed class SyncForeground : IDisposable
         }
     }
 
+    private long NextRecord() => (long)(_random.Next() % (ulong)_records);
+
     private void WriteOne()
     {
-        _set.WriteKey((long)(_random.Next() % (ulong)_records), _key);
-        int length = _set.WriteValue((long)(_random.Next() % (ulong)_records), _value);
+        _set.WriteKey(NextRecord(), _key);
+        byte[] value = _values[_random.Next() % DistinctValues];
         Interlocked.Increment(ref _outstanding);
         long began = Stopwatch.GetTimestamp();
-        _ = MeasureAsync(_write(_key, _value.AsMemory(0, length)), began);
+        _ = MeasureAsync(_write(_key, value), began);
     }
 
     private async Task MeasureAsync(ValueTask write, long began)

@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime;
+using Grid.Replication.Copies;
 using Grid.Silo;
+using Grid.Silo.Copies;
 using Grid.Silo.Snapshots;
 using Grid.Storage;
 using Grid.Streams;
@@ -12,10 +14,11 @@ namespace Grid.Harness.Bench.Sync;
 /// <summary>Samples the memory of this process and counts its full sync traffic.</summary>
 internal sealed class SyncSiloMeter : IDisposable
 {
-    private static readonly TimeSpan SampleEvery = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan SampleEvery = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan CountLimit = TimeSpan.FromSeconds(20);
 
     private readonly PagePool _pages;
+    private readonly CopyHost _copies;
     private readonly SyncSlots _syncs;
     private readonly IGridStreamControl _streams;
     private readonly IClusterMembershipService _membership;
@@ -37,6 +40,7 @@ internal sealed class SyncSiloMeter : IDisposable
     public SyncSiloMeter(IServiceProvider silo)
     {
         _pages = silo.GetRequiredService<PagePool>();
+        _copies = silo.GetRequiredService<CopyHost>();
         _syncs = silo.GetRequiredService<SyncSlots>();
         _streams = silo.GetRequiredKeyedService<IGridStreamControl>(GridConstants.StreamProvider);
         _membership = silo.GetRequiredService<IClusterMembershipService>();
@@ -52,6 +56,9 @@ internal sealed class SyncSiloMeter : IDisposable
         _sampler = new Thread(SampleUntilStopped) { IsBackground = true, Name = "bench memory" };
         _sampler.Start();
     }
+
+    /// <summary>The number of complete copies on this silo.</summary>
+    public int CompleteCopies => _copies.All.Count(static hosted => hosted.Copy.State == CopyState.Complete);
 
     /// <summary>Starts a new measurement.</summary>
     public void Begin()
