@@ -16,8 +16,8 @@ namespace Grid.Silo.Shards;
 /// <param name="turns">The grain's turns.</param>
 /// <param name="records">The store.</param>
 /// <param name="etag">The record's ETag at the start of the term.</param>
-/// <param name="reports">Receives store failures.</param>/// <param name="time">The clock.</param>
-
+/// <param name="reports">Receives store failures.</param>
+/// <param name="time">The clock.</param>
 internal sealed class PrimaryRecord(
     ShardPrimary primary, IPrimaryTurns turns, ShardRecordStore records, string? etag, PrimaryReports reports, TimeProvider time)
 {

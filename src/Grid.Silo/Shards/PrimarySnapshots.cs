@@ -16,8 +16,8 @@ namespace Grid.Silo.Shards;
 /// <param name="streams">The streams that carry the snapshots.</param>
 /// <param name="syncs">The services shared by all syncs on the silo.</param>
 /// <param name="settings">The settings.</param>
-/// <param name="reports">Receives the outcomes.</param>/// <param name="time">The clock.</param>
-
+/// <param name="reports">Receives the outcomes.</param>
+/// <param name="time">The clock.</param>
 internal sealed class PrimarySnapshots(
     int shard,
     ShardPrimary primary,

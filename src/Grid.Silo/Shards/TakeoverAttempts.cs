@@ -15,16 +15,16 @@ namespace Grid.Silo.Shards;
 /// <param name="reports">Receives the outcomes.</param>
 /// <param name="beginTerm">Makes a taken copy the primary. Returns false if the copy has a new owner.</param>
 /// <param name="moveOn">Ends the activation and forwards its pending calls to the right silo.</param>
-/// <param name="siloEnds">Canceled when attempts must stop.</param>/// <param name="time">The clock.</param>
-
+/// <param name="time">The clock.</param>
+/// <param name="siloEnds">Canceled when attempts must stop.</param>
 internal sealed class TakeoverAttempts(
     int shard,
     CopyTakeover takeover,
     PrimaryReports reports,
     Func<TakenCopy, bool> beginTerm,
     Action moveOn,
-    CancellationToken siloEnds,
-    TimeProvider time)
+    TimeProvider time,
+    CancellationToken siloEnds)
 {
     private const int RetryPauseMs = 200;
 

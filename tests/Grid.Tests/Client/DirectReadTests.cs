@@ -13,7 +13,7 @@ using Xunit;
 namespace Grid.Tests.Client;
 
 /// <summary>The client's direct reads, against a silo that answers only when a test tells it to.</summary>
-public sealed class DirectReadTests
+public sealed class DirectReadTests : IDisposable
 {
     private readonly StepQueue _work = new();
     private readonly VirtualTime _time = new();
@@ -40,6 +40,8 @@ public sealed class DirectReadTests
         _keyspace = new GridClient(_dispatcher, new SimulatedCluster.FailingSerializer()).GetKeyspace("k");
         Assert.True(Set("old").IsCompletedSuccessfully);
     }
+
+    public void Dispose() => _dispatcher.Dispose();
 
     [Fact]
     public void The_layout_is_stable()

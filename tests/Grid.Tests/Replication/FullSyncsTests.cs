@@ -25,6 +25,29 @@ public sealed class FullSyncsTests
     }
 
     [Fact]
+    public void The_window_closes_early_only_when_no_other_replica_can_join()
+    {
+        SyncStage stage = new(Options with { ClosesCompleteWindow = true });
+        stage.Enter("b");
+        stage.Pass(1);
+        Assert.Empty(stage.Take());
+
+        PrimaryLink online = SyncStage.Link("c");
+        online.Phase = LinkPhase.Online;
+        stage.Links.Add(online);
+        stage.AreAllLinked = true;
+        stage.Pass(1);
+        Assert.Empty(stage.Take());
+
+        stage.Links.Remove("c");
+        stage.Enter("c");
+        stage.Pass(1);
+        Assert.Equal(["RequestSync"], stage.Take());
+        stage.Syncs.OnPermitted(1, stage.Now);
+        Assert.Equal(["Announce b", "Announce c", "BeginSnapshot"], stage.Take());
+    }
+
+    [Fact]
     public void The_permit_is_released_when_it_is_no_longer_needed()
     {
         SyncStage stage = Begun(Options);

@@ -29,6 +29,21 @@ public sealed class ReplicaFollowTests
     }
 
     [Fact]
+    public void Committed_mutations_are_applied_in_groups_and_the_rest_on_the_next_tick()
+    {
+        ReplicaRig rig = new ReplicaRig(new ReplicaOptions { MinAppliedTogether = 3 }).Attach();
+        rig.Load(snapshot: 5, baseOffset: 3);
+        rig.Mutations(4, 3, committed: 5);
+        Assert.Equal((6, 3), (rig.Acknowledgements[^1].Offset, rig.Acknowledgements[^1].Applied));
+        rig.Mutations(7, 1, committed: 6);
+        Assert.Equal((7, 6), (rig.Acknowledgements[^1].Offset, rig.Acknowledgements[^1].Applied));
+        rig.Mutations(8, 1, committed: 7);
+        Assert.Null(rig.Value("k7"));
+        rig.Wait(50);
+        Assert.Equal(("v", null), (rig.Value("k7"), rig.Value("k8")));
+    }
+
+    [Fact]
     public void A_repeated_item_is_dropped()
     {
         _rig.Mutations(4, 1);

@@ -192,6 +192,7 @@ internal sealed record SimPlan
                 ReplicaTimeoutMs = timeout,
                 HeartbeatMs = timeout / 5,
                 SyncWindowMs = random.Between(20, 250),
+                ClosesCompleteWindow = timeout % 2 == 0,
                 MaxCohort = random.Chance(0.7) ? 0 : random.Between(1, 2),
                 Compress = random.Chance(0.8),
                 BacklogBytesMax = tight ? 16 << 10 : 1 << 20,

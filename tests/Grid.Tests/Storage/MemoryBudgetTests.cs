@@ -1,5 +1,6 @@
 using CsCheck;
 using Grid.Storage;
+using Grid.Storage.Pages;
 using Xunit;
 
 namespace Grid.Tests.Storage;
@@ -75,6 +76,28 @@ public sealed class MemoryBudgetTests
             Fill(pool, page, 9);
         Assert.All(kept, page => Assert.True(Is(pool, page, 7)));
         Assert.All(again, page => Assert.True(Is(pool, page, 9)));
+    }
+
+    [Fact]
+    public void Used_pages_move_to_huge_pages_once_and_keep_their_contents()
+    {
+        PagePool pool = new();
+        List<ulong> pages = [];
+        Use(HugePages.PageBytes / 4);
+        Assert.Equal(0, pool.UseHugePages());
+        Use(HugePages.PageBytes);
+        Assert.Equal(HugePages.PageBytes / 4 * 5, pool.UseHugePages());
+        Assert.Equal(0, pool.UseHugePages());
+        Assert.All(pages, page => Assert.True(Is(pool, page, 7)));
+
+        void Use(int bytes)
+        {
+            for (int i = 0; i < bytes >> PagePool.LargestPageLog2; i++)
+            {
+                pages.Add(pool.Rent(PagePool.LargestPageLog2));
+                Fill(pool, pages[^1], 7);
+            }
+        }
     }
 
     private static unsafe void Fill(PagePool pool, ulong page, byte value) => new Span<byte>(pool.At(page), 1 << PagePool.LargestPageLog2).Fill(value);

@@ -25,6 +25,9 @@ internal sealed partial class PeerHeartbeat(
     private readonly SilenceClock _silence = new();
     private readonly ConcurrentDictionary<string, Contact> _last = new(StringComparer.Ordinal);
 
+    /// <summary>Raised after a heartbeat to a silo that has just joined, which may restore the majority. Must not block.</summary>
+    public event Action? NewSiloContacted;
+
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
@@ -44,7 +47,31 @@ internal sealed partial class PeerHeartbeat(
     public bool IsResponsive(string silo) =>
         time.NowMs - LastOf(silo).AnsweredAtMs < Period.TotalMilliseconds + settings.Current.ProbeTimeoutMs;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, SendRoundsAsync, ContactNewSilosAsync);
+
+    /// <summary>
+    /// Contacts a silo as soon as it joins. It counts toward the size of the cluster from then on, so waiting for the next round could
+    /// leave this silo without a majority, and its primaries without a lease, until then.
+    /// </summary>
+    private async Task ContactNewSilosAsync(CancellationToken stopping)
+    {
+        IReadOnlyList<string> known = [];
+        await foreach (ClusterMembershipSnapshot _ in membership.Updates.WithCancellation(stopping))
+        {
+            IReadOnlyList<string> joined = membership.Current.Joined;
+            foreach (string silo in joined.Except(known).Where(silo => silo != membership.Local))
+                ContactAsync(silo).Ignore();
+            known = joined;
+        }
+
+        async Task ContactAsync(string silo)
+        {
+            await AskAsync(silo, stopping).ConfigureAwait(false);
+            NewSiloContacted?.Invoke();
+        }
+    }
+
+    private async Task SendRoundsAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         membership.SiloResumed += _silence.Reset;

@@ -26,6 +26,8 @@ internal sealed class SyncStage : IFullSyncLinks
     /// <summary>The names of the recorded effects.</summary>
     public List<string> Said { get; } = [];
 
+    public bool AreAllLinked { get; set; }
+
     public Instant Now => new(_ms, _ms);
 
     /// <summary>Returns the link of a replica that attached with an empty copy.</summary>

@@ -1,0 +1,56 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Reflection;
+using Grid.Silo;
+using Grid.Silo.Contracts;
+using Grid.Silo.Membership;
+using Grid.Silo.Membership.Peers;
+using Grid.Silo.Services;
+using Grid.Silo.Time;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Grid.Tests.Silo;
+
+/// <summary>Checks when a silo contacts its peers. The clock stands still, so no periodic heartbeat is due.</summary>
+public sealed class PeerHeartbeatTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_silo_regains_its_majority_as_soon_as_a_second_silo_joins()
+    {
+        FakeSilo local = new();
+        FakeMembership members = new();
+        members.Set(local.SiloAddress, SiloStatus.Active);
+        FakeTimeProvider time = new();
+        GridSettings settings = new(Options.Create(new GridOptions()));
+        SiloMembership membership = new(members, local);
+        using PeerHeartbeat heartbeat = new(new AnsweringSilos(), membership, members, settings, time, NullLogger<PeerHeartbeat>.Instance);
+        TaskCompletionSource contacted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        heartbeat.NewSiloContacted += contacted.SetResult;
+        SiloLifecycleSubject lifecycle = new(NullLogger<SiloLifecycleSubject>.Instance);
+        heartbeat.Participate(lifecycle);
+
+        members.Set(SiloAddress.New(new IPEndPoint(IPAddress.Loopback, 2), 1), SiloStatus.Active);
+        Assert.True(heartbeat.MajorityAtMs(time.NowMs) < time.NowMs);
+        await lifecycle.OnStart(Token);
+        members.Publish();
+        await contacted.Task.WaitAsync(TimeSpan.FromMinutes(2), Token);
+        Assert.Equal(time.NowMs, heartbeat.MajorityAtMs(time.NowMs));
+        await lifecycle.OnStop(Token);
+    }
+
+    private sealed class AnsweringSilos : IGridSiloServiceClient
+    {
+        public IGridSiloService At(SiloAddress silo) => DispatchProxy.Create<IGridSiloService, AnsweringSilo>();
+    }
+
+    [SuppressMessage("Performance", "CA1852", Justification = "A proxy is derived from it at run time.")]
+    private class AnsweringSilo : DispatchProxy
+    {
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => new ValueTask<MembershipVersion>(default(MembershipVersion));
+    }
+}
