@@ -52,6 +52,7 @@ public sealed class MistakeTests(ITestOutputHelper output)
         [nameof(Mistake.TakesOlderAttach)] = 19,
         [nameof(Mistake.TrustsAnyHeartbeat)] = 10,
         [nameof(Mistake.TrustsOffsetAlone)] = 9,
+        [nameof(Mistake.VouchesForNewMember)] = 158,
         [nameof(RuntimeBug.AdoptsAnyCopy)] = 8,
         [nameof(RuntimeBug.AdoptsLoadingCopy)] = 15,
         [nameof(RuntimeBug.ClockStandsStill)] = 49,

@@ -40,6 +40,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     {
         if (request.Kind == FrameKind.Reads)
         {
+            _batchesInRead++;
             Read(request);
             return;
         }
@@ -63,7 +64,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
         _batchesInRead = 0;
     }
 
-    /// <summary>Called after all batches of one read have been executed or queued.</summary>
+    /// <summary>Called after the batches of one read have been executed or queued. A request with direct reads counts as a batch.</summary>
     protected virtual void OnBatchesRead(int batches) => front.EndRead(batches);
 
     /// <summary>Answers a request with direct reads.</summary>

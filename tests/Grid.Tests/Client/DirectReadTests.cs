@@ -13,7 +13,7 @@ using Xunit;
 namespace Grid.Tests.Client;
 
 /// <summary>The client's direct reads, against a silo that answers only when a test tells it to.</summary>
-public sealed class DirectReadTests : IDisposable
+public sealed class DirectReadTests : IAsyncDisposable
 {
     private readonly StepQueue _work = new();
     private readonly VirtualTime _time = new();
@@ -41,7 +41,7 @@ public sealed class DirectReadTests : IDisposable
         Assert.True(Set("old").IsCompletedSuccessfully);
     }
 
-    public void Dispose() => _dispatcher.Dispose();
+    public ValueTask DisposeAsync() => _dispatcher.DisposeAsync();
 
     [Fact]
     public void The_layout_is_stable()

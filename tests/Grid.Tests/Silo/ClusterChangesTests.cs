@@ -43,7 +43,7 @@ public sealed class ClusterChangesTests : IDisposable
         CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()), TimeProvider.System);
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
         _book = new SiloBook(null!, membership, _host, _role, settings, stalls, awaited, disk, Options.Create(new GridZoneOptions()), NullLogger<SiloBook>.Instance, TimeProvider.System);
-        _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
+        _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, null!, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
         _changes = new ClusterChanges(membership, _heartbeat, _book, awaited, _role, settings, TimeProvider.System);
         _primary = new PrimaryRig(copy: PrimaryRig.NewCopy(_host.Silo)).Core;
     }

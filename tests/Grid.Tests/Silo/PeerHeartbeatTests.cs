@@ -3,6 +3,7 @@ using System.Net;
 using System.Reflection;
 using Grid.Silo;
 using Grid.Silo.Contracts;
+using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Services;
@@ -20,7 +21,7 @@ public sealed class PeerHeartbeatTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_silo_regains_its_majority_as_soon_as_a_second_silo_joins()
+    public async Task A_silo_regains_its_majority_and_wakes_its_copies_as_soon_as_a_second_silo_joins()
     {
         FakeSilo local = new();
         FakeMembership members = new();
@@ -28,9 +29,11 @@ public sealed class PeerHeartbeatTests
         FakeTimeProvider time = new();
         GridSettings settings = new(Options.Create(new GridOptions()));
         SiloMembership membership = new(members, local);
-        using PeerHeartbeat heartbeat = new(new AnsweringSilos(), membership, members, settings, time, NullLogger<PeerHeartbeat>.Instance);
-        TaskCompletionSource contacted = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        heartbeat.NewSiloContacted += contacted.SetResult;
+        using CopyClock copies = new(time, NullLogger<CopyClock>.Instance);
+        using PeerHeartbeat heartbeat = new(
+            new AnsweringSilos(), membership, members, settings, copies, time, NullLogger<PeerHeartbeat>.Instance);
+        TaskCompletionSource woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CopyWaker copy = copies.Wake(TaskScheduler.Default, woken.SetResult);
         SiloLifecycleSubject lifecycle = new(NullLogger<SiloLifecycleSubject>.Instance);
         heartbeat.Participate(lifecycle);
 
@@ -38,7 +41,7 @@ public sealed class PeerHeartbeatTests
         Assert.True(heartbeat.MajorityAtMs(time.NowMs) < time.NowMs);
         await lifecycle.OnStart(Token);
         members.Publish();
-        await contacted.Task.WaitAsync(TimeSpan.FromMinutes(2), Token);
+        await woken.Task.WaitAsync(TimeSpan.FromMinutes(2), Token);
         Assert.Equal(time.NowMs, heartbeat.MajorityAtMs(time.NowMs));
         await lifecycle.OnStop(Token);
     }

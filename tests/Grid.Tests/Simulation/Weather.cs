@@ -141,6 +141,7 @@ internal static class Weather
         (["RemembersWithoutBound"], plan => Repeats(plan) with { Clients = 4, Primary = plan.Primary with { SessionsMax = 2, SessionEntriesMax = 4 } }),
         (["ClientResendsInReverse"], plan => plan with { NemesisMs = 200, ThinkMs = 5, Keys = 3 }),
         (["IgnoresDraining"], plan => plan with { WishMs = 150, NemesisMs = 300 }),
+        (["VouchesForNewMember"], plan => plan with { WishMs = 150, NemesisMs = 200, CallStuck = 0.3 }),
         (["ShrinksBeforeGrown"], plan => plan with { WishMs = 150 }),
         ([Power, "AnswersBeforeDisks", "ForgetsDisk", "PromisesUnrecorded", "GoesOnWithoutAll", "GoesOnFromShortest", "CountsUnflushed"], PowerLosses),
         ([BadDisks, "RecordsDiskEarly", "PrefersDisk"], plan => PowerLosses(plan) with { DiskSlow = 0.05, DiskBreaks = 0.03, DiskDamaged = 0.05 }),

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Grid.Replication.Primary;
 using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
+using Grid.Silo.Copies;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 
@@ -18,15 +19,13 @@ internal sealed partial class PeerHeartbeat(
     SiloMembership membership,
     IClusterMembershipService cluster,
     GridSettings settings,
+    CopyClock copies,
     TimeProvider time,
     ILogger<PeerHeartbeat> logger) : SiloLoop
 {
     private readonly SiloContacts _contacts = new();
     private readonly SilenceClock _silence = new();
     private readonly ConcurrentDictionary<string, Contact> _last = new(StringComparer.Ordinal);
-
-    /// <summary>Raised after a heartbeat to a silo that has just joined, which may restore the majority. Must not block.</summary>
-    public event Action? NewSiloContacted;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -67,7 +66,7 @@ internal sealed partial class PeerHeartbeat(
         async Task ContactAsync(string silo)
         {
             await AskAsync(silo, stopping).ConfigureAwait(false);
-            NewSiloContacted?.Invoke();
+            copies.WakeAll();
         }
     }
 
