@@ -14,6 +14,11 @@ internal interface IWorkQueue
 
     /// <summary>Queues a write to the network. It runs after the pending short work, so that it includes the output of that work.</summary>
     void QueueSending(IThreadPoolWorkItem work) => Queue(work);
+
+    /// <summary>Lets the current thread run the pending short work and writes now. Call this only from queued work, without a lock.</summary>
+    void RunShort()
+    {
+    }
 }
 
 /// <summary>Schedules work on the thread pool.</summary>
@@ -33,4 +38,6 @@ internal sealed class ThreadPoolWorkQueue : IWorkQueue
     public void QueueShort(IThreadPoolWorkItem work) => _short.Add(work);
 
     public void QueueSending(IThreadPoolWorkItem work) => _short.Add(work, isSending: true);
+
+    public void RunShort() => _short.Execute();
 }

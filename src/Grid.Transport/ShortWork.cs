@@ -16,6 +16,7 @@ internal sealed class ShortWork(IWorkQueue queue) : IThreadPoolWorkItem
     private List<IThreadPoolWorkItem> _running = [];
     private int _delays;
     private bool _isScheduled;
+    private bool _isRunning;
 
     /// <summary>Queues <paramref name="work"/> after the items added before it.</summary>
     /// <param name="work">The work.</param>
@@ -33,8 +34,16 @@ internal sealed class ShortWork(IWorkQueue queue) : IThreadPoolWorkItem
         queue.QueueNext(this);
     }
 
-    void IThreadPoolWorkItem.Execute()
+    /// <summary>Runs the pending work on this thread, unless another thread is already running it.</summary>
+    public void Execute()
     {
+        lock (_lock)
+        {
+            if (_isRunning || !_isScheduled)
+                return;
+            _isRunning = true;
+        }
+
         while (TakeRound())
         {
             foreach (IThreadPoolWorkItem work in _running)
@@ -56,7 +65,7 @@ internal sealed class ShortWork(IWorkQueue queue) : IThreadPoolWorkItem
                 _delays = 0;
             }
 
-            return _isScheduled = _running.Count > 0;
+            return _isScheduled = _isRunning = _running.Count > 0;
         }
     }
 }

@@ -11,6 +11,12 @@ namespace Grid.Client.Operations;
 /// <remarks>Each call costs one atomic operation and no allocation, instead of a queued work item.</remarks>
 internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
 {
+    /// <summary>
+    /// The number of resumed operations after which the requests that their callers have started are sent. If those waited for the end
+    /// of the run, client and silo would take turns instead of working at the same time.
+    /// </summary>
+    internal const int OperationsPerSend = 384;
+
     private const int MaxPooled = 64;
     private static readonly ConcurrentQueue<CompletionRun> Pool = new();
 
@@ -72,12 +78,18 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
 
         bool wasResumingSeveral = _isResumingSeveral;
         _isResumingSeveral = _count > 1;
+        int resumed = 0;
         int i;
         while ((i = Interlocked.Increment(ref _next) - 1) < _count)
         {
             PendingOperation operation = _operations[i]!;
             _operations[i] = null;
+            resumed += operation.OperationCount;
             operation.Signal();
+            if (resumed < OperationsPerSend || Volatile.Read(ref _next) >= _count)
+                continue;
+            resumed = 0;
+            _queue.RunShort();
         }
 
         _isResumingSeveral = wasResumingSeveral;

@@ -20,6 +20,8 @@ internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<G
     /// <summary>The caller's task. It can be awaited only once.</summary>
     public ValueTask<T[]> Task => new(this, _core.Version);
 
+    public override int OperationCount => _results.Length;
+
     public override bool Accept(int index, int shard, in OperationResult result)
     {
         if (IsOver)

@@ -24,6 +24,9 @@ internal abstract class PendingOperation
 
     public OperationKind Kind { get; private set; }
 
+    /// <summary>The number of operations in the call.</summary>
+    public virtual int OperationCount => 1;
+
     /// <summary>Whether the call has several keys. False for a call on all shards.</summary>
     public bool IsOfManyKeys { get; private set; }
 

@@ -39,6 +39,9 @@ public sealed record LoadBenchOptions
     /// <summary>The number of keys per get-many or set-many, from 1 to 10,000. Default: 100.</summary>
     public int ManyKeys { get; init; } = 100;
 
+    /// <summary>Whether a set-many draws each key at random, as a get-many does. By default, its keys are consecutive.</summary>
+    internal bool ScattersKeys { get; init; }
+
     /// <summary>The duration of the measurement, from 100 ms to 1 day. Default: 10 s.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(10);
 

@@ -51,7 +51,12 @@ internal sealed class LoadCaller
     public ReadOnlySpan<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> RandomEntries()
     {
         int count = Math.Min(_options.ManyKeys, _options.Keys);
-        return Entries(Draw(_options.Keys - count + 1), count);
+        if (!_options.ScattersKeys)
+            return Entries(Draw(_options.Keys - count + 1), count);
+        ReadOnlySpan<ReadOnlyMemory<byte>> keys = RandomKeys();
+        for (int i = 0; i < count; i++)
+            _entries[i] = new(keys[i], RandomValue());
+        return _entries.AsSpan(0, count);
     }
 
     /// <summary>Returns the keys for a get-many, each in its own array. They are valid until this caller's next call.</summary>

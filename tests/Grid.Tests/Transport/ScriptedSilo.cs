@@ -53,6 +53,8 @@ internal sealed class StepQueue : IWorkQueue
 
     public void QueueSending(IThreadPoolWorkItem work) => _short.Add(work, isSending: true);
 
+    public void RunShort() => _short.Execute();
+
     public void RunAll()
     {
         while (_items.TryDequeue(out IThreadPoolWorkItem? work))

@@ -60,6 +60,7 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
         LoadBenchOptions load = new()
         {
             Mix = mix,
+            ScattersKeys = row.ScattersKeys,
             Outstanding = row.Clients * row.Outstanding,
             Keys = options.Keys,
             Duration = duration,

@@ -12,7 +12,7 @@ internal sealed record PeersGoal(double Amount, bool OfBest = true)
     {
         "get" or "get-many" => new(3),
         "set" => new(2.5),
-        "set-many" => new(2),
+        "set-many" or "set-many-random" => new(2),
         "get-one" => new(1.3),
         "idle" or "idle-three" => new(10, OfBest: false),
         "replicated" or "replicated-many" or "persisted" or "persisted-many" => new(5),

@@ -24,6 +24,7 @@ internal sealed record PeersRow(
         new("get-50x1", "get, 50 x 1", PeersSetup.One, Gets, 50, 1),
         new("get-many", "get-many of 100, 1 x 16", PeersSetup.One, GetManys, 1, 16),
         new("set-many", "set-many of 100, 1 x 16", PeersSetup.One, SetManys, 1, 16),
+        new("set-many-random", "set-many of 100 random keys, 1 x 16", PeersSetup.One, SetManys, 1, 16) { ScattersKeys = true },
         new("get-one", "get, one at a time, p50", PeersSetup.One, Gets, 1, 1, PeersFigure.Latency),
         new("set-one", "set, one at a time, p50", PeersSetup.One, Sets, 1, 1, PeersFigure.Latency),
         new("get-steady", "get, 20 clients at 10,000 calls/s, p99", PeersSetup.One, Gets, 20, 10, PeersFigure.TailLatency)
@@ -58,6 +59,9 @@ internal sealed record PeersRow(
 
     /// <summary>The fixed rate of all clients together, or 0 for as many calls as possible.</summary>
     public int CallsPerSecond { get; init; }
+
+    /// <inheritdoc cref="LoadBenchOptions.ScattersKeys"/>
+    public bool ScattersKeys { get; init; }
 
     /// <summary>Whether a higher figure is better.</summary>
     public bool MoreIsBetter => Figure == PeersFigure.Rate;

@@ -1,0 +1,77 @@
+using Grid.Client.Operations;
+using Grid.Formats.Operations;
+using Grid.Tests.Transport;
+using Xunit;
+
+namespace Grid.Tests.Client;
+
+/// <summary>Checks when the requests of resumed callers are sent. Each caller starts one request.</summary>
+public sealed class CompletionRunTests
+{
+    private readonly StepQueue _work = new();
+    private readonly List<string> _steps = [];
+
+    [Fact]
+    public void The_requests_of_small_calls_are_sent_together_after_the_run()
+    {
+        Resume(calls: 3, operationsEach: 1);
+
+        Assert.Equal(["resume 0", "resume 1", "resume 2", "send 0", "send 1", "send 2"], _steps);
+    }
+
+    [Fact]
+    public void The_requests_of_large_calls_are_sent_while_later_callers_still_wait()
+    {
+        Resume(calls: 3, operationsEach: CompletionRun.OperationsPerSend / 2);
+
+        Assert.Equal(["resume 0", "resume 1", "send 0", "send 1", "resume 2", "send 2"], _steps);
+    }
+
+    [Fact]
+    public void Short_work_never_runs_inside_other_short_work()
+    {
+        _work.QueueShort(new Step(() =>
+        {
+            _work.QueueShort(new Step(() => _steps.Add("second")));
+            _work.RunShort();
+            _steps.Add("first");
+        }));
+        _work.RunAll();
+
+        Assert.Equal(["first", "second"], _steps);
+    }
+
+    private void Resume(int calls, int operationsEach)
+    {
+        CompletionRun run = CompletionRun.Rent(_work);
+        foreach (int call in Enumerable.Range(0, calls))
+        {
+            run.Add(new FinishedCall(operationsEach, () =>
+            {
+                _steps.Add($"resume {call}");
+                _work.QueueSending(new Step(() => _steps.Add($"send {call}")));
+            }));
+        }
+
+        run.Start();
+        _work.RunAll();
+    }
+
+    private sealed class Step(Action action) : IThreadPoolWorkItem
+    {
+        public void Execute() => action();
+    }
+
+    private sealed class FinishedCall(int operations, Action resume) : PendingOperation
+    {
+        public override int OperationCount => operations;
+
+        public override bool Accept(int index, int shard, in OperationResult result) => throw new NotSupportedException();
+
+        public override bool Fail(int index, Exception error) => throw new NotSupportedException();
+
+        public override void Signal() => resume();
+
+        protected override void SetCancelled(OperationCanceledException error) => throw new NotSupportedException();
+    }
+}
