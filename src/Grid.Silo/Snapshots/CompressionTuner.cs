@@ -20,11 +20,8 @@ internal sealed class CompressionTuner(TimeProvider time)
     private const long SampleWireBytes = 4 << 20;
     private const long SampleRawBytes = 16 << 20;
 
-    /// <summary>
-    /// The share of the compressed throughput from which the link counts as fast enough. When the two are close, a busy CPU limits both,
-    /// and storing relieves it.
-    /// </summary>
-    private const double RequiredShare = 0.85;
+    /// <summary>The link must be this much faster than the encoder, because storing costs bandwidth.</summary>
+    private const double RequiredGain = 1.1;
 
     /// <summary>The share of one CPU below which the encoder counts as idle.</summary>
     private const double IdleEncoderShare = 0.3;
@@ -107,7 +104,7 @@ internal sealed class CompressionTuner(TimeProvider time)
 
     private void Decide(bool isEncoderIdle)
     {
-        bool compressionWins = _linkRate < _compressedRate * RequiredShare;
+        bool compressionWins = _linkRate < _compressedRate * RequiredGain;
         if (compressionWins != _prefersCompression)
             (_prefersCompression, _isTrial, _hold, _samplesHeld) = (compressionWins, false, HoldAfterSwitch, 0);
         else if (_isTrial)

@@ -33,10 +33,7 @@ public sealed class CompressionTunerTests
     public void Everything_is_compressed_if_the_encoder_mostly_waits_for_the_link() => Assert.Equal(0, Sync(500, linkRate: 25).Stored);
 
     [Fact]
-    public void Compression_is_kept_if_it_is_clearly_faster() => Assert.InRange(Sync(1000, linkRate: 0.8 * EncoderRate).Stored, 1, 100);
-
-    [Fact]
-    public void Blocks_are_stored_if_that_is_just_as_fast() => Assert.InRange(Sync(1000, linkRate: EncoderRate).Stored, 900, 1000);
+    public void Compression_is_kept_if_storing_is_no_faster() => Assert.InRange(Sync(1000, linkRate: EncoderRate).Stored, 1, 100);
 
     [Fact]
     public void A_small_sync_is_compressed_even_after_a_large_one_was_stored()
