@@ -36,6 +36,8 @@ public enum CompressionEffort
 /// <summary>The settings of a Grid silo, bound to the <c>Grid</c> configuration section and validated at startup.</summary>
 public sealed partial class GridOptions
 {
+    private const int DefaultSyncWindowMs = 200;
+
     /// <summary>The maximum number of shards in a cluster.</summary>
     internal const int ShardCountMax = 4096;
 
@@ -105,7 +107,7 @@ public sealed partial class GridOptions
 
     /// <summary>How long a full sync waits after the first request for more replicas to join, in milliseconds.</summary>
     [Setting(Least = 0, Most = 60_000)]
-    public int SyncWindowMs { get; set; } = 200;
+    public int SyncWindowMs { get; set; } = DefaultSyncWindowMs;
 
     /// <summary>
     /// The maximum number of replicas that share a snapshot. Reaching it closes the sync window early. Replicas that join a saved file are
@@ -253,7 +255,9 @@ public sealed partial class GridOptions
         DualChannel = DualChannel,
         Transport = SyncTransport,
         SavedSnapshotMs = SavedSnapshotMs,
-        ClosesCompleteWindow = true,
+
+        // A longer window is meant to wait for silos that have not joined yet.
+        ClosesCompleteWindow = SyncWindowMs <= DefaultSyncWindowMs,
         BacklogBytesMax = BacklogBytes,
         BacklogMsMax = BacklogMsMax,
         SyncPinBytes = SyncPinBytes,
