@@ -132,8 +132,8 @@ internal sealed partial class ReplicaGrain(
             if (replica.Phase == ReplicaPhase.Following)
                 replica.Tick(now);
         });
-        if (acknowledgement is { } told)
-            acknowledgements.Send(AcknowledgeCall.From(told));
+        if (acknowledgement is { } pending)
+            acknowledgements.Send(AcknowledgeCall.From(pending));
         disk.KeepUp(hosted);
         return ownsCopy;
     }
@@ -211,7 +211,7 @@ internal sealed partial class ReplicaGrain(
     /// <inheritdoc/>
     bool ICommandReceiver.TryTake(HostedCopy hosted, BatchBundle items, int from, int to, out AcknowledgeCall? acknowledgement)
     {
-        (bool taken, Acknowledgement? told) = Step(
+        (bool taken, Acknowledgement? pending) = Step(
             hosted,
             (Items: items, From: from, To: to),
             static (replica, run, now) =>
@@ -219,14 +219,14 @@ internal sealed partial class ReplicaGrain(
                 for (int i = run.From; i < run.To; i++)
                     replica.OnCommand(run.Items[i].Blob.Span, now);
             });
-        acknowledgement = told is { } newest ? AcknowledgeCall.From(newest) with { Silo = "" } : null;
+        acknowledgement = pending is { } newest ? AcknowledgeCall.From(newest) with { Silo = "" } : null;
         return taken;
     }
 
     private void AfterTurn(HostedCopy hosted, Acknowledgement? acknowledgement)
     {
-        if (acknowledgement is { } told)
-            acknowledgements.Send(AcknowledgeCall.From(told));
+        if (acknowledgement is { } pending)
+            acknowledgements.Send(AcknowledgeCall.From(pending));
 
         if (_base is { } received && _replica?.Load?.Target != received.Copy)
             EndBase(received);

@@ -15,7 +15,7 @@ using Xunit;
 
 namespace Grid.Tests.Silo;
 
-/// <summary>Checks when a silo contacts its peers. The clock stands still, so no periodic heartbeat is due.</summary>
+/// <summary>Checks when a silo contacts its peers. The fake clock does not advance, so no periodic heartbeat is due.</summary>
 public sealed class PeerHeartbeatTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
