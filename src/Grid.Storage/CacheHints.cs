@@ -11,12 +11,13 @@ internal static class CacheHints
 
     /// <summary>Prefetches cache lines from the start of <paramref name="bytes"/>, whatever its length.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static unsafe void Prefetch(ReadOnlySpan<byte> bytes, int lines)
+    public static unsafe void Prefetch(ReadOnlySpan<byte> bytes, int lines) => Prefetch(Unsafe.AsPointer(ref MemoryMarshal.GetReference(bytes)), lines);
+
+    /// <summary>Prefetches cache lines from an address, which need not be valid.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static unsafe void Prefetch(void* start, int lines)
     {
-        if (!Sse.IsSupported)
-            return;
-        byte* first = (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(bytes));
-        for (int line = 0; line < lines; line++)
-            Sse.Prefetch0(first + (line * LineBytes));
+        for (int line = 0; Sse.IsSupported && line < lines; line++)
+            Sse.Prefetch0((byte*)start + (line * LineBytes));
     }
 }

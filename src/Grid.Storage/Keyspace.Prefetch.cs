@@ -1,59 +1,62 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using Grid.Storage.Index;
-using Grid.Storage.Records;
+using Grid.Storage.Pages;
 
 namespace Grid.Storage;
 
 /// <summary>Prefetch hints for threads that do not hold the writer's lock.</summary>
 /// <remarks>These methods may read torn data, so every access is bounds-checked. A wrong hint only fetches the wrong cache line.</remarks>
-public sealed partial class Keyspace
+public sealed unsafe partial class Keyspace
 {
-    /// <summary>The number of index slots that a hint examines.</summary>
-    private const int MaxProbedSlots = 8;
-
     /// <summary>The number of cache lines of a record that a hint fetches.</summary>
     private const int PrefetchedLines = 3;
 
-    /// <summary>Like <see cref="PrefetchSlot"/>, but callable from any thread.</summary>
-    public void PrefetchSlotShared(ulong hash)
+    /// <summary>Like <see cref="PrefetchSlot"/> for each hash, but callable from any thread.</summary>
+    internal void PrefetchSlotsShared(ReadOnlySpan<ulong> hashes)
     {
-        if (TryFindSlots(hash, out ReadOnlySpan<ulong> slots, out _))
-            CacheHints.Prefetch(MemoryMarshal.AsBytes(slots), lines: 1);
-    }
-
-    /// <summary>Like <see cref="PrefetchRecord"/>, but callable from any thread.</summary>
-    public void PrefetchRecordShared(ulong hash)
-    {
-        if (!TryFindSlots(hash, out ReadOnlySpan<ulong> slots, out uint tag))
+        if (Volatile.Read(ref _contents)?.Index.Directory is not { Length: > 0 } directory)
             return;
-        foreach (ulong slot in slots[..Math.Min(slots.Length, MaxProbedSlots)])
+        Slab[] slabs = _store.Pool.SharedSlabs;
+        int directoryDepth = BitOperations.Log2((uint)directory.Length);
+        foreach (ulong hash in hashes)
         {
-            if (slot == 0 || Segment.TagOf(slot) > tag)
-                return;
-            ulong address = slot & Segment.AddressMask;
-            if (Segment.TagOf(slot) < tag || (address & RecordHeap.LargeBit) != 0)
-                continue;
-            if (TrySlab(_store.Pool.SharedSlabs, address >> PagePool.SlabUnitsLog2, out ReadOnlySpan<byte> slab, out int start))
-                CacheHints.Prefetch(slab[(start + (int)((address & PagePool.UnitMask) << PagePool.UnitLog2))..], PrefetchedLines);
-            return;
+            ulong entry = directory[HashIndex.DirectoryIndex(hash, directoryDepth)];
+            int depth = HashIndex.DepthOf(entry);
+            ulong page = (ulong)HashIndex.PageOf(entry) << (Segment.PageLog2 - PagePool.UnitLog2);
+            Prefetch(slabs, page + (uint)Segment.Home(Segment.Tag(hash, depth), depth), lines: 2);
         }
     }
 
-    /// <summary>Finds the index slots from the home position of a hash to the end of its segment.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool TryFindSlots(ulong hash, out ReadOnlySpan<ulong> slots, out uint tag)
+    /// <summary>Like <see cref="PrefetchRecord"/> for each hash, but callable from any thread.</summary>
+    internal void PrefetchRecordsShared(ReadOnlySpan<ulong> hashes)
     {
-        slots = default;
-        tag = 0;
         if (Volatile.Read(ref _contents)?.Index.Directory is not { Length: > 0 } directory)
-            return false;
-        ulong entry = directory[HashIndex.DirectoryIndex(hash, System.Numerics.BitOperations.Log2((uint)directory.Length))];
-        if (!TryWords(_store.Pool.SharedSlabs, HashIndex.PageOf(entry), out slots))
-            return false;
-        int depth = HashIndex.DepthOf(entry);
-        tag = Segment.Tag(hash, depth);
-        slots = slots[Math.Min(Segment.Home(tag, depth), slots.Length)..];
-        return true;
+            return;
+        Slab[] slabs = _store.Pool.SharedSlabs;
+        int directoryDepth = BitOperations.Log2((uint)directory.Length);
+        foreach (ulong hash in hashes)
+        {
+            ulong entry = directory[HashIndex.DirectoryIndex(hash, directoryDepth)];
+            if (!TryWords(slabs, HashIndex.PageOf(entry), out ReadOnlySpan<ulong> words))
+                return;
+            int depth = HashIndex.DepthOf(entry);
+            uint tag = Segment.Tag(hash, depth);
+            int home = Segment.Home(tag, depth);
+            int at = home + Segment.CountBefore(in words[home], tag);
+            while (at < words.Length - 1 && words[at] != 0 && Segment.TagOf(words[at]) < tag)
+                at++;
+            if (Segment.TagOf(words[at]) == tag)
+                Prefetch(slabs, words[at] & Segment.AddressMask, PrefetchedLines);
+        }
+    }
+
+    /// <summary>Prefetches from an address in the page pool. That of a large record is beyond the last slab.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void Prefetch(Slab[] slabs, ulong address, int lines)
+    {
+        ulong slab = address >> PagePool.SlabUnitsLog2;
+        if (slab < (ulong)slabs.Length)
+            CacheHints.Prefetch(slabs[slab].Base + ((address & PagePool.UnitMask) << PagePool.UnitLog2), lines);
     }
 }

@@ -118,7 +118,8 @@ public sealed partial class Keyspace
         uint tag = Segment.Tag(hash, depth);
         if (!TryWords(slabs, HashIndex.PageOf(entry), out ReadOnlySpan<ulong> words))
             return SharedLookup.Torn;
-        for (int at = Segment.Home(tag, depth); at < words.Length && words[at] != 0 && Segment.TagOf(words[at]) <= tag; at++)
+        int home = Segment.Home(tag, depth);
+        for (int at = home + Segment.CountBefore(in words[home], tag); at < words.Length && words[at] != 0 && Segment.TagOf(words[at]) <= tag; at++)
         {
             if (Segment.TagOf(words[at]) != tag)
                 continue;
@@ -184,6 +185,7 @@ public sealed partial class Keyspace
         return shape.IsCollection ? SharedLookup.Collection : SharedLookup.Found;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryWords(Slab[] slabs, uint page, out ReadOnlySpan<ulong> words)
     {
         const int PagesLog2 = PagePool.SlabLog2 - Segment.PageLog2;
@@ -206,7 +208,9 @@ public sealed partial class Keyspace
         if (Volatile.Read(ref slab.Data) is not { } data)
             return false;
         start = slab.BaseOffset;
-        bytes = data;
+
+        // Reading the length would miss the cache, because the headers of all slabs compete for the same cache set.
+        bytes = MemoryMarshal.CreateReadOnlySpan(ref MemoryMarshal.GetArrayDataReference(data), PagePool.SlabArrayBytes);
         return true;
     }
 }

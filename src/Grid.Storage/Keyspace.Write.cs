@@ -18,6 +18,7 @@ public sealed partial class Keyspace
     /// <param name="expiryMs">The expiry in Unix milliseconds, or 0 for never.</param>
     /// <param name="version">The mutation's version, greater than all earlier ones.</param>
     /// <exception cref="ArgumentOutOfRangeException">The key or value is too large, or the expiry is negative.</exception>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public void Set(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs, ulong version)
     {
         Check(key, value, expiryMs);

@@ -25,6 +25,9 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
 
     /// <summary>Slightly less than a power of two, so that two slabs fit in one GC region.</summary>
     internal const int SlabBytes = (1 << SlabLog2) - (1 << LargestPageLog2);
+
+    /// <summary>The length of every slab's array, which leaves room to align the first page.</summary>
+    internal const int SlabArrayBytes = SlabBytes + CacheLineBytes;
     internal const int UnitLog2 = 3;
     internal const int SlabUnitsLog2 = SlabLog2 - UnitLog2;
     internal const ulong UnitMask = (1UL << SlabUnitsLog2) - 1;
@@ -315,7 +318,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
         return data;
     }
 
-    private byte[] MakeSlab() => Allocate(SlabBytes + CacheLineBytes, pinned: true);
+    private byte[] MakeSlab() => Allocate(SlabArrayBytes, pinned: true);
 
     /// <summary>Allocates a managed array. On failure, it marks memory as exhausted so that later writes are rejected.</summary>
     internal byte[] Allocate(int length, bool pinned = false)

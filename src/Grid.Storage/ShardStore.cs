@@ -91,10 +91,10 @@ public sealed partial class ShardStore : IDisposable
     internal IReadOnlyList<Keyspace> KeyspaceList => _keyspaces;
 
     /// <summary>Returns the keyspace with this ID, or null. Callable from any thread.</summary>
-    public Keyspace? Find(int id) => Volatile.Read(ref _byId).GetValueOrDefault(id);
+    public Keyspace? Find(int id) => Volatile.Read(ref _byId).TryGetValue(id, out Keyspace? found) ? found : null;
 
     /// <summary>Returns the keyspace with this name, or null. Callable from any thread.</summary>
-    public Keyspace? Find(string name) => Volatile.Read(ref _byName).GetValueOrDefault(name);
+    public Keyspace? Find(string name) => Volatile.Read(ref _byName).TryGetValue(name, out Keyspace? found) ? found : null;
 
     /// <summary>Returns the keyspace with this ID, creating it if necessary.</summary>
     /// <exception cref="ArgumentException">The ID belongs to a keyspace with another name.</exception>

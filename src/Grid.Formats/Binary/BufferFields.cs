@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Buffers;
 
@@ -65,21 +66,25 @@ public static class BufferFields
     internal static int VarIntLength(int value) => ((31 - BitOperations.LeadingZeroCount((uint)value | 1)) / 7) + 1;
 
     /// <summary>Writes a varint at the start of <paramref name="destination"/> and returns its length.</summary>
-    public static int WriteVarInt(Span<byte> destination, int value) => WriteVarLong(destination, value);
+    public static int WriteVarInt(Span<byte> destination, int value) => WriteVarLong(destination, 0, value);
 
     /// <summary>Writes a long varint at the start of <paramref name="destination"/> and returns its length.</summary>
-    public static int WriteVarLong(Span<byte> destination, long value)
+    public static int WriteVarLong(Span<byte> destination, long value) => WriteVarLong(destination, 0, value);
+
+    /// <summary>Writes a varint at <paramref name="position"/> and returns the position after it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal static int WriteVarLong(Span<byte> destination, int position, long value)
     {
-        ArgumentOutOfRangeException.ThrowIfNegative(value);
-        ulong rest = (ulong)value;
-        int i = 0;
-        while (rest >= 0x80)
+        for (; (ulong)value >= 0x80; value >>= 7)
         {
-            destination[i++] = (byte)(rest | 0x80);
-            rest >>= 7;
+            if (value < 0)
+                ThrowNegative(value);
+            destination[position++] = (byte)(value | 0x80);
         }
 
-        destination[i++] = (byte)rest;
-        return i;
+        destination[position] = (byte)value;
+        return position + 1;
     }
+
+    private static void ThrowNegative(long value) => throw new ArgumentOutOfRangeException(nameof(value), value, "A varint cannot be negative.");
 }

@@ -17,6 +17,9 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
     /// <summary>The number of unread bytes.</summary>
     public readonly int Remaining => _data.Length - Position;
 
+    /// <summary>The unread bytes.</summary>
+    internal readonly ReadOnlySpan<byte> Rest => _data[Position..];
+
     /// <summary>Reads one byte.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte ReadByte()

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Binary;
 
@@ -45,7 +46,7 @@ public enum MutationKind : byte
 /// </remarks>
 public readonly ref struct Mutation
 {
-    private const byte OriginBit = 0x80;
+    internal const byte OriginBit = 0x80;
     private const byte ResultBit = 0x40;
 
     private Mutation(MutationKind kind) => Kind = kind;
@@ -132,6 +133,10 @@ public readonly ref struct Mutation
         return new(kind) { Origin = origin, Result = result, Keyspace = keyspace, Key = key, Value = value, ExpiryUnixMs = expiry, Removal = (EntryRemoval)removal, Length = reader.Position };
     }
 
+    /// <summary>Validates the mutation at the start of <paramref name="log"/> and returns its size.</summary>
+    /// <exception cref="MalformedException">The mutation is incomplete or invalid.</exception>
+    internal static int LengthOf(ReadOnlySpan<byte> log) => SetMutation.TryRead(log, 0, out SetMutation set) ? set.End : LengthOfAny(log);
+
     /// <summary>Returns the maximum size of a mutation with the given key and value lengths.</summary>
     public static int LengthMax(int keyLength, int valueLength) =>
         1 + MutationOrigin.LengthMax + (3 * BufferFields.VarIntBytesMax) + 8 + keyLength + valueLength;
@@ -152,12 +157,13 @@ public readonly ref struct Mutation
     }
 
     /// <summary>Writes a mutation that sets an entry.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public static int WriteSet(
         Span<byte> log, int keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs, in MutationOrigin origin = default, long? result = null)
     {
         int i = WriteHead(log, MutationKind.Set, keyspace, origin, result);
-        i += BufferFields.WriteVarInt(log[i..], key.Length);
-        i += BufferFields.WriteVarInt(log[i..], value.Length);
+        i = BufferFields.WriteVarLong(log, i, key.Length);
+        i = BufferFields.WriteVarLong(log, i, value.Length);
         BinaryPrimitives.WriteInt64LittleEndian(log[i..], expiryUnixMs);
         i += 8;
         key.CopyTo(log[i..]);
@@ -234,6 +240,9 @@ public readonly ref struct Mutation
         return i + changes.Length;
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static int LengthOfAny(ReadOnlySpan<byte> log) => Read(log).Length;
+
     private static Mutation ReadCompound(scoped ref SpanReader reader, MutationOrigin origin, long result, int keyspace) => new(MutationKind.Compound)
     {
         Origin = origin,
@@ -264,22 +273,22 @@ public readonly ref struct Mutation
         return negative == 1 ? ~rest : rest;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int WriteHead(Span<byte> log, MutationKind kind, int keyspace, in MutationOrigin origin, long? result)
     {
-        log[0] = (byte)kind;
+        log[0] = origin.IsNone ? (byte)kind : (byte)((byte)kind | OriginBit);
         int i = 1;
         if (!origin.IsNone)
         {
-            log[0] |= OriginBit;
-            i += origin.Write(log[i..]);
+            i = origin.Write(log, i);
             if (result is { } number)
             {
                 log[0] |= ResultBit;
                 log[i++] = number < 0 ? (byte)1 : (byte)0;
-                i += BufferFields.WriteVarLong(log[i..], number < 0 ? ~number : number);
+                i = BufferFields.WriteVarLong(log, i, number < 0 ? ~number : number);
             }
         }
 
-        return i + BufferFields.WriteVarInt(log[i..], keyspace);
+        return BufferFields.WriteVarLong(log, i, keyspace);
     }
 }

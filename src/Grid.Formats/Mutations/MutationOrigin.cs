@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 
 namespace Grid.Formats.Mutations;
@@ -14,11 +15,13 @@ public readonly record struct MutationOrigin(int Session, long Number, long Floo
     /// <summary>Whether the mutation has no origin.</summary>
     public bool IsNone => Number == 0;
 
-    internal int Write(Span<byte> log)
+    /// <summary>Writes the origin at <paramref name="position"/> and returns the position after it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal int Write(Span<byte> log, int position)
     {
-        int i = BufferFields.WriteVarInt(log, Session);
-        i += BufferFields.WriteVarLong(log[i..], Number);
-        return i + BufferFields.WriteVarLong(log[i..], Number - Floor);
+        position = BufferFields.WriteVarLong(log, position, Session);
+        position = BufferFields.WriteVarLong(log, position, Number);
+        return BufferFields.WriteVarLong(log, position, Number - Floor);
     }
 
     internal static MutationOrigin Read(ref SpanReader reader)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 
@@ -91,10 +92,13 @@ public struct OperationWriter(PooledBuffer buffer)
     /// Appends an operation on <paramref name="keyspace"/>, ignoring <see cref="Operation.Keyspace"/>. The first operation's number is
     /// stored in the header.
     /// </summary>
-    public void Write(string keyspace, in Operation operation)
+    public void Write(string keyspace, in Operation operation) => Write(keyspace, operation, operation.Number);
+
+    /// <summary>Appends an operation with the given number in place of its own.</summary>
+    internal void Write(string keyspace, in Operation operation, long number)
     {
-        if (operation.Number != 0)
-            WriteNumber(operation.Number);
+        if (number != 0)
+            WriteNumber(number);
         if (!ReferenceEquals(keyspace, _keyspace) && keyspace != _keyspace)
         {
             buffer.WriteByte(Operation.KeyspaceMark);
@@ -103,7 +107,14 @@ public struct OperationWriter(PooledBuffer buffer)
         }
 
         int longest = 2 + (2 * BufferFields.VarIntBytesMax) + operation.Key.Length + operation.Value.Length + 24;
-        Span<byte> span = buffer.GetSpan(longest);
+        buffer.Advance(WriteFields(buffer.GetSpan(longest), operation));
+        Count++;
+    }
+
+    /// <returns>The length of the operation.</returns>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static int WriteFields(Span<byte> span, in Operation operation)
+    {
         span[0] = (byte)operation.Kind;
         span[1] = (byte)((byte)operation.Flags | ((byte)operation.Condition << ConditionShift));
         int i = 2;
@@ -111,14 +122,14 @@ public struct OperationWriter(PooledBuffer buffer)
             i += WriteUInt64(span[i..], operation.Principal);
         if (HasKey(operation.Kind))
         {
-            i += BufferFields.WriteVarInt(span[i..], operation.Key.Length);
+            i = BufferFields.WriteVarLong(span, i, operation.Key.Length);
             operation.Key.CopyTo(span[i..]);
             i += operation.Key.Length;
         }
 
         if (operation.Kind == OperationKind.Set || operation.IsCommand)
         {
-            i += BufferFields.WriteVarInt(span[i..], operation.Value.Length);
+            i = BufferFields.WriteVarLong(span, i, operation.Value.Length);
             operation.Value.CopyTo(span[i..]);
             i += operation.Value.Length;
         }
@@ -136,8 +147,7 @@ public struct OperationWriter(PooledBuffer buffer)
             i += BufferFields.WriteVarInt(span[i..], operation.BytesMax);
         }
 
-        buffer.Advance(i);
-        Count++;
+        return i;
     }
 
     internal const int ConditionShift = 4;
@@ -197,6 +207,36 @@ public ref struct OperationReader
         _count = operations;
     }
 
+    /// <summary>The number of unread operations.</summary>
+    internal readonly int Left => _count - _read;
+
+    /// <summary>The number of the next operation unless a mark precedes it, or 0 if the operations have no numbers.</summary>
+    internal readonly long NextNumber => _number;
+
+    /// <summary>
+    /// Reads the marks before the next operation, and returns whether that is a set. If so, the caller can decode it and the following
+    /// operations as <see cref="PlainSet"/>, and then <see cref="Skip"/> them.
+    /// </summary>
+    /// <param name="keyspace">The keyspace of the set.</param>
+    /// <param name="operations">The bytes from the set on.</param>
+    /// <exception cref="MalformedException">A mark is corrupt.</exception>
+    internal bool IsAtSet(out ReadOnlySpan<byte> keyspace, out ReadOnlySpan<byte> operations)
+    {
+        if (_read < _count)
+            ReadMarks();
+        keyspace = _keyspace;
+        operations = _reader.Rest;
+        return _read < _count && !keyspace.IsEmpty && operations is [(byte)OperationKind.Set, ..];
+    }
+
+    /// <summary>Skips operations that the caller has decoded, with no marks between them.</summary>
+    internal void Skip(int operations, int bytes)
+    {
+        _reader.Read(bytes);
+        _read += operations;
+        _number += _number == 0 ? 0 : operations;
+    }
+
     /// <summary>Reads the next operation; false at the end.</summary>
     /// <exception cref="MalformedException">The blob is corrupt, and the rest of it cannot be read.</exception>
     public bool TryRead(out Operation operation)
@@ -209,7 +249,8 @@ public ref struct OperationReader
             return false;
         }
 
-        byte kind = ReadMarks();
+        ReadMarks();
+        byte kind = _reader.ReadByte();
         if (kind is 0 or > (byte)OperationKind.WriteCommand)
             throw new MalformedException($"Operation kind {kind} is not known to this version.");
         if (_keyspace.IsEmpty)
@@ -257,26 +298,22 @@ public ref struct OperationReader
     /// <summary>Shares the condition field. Silos that predate it reject the whole batch as malformed.</summary>
     private const byte RefusedBit = 4;
 
-    /// <summary>Reads the marks before the next operation and returns its kind.</summary>
-    private byte ReadMarks()
+    /// <summary>Reads the marks before the next operation.</summary>
+    private void ReadMarks()
     {
-        while (true)
+        while (_reader.Rest is [Operation.KeyspaceMark or Operation.NumberMark, ..])
         {
-            byte kind = _reader.ReadByte();
-            switch (kind)
-            {
-                case Operation.KeyspaceMark:
-                    _keyspace = _reader.ReadBytes();
-                    break;
-                case Operation.NumberMark:
-                    long leftOut = _reader.ReadVarLong();
-                    if (_number == 0 || leftOut == 0 || leftOut > Operation.NumberMax - _number)
-                        throw new MalformedException($"Invalid number mark: it skips {leftOut} numbers before operation {_number}.");
-                    _number += leftOut;
-                    break;
-                default:
-                    return kind;
-            }
+            if (_reader.ReadByte() == Operation.KeyspaceMark)
+                _keyspace = _reader.ReadBytes();
+            else
+                SkipNumbers(_reader.ReadVarLong());
         }
+    }
+
+    private void SkipNumbers(long count)
+    {
+        if (_number == 0 || count == 0 || count > Operation.NumberMax - _number)
+            throw new MalformedException($"Invalid number mark: it skips {count} numbers before operation {_number}.");
+        _number += count;
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -119,9 +120,12 @@ public ref struct OperationResult
     public const int OverheadMax = 2 + BufferFields.VarIntBytesMax + 24;
 
     /// <summary>Appends this result to <paramref name="buffer"/>.</summary>
-    public readonly void Write(PooledBuffer buffer)
+    public readonly void Write(PooledBuffer buffer) => buffer.Advance(Write(buffer.GetSpan(OverheadMax + Value.Length)));
+
+    /// <summary>Writes this result at the start of <paramref name="span"/> and returns its length.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal readonly int Write(Span<byte> span)
     {
-        Span<byte> span = buffer.GetSpan(OverheadMax + Value.Length);
         byte fields = 0;
         int i = 2;
         if (HasValue)
@@ -155,7 +159,7 @@ public ref struct OperationResult
 
         span[0] = (byte)Status;
         span[1] = fields;
-        buffer.Advance(i);
+        return i;
     }
 
     /// <summary>Reads the next result.</summary>

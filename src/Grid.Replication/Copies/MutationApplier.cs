@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Mutations;
 using Grid.Replication.Log;
@@ -14,6 +15,9 @@ public static class MutationApplier
     /// <summary>The number of mutations that are prefetched together.</summary>
     private const int WindowMutations = 32;
 
+    /// <summary>How much of the log is prefetched for a window. A replica applies mutations long after they have left the CPU's cache.</summary>
+    private const int WindowBytes = 4096;
+
     /// <summary>Applies a run of mutations in order.</summary>
     public static void Apply(ShardStore store, SessionTable sessions, in LogSlice slice)
     {
@@ -22,17 +26,62 @@ public static class MutationApplier
     }
 
     /// <summary>Applies a run of mutations and counts those applied, even if one throws.</summary>
-    internal static void Apply(ShardStore store, SessionTable sessions, in LogSlice slice, ref int done)
+    /// <returns>The size of the mutations, in bytes.</returns>
+    internal static int Apply(ShardStore store, SessionTable sessions, in LogSlice slice, ref int done)
     {
         ReadOnlySpan<byte> rest = slice.Bytes;
-        for (; done < slice.Count; done++)
+        while (done < slice.Count)
         {
-            if (done % WindowMutations == 0)
-                Prefetch(store, rest, Math.Min(WindowMutations, slice.Count - done));
-            Mutation mutation = Mutation.Read(rest);
-            Apply(store, sessions, mutation, EntryVersion.Pack(slice.Epoch, slice.FirstOffset + done));
-            rest = rest[mutation.Length..];
+            CacheHints.Prefetch(rest, Math.Min(rest.Length, WindowBytes) / CacheHints.LineBytes);
+            rest = rest[(SetMutation.TryRead(rest, 0, out SetMutation first) && store.Find(first.Keyspace) is { } keyspace
+                ? ApplySets(keyspace, sessions, slice, rest, ref done)
+                : ApplyAny(store, sessions, slice, rest, ref done))..];
         }
+
+        return slice.Bytes.Length - rest.Length;
+    }
+
+    /// <summary>Applies a window of sets of one keyspace from the start of <paramref name="rest"/>, and returns their size.</summary>
+    private static int ApplySets(Keyspace keyspace, SessionTable sessions, in LogSlice slice, ReadOnlySpan<byte> rest, ref int done)
+    {
+        Window<SetMutation> sets = default;
+        Window<ulong> hashes = default;
+        (int count, int end) = (0, 0);
+        while (count < Math.Min(WindowMutations, slice.Count - done) && SetMutation.TryRead(rest, end, out SetMutation set) && set.Keyspace == keyspace.Id)
+        {
+            hashes[count] = KeyHash.Compute(rest.Slice(set.KeyStart, set.KeyLength));
+            keyspace.PrefetchSlot(hashes[count]);
+            sets[count++] = set;
+            end = set.End;
+        }
+
+        foreach (ulong hash in hashes[..count])
+            keyspace.PrefetchRecord(hash);
+        for (int i = 0; i < count; i++, done++)
+        {
+            ref readonly SetMutation set = ref sets[i];
+            ulong version = EntryVersion.Pack(slice.Epoch, slice.FirstOffset + done);
+            keyspace.Set(rest.Slice(set.KeyStart, set.KeyLength), hashes[i], rest.Slice(set.ValueStart, set.ValueLength), set.ExpiryUnixMs, version);
+            sessions.Record(set.Origin, keyspace.Id, clears: false, hashes[i], version, result: 0);
+        }
+
+        return end;
+    }
+
+    /// <summary>Applies a window of any mutations from the start of <paramref name="rest"/>, and returns their size.</summary>
+    private static int ApplyAny(ShardStore store, SessionTable sessions, in LogSlice slice, ReadOnlySpan<byte> rest, ref int done)
+    {
+        int count = Math.Min(WindowMutations, slice.Count - done);
+        Prefetch(store, rest, count);
+        int end = 0;
+        for (int i = 0; i < count; i++, done++)
+        {
+            Mutation mutation = Mutation.Read(rest[end..]);
+            Apply(store, sessions, mutation, EntryVersion.Pack(slice.Epoch, slice.FirstOffset + done));
+            end += mutation.Length;
+        }
+
+        return end;
     }
 
     /// <summary>Prefetches the entries of several mutations, so that their cache misses overlap.</summary>
@@ -40,8 +89,8 @@ public static class MutationApplier
     {
         if (count < 2)
             return;
-        Span<ulong> hashes = stackalloc ulong[WindowMutations];
-        Span<int> keyspaces = stackalloc int[WindowMutations];
+        Window<ulong> hashes = default;
+        Window<int> keyspaces = default;
         int found = 0;
         for (int i = 0; i < count; i++)
         {
@@ -106,5 +155,12 @@ public static class MutationApplier
 
         if (!mutation.Origin.IsNone)
             sessions.Record(mutation.Origin, mutation.Keyspace, mutation.Kind == MutationKind.Clear, hash, version, mutation.Result);
+    }
+
+    /// <summary>Replaces <c>stackalloc</c>, which excludes a method with a loop from profile-guided optimization.</summary>
+    [InlineArray(WindowMutations)]
+    private struct Window<T>
+    {
+        private T _first;
     }
 }

@@ -219,11 +219,11 @@ public sealed class ShardCopy : IDisposable
         long before = Applied;
         while (Applied < last)
         {
-            LogSlice slice = Log.Read(Applied + 1, int.MaxValue, last);
+            LogSlice slice = Log.ReadOpenEnded(Applied + 1, last);
             int done = 0;
             try
             {
-                MutationApplier.Apply(Store, Sessions, slice, ref done);
+                Log.NoteEnd(slice, MutationApplier.Apply(Store, Sessions, slice, ref done));
             }
             finally
             {

@@ -58,10 +58,10 @@ internal sealed class PieceReader(IDiskFolder folder) : IDisposable
     {
         int skipped = 0, start = 0;
         for (; piece.FirstOffset + skipped < next; skipped++)
-            start += Mutation.Read(mutations[start..]).Length;
+            start += Mutation.LengthOf(mutations[start..]);
         int end = start;
         for (int i = skipped; i < piece.Count; i++)
-            end += Mutation.Read(mutations[end..]).Length;
+            end += Mutation.LengthOf(mutations[end..]);
         return new LogSlice { Epoch = epoch, FirstOffset = piece.FirstOffset + skipped, Count = piece.Count - skipped, Bytes = mutations[start..end] };
     }
 

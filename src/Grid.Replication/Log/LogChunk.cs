@@ -67,7 +67,7 @@ internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoc
     private int Walk(int position, int count)
     {
         for (; count > 0; count--)
-            position += Mutation.Read(Buffer.AsSpan(position, Used - position)).Length;
+            position += Mutation.LengthOf(Buffer.AsSpan(position, Used - position));
         return position;
     }
 }

@@ -115,14 +115,17 @@ public sealed class MutationLog : IDisposable
 
     /// <summary>Appends the mutation of <paramref name="length"/> bytes that was written to the space from <see cref="Reserve"/>.</summary>
     /// <returns>The mutation's offset.</returns>
-    public long Commit(int length)
+    public long Commit(int length) => Commit(length, count: 1);
+
+    /// <summary>Appends <paramref name="count"/> mutations that were written to the reserved space, and returns the last offset.</summary>
+    internal long Commit(int length, int count)
     {
         LogChunk last = _last!;
         last.Used += length;
-        last.Count++;
+        last.Count += count;
         Bytes += length;
         _appended += length;
-        return ++EndOffset;
+        return EndOffset += count;
     }
 
     /// <summary>Appends received mutations. The caller must have validated them.</summary>
@@ -131,12 +134,7 @@ public sealed class MutationLog : IDisposable
         if (slice.FirstOffset != EndOffset + 1)
             throw new InvalidOperationException($"The log ends at {EndOffset}; mutations from {slice.FirstOffset} on do not follow.");
         slice.Bytes.CopyTo(Reserve(slice.Epoch, slice.Bytes.Length));
-        LogChunk last = _last!;
-        last.Used += slice.Bytes.Length;
-        last.Count += slice.Count;
-        Bytes += slice.Bytes.Length;
-        _appended += slice.Bytes.Length;
-        EndOffset += slice.Count;
+        Commit(slice.Bytes.Length, slice.Count);
     }
 
     /// <summary>Advances an empty log past mutations without storing them.</summary>
@@ -185,7 +183,7 @@ public sealed class MutationLog : IDisposable
 
         while (count < most)
         {
-            int length = Mutation.Read(chunk.Buffer.AsSpan(end, chunk.Used - end)).Length;
+            int length = Mutation.LengthOf(chunk.Buffer.AsSpan(end, chunk.Used - end));
             if (count > 0 && end - start + length > bytesMax)
                 break;
             end += length;
@@ -194,6 +192,24 @@ public sealed class MutationLog : IDisposable
 
         chunk.Remember(offset + count, end);
         return new LogSlice { Epoch = chunk.Epoch, FirstOffset = offset, Count = count, Bytes = chunk.Buffer.AsSpan(start, end - start) };
+    }
+
+    /// <summary>
+    /// Like <see cref="Read"/> without a size limit, but the bytes may continue after the slice's last mutation, whose end would take a
+    /// scan to find. Call <see cref="NoteEnd"/> after reading the slice.
+    /// </summary>
+    internal LogSlice ReadOpenEnded(long offset, long lastOffset)
+    {
+        LogChunk chunk = Find(offset);
+        int count = (int)Math.Min(chunk.FirstOffset + chunk.Count - offset, lastOffset - offset + 1);
+        return new LogSlice { Epoch = chunk.Epoch, FirstOffset = offset, Count = count, Bytes = chunk.Buffer.AsSpan(chunk.Seek(offset)..chunk.Used) };
+    }
+
+    /// <summary>Records the size of an open-ended slice's mutations, so that reading on from there needs no scan.</summary>
+    internal void NoteEnd(in LogSlice slice, int bytes)
+    {
+        LogChunk chunk = Find(slice.FirstOffset);
+        chunk.Remember(slice.FirstOffset + slice.Count, chunk.Used - slice.Bytes.Length + bytes);
     }
 
     /// <summary>

@@ -28,7 +28,13 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     public IEnumerable<string> Known => _budgets.Keys;
 
     /// <summary>Whether the log exceeds the backlog size plus the allowance for uncommitted or pinned mutations.</summary>
-    public bool IsCrowded => log.Bytes > Options.BacklogBytesMax + Math.Min(Options.UncommittedBytesMax, Options.SyncPinBytes);
+    public bool IsCrowded => log.Bytes > CrowdedAbove;
+
+    private long CrowdedAbove => Options.BacklogBytesMax + Math.Min(Options.UncommittedBytesMax, Options.SyncPinBytes);
+
+    /// <summary>Returns a size up to which the log can grow without becoming crowded or full.</summary>
+    public long MaxBytes(long committed) =>
+        Math.Min(CrowdedAbove, Options.UncommittedBytesMax + (log.Bytes > Options.UncommittedBytesMax ? log.Bytes - log.BytesFrom(committed + 1) : 0));
 
     /// <summary>Returns whether the limit on uncommitted bytes is exceeded. One mutation always fits in an empty log.</summary>
     public bool IsFull(long committed) =>

@@ -49,10 +49,10 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
         }
     }
 
-    /// <summary>Commits the reserved log space of a mutation and marks it as applied. Returns its offset.</summary>
-    public long Append(int length)
+    /// <summary>Commits the reserved log space of mutations and marks them as applied. Returns the offset of the last.</summary>
+    public long Append(int length, int count = 1)
     {
-        long offset = Copy.Log.Commit(length);
+        long offset = Copy.Log.Commit(length, count);
         Copy.Applied = offset;
         return offset;
     }

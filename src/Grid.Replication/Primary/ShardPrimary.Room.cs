@@ -11,6 +11,8 @@ public sealed partial class ShardPrimary : IWriteAdmission
     /// <summary>The silos whose replicas cannot keep up with the writes, whether or not they are currently linked.</summary>
     public IReadOnlyCollection<string> Laggards => _retention.Laggards;
 
+    long IWriteAdmission.MaxLogBytes => _retention.MaxBytes(Committed);
+
     bool IWriteAdmission.EnoughToWrite(Instant now) => EnoughToWrite(now);
 
     bool IWriteAdmission.HasRoom(Instant now) => HasRoom(now);

@@ -224,7 +224,7 @@ public sealed partial class ShardReplica
     {
         try
         {
-            return Mutation.Read(mutations).Length;
+            return Mutation.LengthOf(mutations);
         }
         catch (MalformedException malformed)
         {

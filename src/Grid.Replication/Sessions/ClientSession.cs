@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Grid.Formats.Mutations;
 
 namespace Grid.Replication.Sessions;
 
@@ -86,6 +88,19 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         Count++;
     }
 
+    /// <summary>Does what <see cref="Record"/> does if that only appends the operation. Otherwise returns false.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool TryAppend(in AppliedOperation operation, long floor)
+    {
+        int end = _start + Count;
+        if (floor > Floor || Count == 0 || end == _entries.Length || end < _frozenTo || _entries[end - 1].Number >= operation.Number)
+            return false;
+        _entries[end] = operation;
+        UsedAt = EntryVersion.Offset(operation.Version);
+        Count++;
+        return true;
+    }
+
     /// <summary>Finds the operation with this number.</summary>
     public bool TryFind(long number, out AppliedOperation operation)
     {
@@ -118,14 +133,12 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
             return;
         Floor = floor;
         Replies?.DropBelow(floor);
-        while (Count > 0 && _entries[_start].Number < floor)
-        {
-            _start++;
-            Count--;
-        }
-
-        if (Count == 0)
-            _start = 0;
+        ReadOnlySpan<AppliedOperation> entries = Entries;
+        int dropped = entries.IsEmpty || entries[^1].Number < floor ? Count : 0;
+        while (dropped < entries.Length && entries[dropped].Number < floor)
+            dropped++;
+        Count -= dropped;
+        _start = Count == 0 ? 0 : _start + dropped;
     }
 
     /// <summary>Ensures that an entry can be inserted at array index <paramref name="place"/> without changing a frozen view.</summary>

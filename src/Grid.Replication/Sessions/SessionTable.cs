@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 
@@ -55,14 +56,18 @@ public sealed class SessionTable
     /// <exception cref="InvalidOperationException">The session is unknown, so the log does not belong to this copy.</exception>
     public void Record(in MutationOrigin origin, int keyspace, bool clears, ulong keyHash, ulong version, long result)
     {
-        ClientSession session = At(origin.Session)
-            ?? throw new InvalidOperationException($"The mutation refers to session {origin.Session}, which this copy does not have.");
-        (int before, long bytesBefore) = (session.Count, session.Replies?.Bytes ?? 0);
         AppliedOperation operation = new(origin.Number, version, result, (uint)keyHash, AppliedOperation.PlaceOf(keyspace, clears));
-        session.Record(operation, origin.Floor, EntryVersion.Offset(version));
-        Entries += session.Count - before;
-        if (bytesBefore != 0)
-            ReplyBytes += session.Replies!.Bytes - bytesBefore;
+        Record(At(origin.Session) ?? throw UnknownSession(origin.Session), operation, origin.Floor);
+    }
+
+    /// <summary>Records that an operation of <paramref name="session"/> took effect, and drops those below <paramref name="floor"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal void Record(ClientSession session, in AppliedOperation operation, long floor)
+    {
+        if (session.TryAppend(operation, floor))
+            Entries++;
+        else
+            Insert(session, operation, floor);
     }
 
     /// <summary>Records the reply to an operation that has been recorded.</summary>
@@ -106,7 +111,7 @@ public sealed class SessionTable
         }
     }
 
-    internal ClientSession? Find(ulong client) => _byClient.GetValueOrDefault(client);
+    internal ClientSession? Find(ulong client) => _byClient.TryGetValue(client, out ClientSession? found) ? found : null;
 
     internal ClientSession? At(int id) => (uint)id < (uint)_byId.Count ? _byId[id] : null;
 
@@ -164,4 +169,15 @@ public sealed class SessionTable
     }
 
     internal void NoteEvicted(ulong client) => EvictedUpTo = Math.Max(EvictedUpTo, client);
+
+    private static InvalidOperationException UnknownSession(int id) => new($"The mutation refers to session {id}, which this copy does not have.");
+
+    private void Insert(ClientSession session, in AppliedOperation operation, long floor)
+    {
+        (int before, long bytesBefore) = (session.Count, session.Replies?.Bytes ?? 0);
+        session.Record(operation, floor, EntryVersion.Offset(operation.Version));
+        Entries += session.Count - before;
+        if (bytesBefore != 0)
+            ReplyBytes += session.Replies!.Bytes - bytesBefore;
+    }
 }

@@ -33,7 +33,7 @@ internal sealed class CopyHost(ILocalSiloDetails silo, PagePool pages) : IDispos
     }
 
     /// <summary>Returns the silo's copy of a shard, or null if there is none.</summary>
-    public HostedCopy? Find(int shard) => _copies.GetValueOrDefault(shard);
+    public HostedCopy? Find(int shard) => _copies.TryGetValue(shard, out HostedCopy? found) ? found : null;
 
     /// <summary>Returns the silo's copy of a shard, creating an empty one if necessary.</summary>
     public HostedCopy GetOrCreate(int shard) =>

@@ -22,8 +22,12 @@ internal sealed class BatchPrefetcher(CopyHost copies)
     /// <summary>The number of operations at which a window ends. More would evict each other from the cache before they are used.</summary>
     private const int WindowOperations = 16;
 
-    private Hint[]? _hints;
-    private int _hintCount;
+    // The hashes of the window whose slots are being loaded, and their keyspaces.
+    private ulong[] _hashes = [];
+    private int _hashCount;
+    private Run[] _runs = [];
+    private int _runCount;
+
     private string _keyspace = "";
     private ReadOnlySequence<byte> _ahead;
 
@@ -44,13 +48,9 @@ internal sealed class BatchPrefetcher(CopyHost copies)
     {
         while (_executing == 0 && (_withRecords + _withSlots > 0 || !_ahead.IsEmpty))
         {
-            foreach (ref Hint hint in _hints.AsSpan(0, _hintCount))
-            {
-                hint.Keyspace.PrefetchRecordShared(hint.Hash);
-                hint = default;
-            }
-
-            _hintCount = 0;
+            foreach (Run run in _runs.AsSpan(0, _runCount))
+                run.Keyspace.PrefetchRecordsShared(_hashes.AsSpan(run.Start, run.Count));
+            ClearWindow();
             (_executing, _withRecords, _withSlots) = (_withRecords, _withSlots, PrefetchSlots());
         }
 
@@ -61,8 +61,13 @@ internal sealed class BatchPrefetcher(CopyHost copies)
     public void End()
     {
         _ahead = default;
-        _hints.AsSpan(0, _hintCount).Clear();
-        _hintCount = 0;
+        ClearWindow();
+    }
+
+    private void ClearWindow()
+    {
+        _runs.AsSpan(0, _runCount).Clear();
+        _hashCount = _runCount = 0;
     }
 
     /// <summary>Prefetches the slots of the next window and returns its number of batches.</summary>
@@ -72,7 +77,7 @@ internal sealed class BatchPrefetcher(CopyHost copies)
         FrameReader reader = new(_ahead, Frame.MaxRequestBytes);
         try
         {
-            while (_hintCount < WindowOperations && reader.TryRead(out Frame frame))
+            while (_hashCount < WindowOperations && reader.TryRead(out Frame frame))
             {
                 if (frame.Kind != FrameKind.Batch)
                     continue;
@@ -80,7 +85,7 @@ internal sealed class BatchPrefetcher(CopyHost copies)
                 PrefetchSlots(frame.Payload);
             }
 
-            _ahead = _hintCount < WindowOperations ? default : _ahead.Slice(reader.Consumed);
+            _ahead = _hashCount < WindowOperations ? default : _ahead.Slice(reader.Consumed);
         }
         catch (Exception invalid) when (invalid is MalformedException or InvalidDataException)
         {
@@ -96,31 +101,55 @@ internal sealed class BatchPrefetcher(CopyHost copies)
         int count = RequestHeader.ReadCount(batch);
         if (count is < 1 or > MaxOperations || !RequestHeader.TryReadShard(batch, out int shard) || copies.Find(shard)?.Copy is not ShardCopy copy)
             return;
-        _hints ??= new Hint[WindowOperations + MaxOperations];
+        if (_hashes.Length == 0)
+            (_hashes, _runs) = (new ulong[WindowOperations + MaxOperations], new Run[WindowOperations + MaxOperations]);
         OperationReader reader = new(batch, count);
-        ReadOnlySpan<byte> name = default;
-        Keyspace? keyspace = null;
         bool writes = false;
-        while (reader.TryRead(out Operation operation))
+        while (reader.Left > 0)
         {
-            if (operation.Keyspace != name)
-            {
-                name = operation.Keyspace;
-                _keyspace = Ascii.Equals(name, _keyspace) ? _keyspace : Encoding.UTF8.GetString(name);
-                keyspace = copy.Store.Find(_keyspace);
-            }
-
-            if (keyspace is null)
+            int start = _hashCount;
+            bool isSet = reader.IsAtSet(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> operations);
+            if (!isSet || !HashPlainSets(ref reader, operations))
+                HashOperations(ref reader, name);
+            writes |= isSet;
+            _keyspace = Ascii.Equals(name, _keyspace) ? _keyspace : Encoding.UTF8.GetString(name);
+            if (copy.Store.Find(_keyspace) is not { } keyspace)
                 continue;
-            ulong hash = KeyHash.Compute(operation.Key);
-            keyspace.PrefetchSlotShared(hash);
-            _hints[_hintCount++] = new Hint(keyspace, hash);
-            writes |= operation.Kind == OperationKind.Set;
+            _runs[_runCount++] = new Run(keyspace, start, _hashCount - start);
+            keyspace.PrefetchSlotsShared(_hashes.AsSpan(start.._hashCount));
         }
 
         if (writes)
             copy.Log.PrefetchEnd(batch.Length - RequestHeader.Length);
     }
 
-    private readonly record struct Hint(Keyspace Keyspace, ulong Hash);
+    /// <summary>Reads the plain sets at the start of <paramref name="operations"/>. Returns false if there are none.</summary>
+    private bool HashPlainSets(ref OperationReader reader, ReadOnlySpan<byte> operations)
+    {
+        Span<ulong> hashes = _hashes.AsSpan(_hashCount, reader.Left);
+        (int count, int position) = (0, 0);
+        while (count < hashes.Length && PlainSet.TryRead(operations, position, out PlainSet set))
+        {
+            hashes[count++] = KeyHash.Compute(operations.Slice(set.KeyStart, set.KeyLength));
+            position = set.End;
+        }
+
+        reader.Skip(count, position);
+        _hashCount += count;
+        return count > 0;
+    }
+
+    /// <summary>Reads one operation, and those after it up to the next set or keyspace.</summary>
+    private void HashOperations(ref OperationReader reader, ReadOnlySpan<byte> keyspace)
+    {
+        while (reader.TryRead(out Operation operation))
+        {
+            _hashes[_hashCount++] = KeyHash.Compute(operation.Key);
+            if (reader.IsAtSet(out ReadOnlySpan<byte> next, out _) || next != keyspace)
+                return;
+        }
+    }
+
+    /// <summary>Consecutive hashes of one keyspace.</summary>
+    private readonly record struct Run(Keyspace Keyspace, int Start, int Count);
 }

@@ -71,18 +71,12 @@ internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, Opera
         read.Hash = KeyHash.Compute(reader.Key);
         ShardCopy? copy = keyspace is null ? null : copies.Find(options.Routing.ShardOf(keyspace, reader.Key, options.ShardCount))?.Copy;
         read.Copy = copy is not null && LeasedRead.TryBegin(copy, keyspace!, now, out read.Keyspace) ? copy : null;
-        if (read.Copy is not null)
-            read.Keyspace?.PrefetchSlotShared(read.Hash);
     }
 
     private void Execute(Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)
     {
         if (reads.Length > 1)
-        {
-            foreach (ref readonly Read read in reads)
-                read.Keyspace?.PrefetchRecordShared(read.Hash);
-        }
-
+            Prefetch(reads);
         (string Keyspace, OperationKind Kind, OperationStatus Status) run = ("", default, default);
         int runLength = 0;
         foreach (ref readonly Read read in reads)
@@ -113,6 +107,15 @@ internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, Opera
 
         // An idle thread must not keep a dropped copy alive.
         reads.Clear();
+    }
+
+    /// <summary>Keep these loops short: the CPU overlaps address translations only if their prefetches are close together.</summary>
+    private static void Prefetch(ReadOnlySpan<Read> reads)
+    {
+        foreach (ref readonly Read read in reads)
+            read.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in read.Hash));
+        foreach (ref readonly Read read in reads)
+            read.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in read.Hash));
     }
 
     private struct Read

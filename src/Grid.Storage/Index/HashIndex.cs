@@ -1,6 +1,5 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
-using System.Runtime.Intrinsics.X86;
 using Grid.Storage.Records;
 
 namespace Grid.Storage.Index;
@@ -72,8 +71,7 @@ internal sealed unsafe partial class HashIndex
     {
         ulong entry = _directory[DirectoryIndex(hash, _depth)];
         int depth = DepthOf(entry);
-        if (Sse.IsSupported)
-            Sse.Prefetch0(PageAt(PageOf(entry)) + Segment.Home(Segment.Tag(hash, depth), depth));
+        CacheHints.Prefetch(PageAt(PageOf(entry)) + Segment.Home(Segment.Tag(hash, depth), depth), lines: 2);
     }
 
     /// <summary>Prefetches the record for a hash, if a matching slot is near its home position.</summary>
@@ -84,7 +82,7 @@ internal sealed unsafe partial class HashIndex
         int depth = DepthOf(entry);
         ulong* page = PageAt(PageOf(entry));
         uint tag = Segment.Tag(hash, depth);
-        for (int at = Segment.Home(tag, depth); at < Segment.Words && page[at] != 0 && Segment.TagOf(page[at]) <= tag; at++)
+        for (int at = Segment.Seek(page, tag, depth); at < Segment.Words && page[at] != 0 && Segment.TagOf(page[at]) <= tag; at++)
         {
             if (Segment.TagOf(page[at]) == tag)
                 _heap.Prefetch(page[at] & Segment.AddressMask);
@@ -103,7 +101,7 @@ internal sealed unsafe partial class HashIndex
         int depth = DepthOf(entry);
         ulong* page = PageAt(PageOf(entry));
         uint tag = Segment.Tag(hash, depth);
-        for (int at = Segment.Home(tag, depth); at < Segment.Words; at++)
+        for (int at = Segment.Seek(page, tag, depth); at < Segment.Words; at++)
         {
             ulong slot = page[at];
             uint found = Segment.TagOf(slot);
@@ -129,7 +127,7 @@ internal sealed unsafe partial class HashIndex
         int depth = DepthOf(entry);
         ulong* page = PageAt(PageOf(entry));
         uint tag = Segment.Tag(hash, depth);
-        int at = Segment.Home(tag, depth);
+        int at = Segment.Seek(page, tag, depth);
         for (; at < Segment.Words; at++)
         {
             ulong slot = page[at];

@@ -1,4 +1,6 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 
 namespace Grid.Storage.Index;
 
@@ -29,6 +31,9 @@ internal static unsafe class Segment
     public const int TagBits = 24;
     public const uint TagMask = (1u << TagBits) - 1;
 
+    /// <summary>The number of slots that <see cref="CountBefore"/> examines. At least this many follow every home position.</summary>
+    public const int ProbeSlots = 8;
+
     /// <summary>Returns the tag of a hash in a segment of the given depth.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static uint Tag(ulong hash, int depth) => (uint)((hash << (depth & ~7)) >> AddressBits);
@@ -36,6 +41,26 @@ internal static unsafe class Segment
     /// <summary>Returns the first word at which an entry with this tag can be stored.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Home(uint tag, int depth) => 1 + (int)((((tag << (depth & 7)) & TagMask) * (ulong)Homes) >> TagBits);
+
+    /// <summary>Returns how many slots from a tag's home position on hold smaller tags, up to <see cref="ProbeSlots"/>.</summary>
+    /// <remarks>A loop would end at a position that the CPU cannot predict.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int CountBefore(ref readonly ulong home, uint tag)
+    {
+        // Subtracting 1 makes an empty slot the largest value, and changes no tag because an address is never 0.
+        Vector256<ulong> limit = Vector256.Create((ulong)tag << AddressBits);
+        uint first = Vector256.LessThan(Vector256.LoadUnsafe(in home) - Vector256<ulong>.One, limit).ExtractMostSignificantBits();
+        uint second = Vector256.LessThan(Vector256.LoadUnsafe(in home, 4) - Vector256<ulong>.One, limit).ExtractMostSignificantBits();
+        return BitOperations.TrailingZeroCount(~(first | (second << 4)));
+    }
+
+    /// <summary>Returns the word at which the search for a tag starts: no earlier one can hold it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int Seek(ulong* page, uint tag, int depth)
+    {
+        int home = Home(tag, depth);
+        return home + CountBefore(in page[home], tag);
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static uint TagOf(ulong slot) => (uint)(slot >> AddressBits);

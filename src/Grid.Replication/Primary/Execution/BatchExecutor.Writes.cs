@@ -13,7 +13,7 @@ internal sealed partial class BatchExecutor
     private const int KeyspaceNameBytesMax = 256;
 
     /// <summary>A thousand years.</summary>
-    private const long TimeToLiveMsMax = 1000L * 366 * 24 * 3600 * 1000;
+    public const long TimeToLiveMsMax = 1000L * 366 * 24 * 3600 * 1000;
 
     private void ExecuteWrite(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {

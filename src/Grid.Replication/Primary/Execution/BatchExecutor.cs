@@ -14,7 +14,7 @@ namespace Grid.Replication.Primary.Execution;
 internal sealed partial class BatchExecutor
 {
     /// <summary>The reply size after which the rest of a batch is skipped as overloaded, for the client to resend.</summary>
-    private const int ReplyBytesMax = 66 << 20;
+    public const int ReplyBytesMax = 66 << 20;
 
     /// <summary>The range of the buffer space that is reserved for each result.</summary>
     private const int ResultBytesMin = 64;
@@ -24,6 +24,7 @@ internal sealed partial class BatchExecutor
     private readonly WaitingReplies _replies;
     private readonly IWriteAdmission _admission;
     private readonly Deduplicator _sessions;
+    private readonly PlainSetWriter _plainSets;
 
     /// <summary>The recent result size, used to size reply buffers so that they rarely have to grow.</summary>
     private int _resultBytes = ResultBytesMin;
@@ -37,6 +38,7 @@ internal sealed partial class BatchExecutor
         Keyspaces = new KeyspaceTable(term);
         Entries = new EntryWriter(term, _sessions);
         Limits = new MemoryLimits(term, links, Keyspaces, Entries, admission);
+        _plainSets = new PlainSetWriter(term, Limits, admission);
         Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits);
         Expiry = new ActiveExpiry(term, Keyspaces, Entries);
         Prefetcher = new RequestPrefetcher(Keyspaces);
@@ -69,14 +71,8 @@ internal sealed partial class BatchExecutor
         try
         {
             OperationReader reader = new(request.Span, operations);
-            while (reader.TryRead(out Operation operation))
-            {
-                int at = reply.Length;
-                PrimaryKeyspace? keyspace = ExecuteOperation(ref run, operation);
-                if (run.HidesExpired)
-                    run.RefuseToHide(at);
-                CountAlike(token, ref alike, new OperationRun(keyspace?.Data, operation.Kind, (OperationStatus)reply.Span[at], 1));
-            }
+            while (TryExecutePlainSets(ref run, ref reader, out OperationRun executed) || TryExecuteNext(ref run, ref reader, out executed))
+                CountAlike(token, ref alike, executed);
         }
         catch (MalformedException) when (!run.Writes)
         {
@@ -107,6 +103,28 @@ internal sealed partial class BatchExecutor
             _replies.ReplyWhenCommitted(pending, run.Observed, now);
     }
 
+    private bool TryExecutePlainSets(ref BatchRun run, ref OperationReader reader, out OperationRun executed)
+    {
+        executed = reader.IsAtSet(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> operations) && Keyspaces.Find(name) is { } keyspace
+            ? new OperationRun(keyspace.Data, OperationKind.Set, OperationStatus.Ok, _plainSets.Execute(ref run, ref reader, keyspace, operations))
+            : default;
+        return executed.Count > 0;
+    }
+
+    /// <returns>False at the end of the batch.</returns>
+    private bool TryExecuteNext(ref BatchRun run, ref OperationReader reader, out OperationRun executed)
+    {
+        executed = default;
+        if (!reader.TryRead(out Operation operation))
+            return false;
+        int at = run.Reply.Length;
+        PrimaryKeyspace? keyspace = ExecuteOperation(ref run, operation);
+        if (run.HidesExpired)
+            run.RefuseToHide(at);
+        executed = new OperationRun(keyspace?.Data, operation.Kind, (OperationStatus)run.Reply.Span[at], 1);
+        return true;
+    }
+
     /// <summary>Updates the result size estimate. It grows immediately and shrinks slowly, because reads and writes alternate.</summary>
     private void NoteResultBytes(int bytes) =>
         _resultBytes = Math.Clamp(Math.Max(bytes + 1, _resultBytes - (_resultBytes >> 6)), ResultBytesMin, ResultBytesMax);
@@ -116,7 +134,7 @@ internal sealed partial class BatchExecutor
     {
         if (next.Count > 0 && next.Keyspace == alike.Keyspace && next.Kind == alike.Kind && next.Status == alike.Status)
         {
-            alike = alike with { Count = alike.Count + 1 };
+            alike = alike with { Count = alike.Count + next.Count };
             return;
         }
 

@@ -23,13 +23,16 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
     private const int EvictionsOfTickMax = 256;
 
     /// <summary>Larger values are checked against the memory limit individually. The margin below the limit absorbs smaller ones.</summary>
-    private const int LargeValueBytes = 64 << 10;
+    public const int LargeValueBytes = 64 << 10;
 
     /// <summary>The highest memory pressure among the silos of the in-sync replicas.</summary>
     private MemoryPressure _replicasMemory;
 
     /// <summary>The transaction that evictions are making room for. The keys that it has opened must stay.</summary>
     private Transaction? _protected;
+
+    /// <summary>Whether every in-sync copy has memory to spare, so that a small write to a keyspace without limits is allowed.</summary>
+    public bool HasNoPressure => Pressure == MemoryPressure.None;
 
     /// <summary>The highest memory pressure of any in-sync copy, since each must store every write.</summary>
     private MemoryPressure Pressure => (MemoryPressure)Math.Max((int)term.Copy.Store.Memory.Pressure, (int)_replicasMemory);
@@ -40,7 +43,7 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
     /// </summary>
     public bool MayGrow(in BatchRun run, PrimaryKeyspace keyspace, ulong hash, ReadOnlySpan<byte> key, int valueLength, long expiryUnixMs)
     {
-        if (keyspace.Bounds is null && Pressure == MemoryPressure.None && valueLength <= LargeValueBytes)
+        if (keyspace.Bounds is null && HasNoPressure && valueLength <= LargeValueBytes)
             return true;
         EntryState there = keyspace.Data.Lookup(key, hash, run.Now.UnixMs, out EntryView entry);
         long takes = Keyspace.BytesOf(key.Length, valueLength, expiryUnixMs != 0);
@@ -51,7 +54,7 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
     /// <summary>Returns whether a transaction may grow a keyspace, and otherwise writes the rejection.</summary>
     public bool MayGrow(in BatchRun run, PrimaryKeyspace keyspace, Transaction transaction)
     {
-        if (keyspace.Bounds is null && Pressure == MemoryPressure.None && transaction.WrittenBytes <= LargeValueBytes)
+        if (keyspace.Bounds is null && HasNoPressure && transaction.WrittenBytes <= LargeValueBytes)
             return true;
         (long bytes, int newEntries) = transaction.GrowthOf(keyspace.Data.Name);
         _protected = transaction;
