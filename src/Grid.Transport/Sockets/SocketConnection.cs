@@ -1,7 +1,5 @@
-using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Transport.Sockets;
@@ -12,14 +10,9 @@ namespace Grid.Transport.Sockets;
 /// </summary>
 internal sealed class SocketConnection : DefaultConnectionContext
 {
-    private const int ReadBufferBytes = 64 * 1024;
-
-    /// <summary>Starts another buffer rather than reading into a small remainder.</summary>
-    private const int MinReadBytes = 4 * 1024;
-
     private readonly Socket _socket;
     private readonly CancellationTokenSource _closed = new();
-    private readonly PolledSocket? _polled;
+    private readonly SocketReader _reader;
     private int _isAborted;
 
     /// <summary>Takes ownership of a connected socket.</summary>
@@ -32,10 +25,10 @@ internal sealed class SocketConnection : DefaultConnectionContext
         LocalEndPoint = Unmapped(socket.LocalEndPoint);
         RemoteEndPoint = Unmapped(socket.RemoteEndPoint);
         ConnectionClosed = _closed.Token;
-        Transport = new DuplexPipe(
-            PipeReader.Create(new SocketStream(this), new StreamPipeReaderOptions(bufferSize: ReadBufferBytes, minimumReadSize: MinReadBytes, leaveOpen: true)),
-            new SocketWriter(socket, Abort));
-        _polled = loops?.Watch(socket);
+        socket.Blocking = false;
+        _reader = new SocketReader(socket, Abort);
+        Transport = new DuplexPipe(_reader, new SocketWriter(socket, Abort));
+        loops?.Watch(socket, _reader);
     }
 
     /// <summary>Whether the peer has closed the connection and all its bytes have been received. Do not use this during a read.</summary>
@@ -106,10 +99,10 @@ internal sealed class SocketConnection : DefaultConnectionContext
     }
 
     /// <summary>Resumes reads on the thread of the socket's loop, if it has one. The reader must never block from now on.</summary>
-    public void ReadInline() => _polled?.RunInline();
+    public void ReadInline() => _reader.RunInline();
 
     /// <summary>Makes reads independent of the socket's loop, for a reader that gains nothing from it.</summary>
-    public void LeaveLoop() => _polled?.Leave();
+    public void LeaveLoop() => _reader.LeaveLoop();
 
     public override void Abort(ConnectionAbortedException abortReason)
     {
@@ -138,24 +131,4 @@ internal sealed class SocketConnection : DefaultConnectionContext
     /// <summary>A dual-mode socket reports IPv4 addresses in IPv6 form, which middleware does not expect.</summary>
     private static EndPoint? Unmapped(EndPoint? point) =>
         point is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped ? new IPEndPoint(mapped.Address.MapToIPv4(), mapped.Port) : point;
-
-    /// <summary>Reports a connection that was aborted here, or reset by the peer, as the end of the stream.</summary>
-    private sealed class SocketStream(SocketConnection connection) : NetworkStream(connection._socket, FileAccess.Read)
-    {
-        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            try
-            {
-                return connection._polled is { } polled
-                    ? await polled.ReceiveAsync(buffer, cancellationToken).ConfigureAwait(false)
-                    : await Socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken).ConfigureAwait(false);
-            }
-            catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
-            {
-                connection.Abort();
-                return 0;
-            }
-        }
-    }
 }

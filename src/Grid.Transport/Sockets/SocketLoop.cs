@@ -18,7 +18,7 @@ internal sealed class SocketLoop : IDisposable
     [ThreadStatic]
     private static bool _isCurrentThread;
 
-    private readonly ConcurrentDictionary<long, PolledSocket> _sockets = new();
+    private readonly ConcurrentDictionary<long, SocketReader> _sockets = new();
     private readonly Epoll _epoll = new();
     private readonly Lock _lock = new();
     private readonly Action<Exception> _onFault;
@@ -40,23 +40,22 @@ internal sealed class SocketLoop : IDisposable
     /// <summary>Gets the number of watched sockets.</summary>
     public int Count => _sockets.Count;
 
-    /// <summary>Watches a connected socket and makes it non-blocking. Returns null if the loop is disposed.</summary>
-    public PolledSocket? Watch(Socket socket)
+    /// <summary>Watches a connected socket for its reader, unless the loop is disposed.</summary>
+    public void Watch(Socket socket, SocketReader reader)
     {
         lock (_lock)
         {
             if (_isDisposed)
-                return null;
+                return;
             long id = ++_lastId;
-            socket.Blocking = false;
-            PolledSocket polled = _sockets[id] = new PolledSocket(socket, () =>
+            reader.JoinLoop(() =>
             {
                 if (_sockets.TryRemove(id, out _))
                     _epoll.Remove(socket.SafeHandle);
             });
+            _sockets[id] = reader;
             if (!_epoll.TryAdd(socket.SafeHandle, id))
-                polled.Leave();
-            return polled;
+                reader.LeaveLoop();
         }
     }
 
@@ -85,8 +84,8 @@ internal sealed class SocketLoop : IDisposable
 
         lock (_lock)
             _epoll.Dispose();
-        foreach (PolledSocket socket in _sockets.Values)
-            socket.Leave();
+        foreach (SocketReader reader in _sockets.Values)
+            reader.LeaveLoop();
     }
 
     private int Wait()
@@ -127,7 +126,7 @@ internal sealed class SocketLoop : IDisposable
 
     private void Handle((long Id, bool HasEnded) ready)
     {
-        if (_sockets.TryGetValue(ready.Id, out PolledSocket? socket))
-            socket.OnReadable(ready.HasEnded);
+        if (_sockets.TryGetValue(ready.Id, out SocketReader? reader))
+            reader.OnReadable(ready.HasEnded);
     }
 }

@@ -14,16 +14,16 @@ internal sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : IDi
     private bool _isDisposed;
 
     /// <summary>Assigns a connected socket to the loop with the fewest sockets.</summary>
-    /// <returns>Null if the socket must use the asynchronous I/O of .NET, as on every system but Linux.</returns>
-    public PolledSocket? Watch(Socket socket)
+    /// <remarks>If there is no loop, as on every system but Linux, the reader uses the asynchronous I/O of .NET.</remarks>
+    public void Watch(Socket socket, SocketReader reader)
     {
         lock (_lock)
         {
             if (_isDisposed || !Epoll.IsSupported)
-                return null;
+                return;
             if (_loops.Count < maxLoops && _loops.TrueForAll(static loop => loop.Count > 0))
                 TryStartLoop();
-            return _loops.MinBy(static loop => loop.Count)?.Watch(socket);
+            _loops.MinBy(static loop => loop.Count)?.Watch(socket, reader);
         }
     }
 

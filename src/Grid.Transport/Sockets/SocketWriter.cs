@@ -9,7 +9,7 @@ namespace Grid.Transport.Sockets;
 /// Completing this writer discards unflushed bytes. The stream-based writer of .NET sends them synchronously instead, which blocks a
 /// thread for as long as the peer does not read.
 /// </remarks>
-/// <param name="socket">The socket, which the writer does not own.</param>
+/// <param name="socket">The socket, in non-blocking mode. The writer does not own it.</param>
 /// <param name="abort">Aborts the connection. A send that is canceled may have written part of a message.</param>
 internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter
 {
@@ -57,7 +57,27 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter
 
     public override void Complete(Exception? exception = null) => _unflushed = null;
 
-    private async ValueTask<FlushResult> SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    private ValueTask<FlushResult> SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    {
+        int sent = cancellation.IsCancellationRequested ? 0 : SendAvailable(bytes.Span);
+        return sent == bytes.Length && !_isCanceled ? default : SendRestAsync(bytes[sent..], cancellation);
+    }
+
+    /// <summary>Sends as much as the socket takes without waiting, which is usually everything and costs less than an asynchronous send.</summary>
+    /// <returns>The number of bytes sent. After a failure that is 0, and the asynchronous send fails too.</returns>
+    private int SendAvailable(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return bytes.IsEmpty ? 0 : socket.Send(bytes, SocketFlags.None, out _);
+        }
+        catch (ObjectDisposedException)
+        {
+            return 0;
+        }
+    }
+
+    private async ValueTask<FlushResult> SendRestAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
     {
         try
         {
