@@ -208,16 +208,9 @@ internal sealed class KeyspaceCalls
     /// <summary>Sends a multi-key call to the primaries. The keys must already be validated.</summary>
     public ValueTask<T[]> ManyAtPrimaries<T>(ReadOnlySpan<ReadOnlyMemory<byte>> keys, in ManyCall<T> call)
     {
-        long bytes = 0;
-        foreach (ReadOnlyMemory<byte> key in keys)
-            bytes += Batch.SizeOf(new Operation { Key = key.Span });
-
         if (Begin(keys.Length, call, out ManyOperation<T>? operation, out ValueTask<T[]> over))
             return over;
-        OperationDispatcher.ManyStarter starter = Dispatcher.StartMany(operation, keys.Length, bytes);
-        foreach (ReadOnlyMemory<byte> key in keys)
-            starter.Add(new Operation { Kind = call.Kind, Key = key.Span });
-        starter.End();
+        Dispatcher.StartMany(operation, new KeyOperations(call.Kind, keys));
         return operation.Task;
     }
 
@@ -227,20 +220,15 @@ internal sealed class KeyspaceCalls
         Checks.ManyKeys(entries.Length, nameof(entries));
         ManyCall<ulong> call = new(OperationKind.Set, Readers.Version, null, Settings(options), token);
         long timeToLiveMs = TimeToLiveMs(timeToLive);
-        long bytes = 0;
         foreach (ref readonly KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> entry in entries)
         {
             Checks.Key(entry.Key.Span);
             Checks.Value(entry.Value.Span);
-            bytes += Batch.SizeOf(new Operation { Key = entry.Key.Span, Value = entry.Value.Span });
         }
 
         if (Begin(entries.Length, call, out ManyOperation<ulong>? operation, out ValueTask<ulong[]> over))
             return over;
-        OperationDispatcher.ManyStarter starter = Dispatcher.StartMany(operation, entries.Length, bytes);
-        foreach (ref readonly KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> entry in entries)
-            starter.Add(new Operation { Kind = OperationKind.Set, Key = entry.Key.Span, Value = entry.Value.Span, TimeToLiveMs = timeToLiveMs });
-        starter.End();
+        Dispatcher.StartMany(operation, new KeyOperations(entries, timeToLiveMs));
         return operation.Task;
     }
 

@@ -23,6 +23,10 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     [ThreadStatic]
     private static bool _isResumingSeveral;
 
+    /// <summary>The run that this thread finished last. It saves a visit to the shared pool.</summary>
+    [ThreadStatic]
+    private static CompletionRun? _spare;
+
     private PendingOperation?[] _operations = new PendingOperation?[64];
     private IWorkQueue _queue = null!;
     private int _count;
@@ -35,7 +39,8 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     /// <summary>Rents an empty run.</summary>
     public static CompletionRun Rent(IWorkQueue queue)
     {
-        if (!Pool.TryDequeue(out CompletionRun? run))
+        (CompletionRun? run, _spare) = (_spare, null);
+        if (run is null && !Pool.TryDequeue(out run))
             run = new();
         run._queue = queue;
         return run;
@@ -96,7 +101,9 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         if (Interlocked.Decrement(ref _threads) != 0)
             return;
         _count = 0;
-        if (Pool.Count < MaxPooled)
+        if (_spare is null)
+            _spare = this;
+        else if (Pool.Count < MaxPooled)
             Pool.Enqueue(this);
     }
 }

@@ -37,7 +37,7 @@ internal sealed class Batch
     /// <summary>The number of operations.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The total size of the operations, as measured by <see cref="SizeOf"/>.</summary>
+    /// <summary>The total size of the operations, as measured by <see cref="SizeOf(in Operation)"/>.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The settings shared by all operations.</summary>
@@ -109,8 +109,11 @@ internal sealed class Batch
         Begin(Request ?? PooledBuffer.Rent(capacity));
     }
 
-    /// <summary>Appends an operation.</summary>
-    public void Add(PendingOperation operation, int index, in Operation data)
+    /// <summary>Appends an operation with the number that it has.</summary>
+    public void Add(PendingOperation operation, int index, in Operation data) => Add(operation, index, data, data.Number);
+
+    /// <summary>Appends an operation with the given number.</summary>
+    public void Add(PendingOperation operation, int index, in Operation data, long number)
     {
         if (Count == Entries.Length)
         {
@@ -119,9 +122,9 @@ internal sealed class Batch
             Entries = larger;
         }
 
-        _writer.Write(operation.Keyspace, data);
+        _writer.Write(operation.Keyspace, data, number);
         if (Count == 0)
-            FirstOperation = data.Number;
+            FirstOperation = number;
         Entries[Count++] = new BatchEntry(operation, index);
         Bytes += SizeOf(data);
         IsTraced |= operation.Span is not null;
@@ -137,7 +140,10 @@ internal sealed class Batch
     }
 
     /// <summary>Returns the size that an operation counts against the byte limits.</summary>
-    public static int SizeOf(in Operation data) => data.Key.Length + data.Value.Length + 32;
+    public static int SizeOf(in Operation data) => SizeOf(data.Key.Length, data.Value.Length);
+
+    /// <inheritdoc cref="SizeOf(in Operation)"/>
+    public static int SizeOf(int keyLength, int valueLength) => keyLength + valueLength + 32;
 
     /// <summary>Recomputes the deadlines after entries have timed out. Returns false if no call is still waiting.</summary>
     public bool RefreshDeadlines()

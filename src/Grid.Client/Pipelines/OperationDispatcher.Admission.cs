@@ -31,7 +31,7 @@ internal sealed partial class OperationDispatcher
     /// <param name="Operation">The call.</param>
     /// <param name="Blob">A buffer that holds the call's encoded operations.</param>
     /// <param name="Count">The number of operations.</param>
-    /// <param name="Bytes">Their total <see cref="Batch.SizeOf"/>.</param>
+    /// <param name="Bytes">Their total <see cref="Batch.SizeOf(in Operation)"/>.</param>
     /// <param name="Shards">The target pipelines of an operation on all shards, or null for operations on keys.</param>
     private readonly record struct Waiting(PendingOperation Operation, PooledBuffer Blob, int Count, long Bytes, ShardPipeline[]? Shards = null)
     {
@@ -81,17 +81,6 @@ internal sealed partial class OperationDispatcher
         Interlocked.Add(ref _outstanding, -Pack(operations, bytes));
         if (Volatile.Read(ref _lineIsClosed) != 0)
             Work.Queue(new Admission(this));
-    }
-
-    /// <summary>Starts a multi-key call.</summary>
-    /// <param name="operation">The call.</param>
-    /// <param name="count">The number of operations.</param>
-    /// <param name="bytes">Their total <see cref="Batch.SizeOf"/>.</param>
-    public ManyStarter StartMany(PendingOperation operation, int count, long bytes)
-    {
-        bool booked = !NeedsFormatLevel(operation) && TryReserve(count, bytes);
-        BeginClock(operation);
-        return new ManyStarter(this, operation, booked ? null : NewBlob(bytes), count, bytes);
     }
 
     private static long Pack(int operations, long bytes) => ((long)operations << BytesBits) + bytes;
@@ -313,31 +302,5 @@ internal sealed partial class OperationDispatcher
     private sealed class Admission(OperationDispatcher dispatcher) : IThreadPoolWorkItem
     {
         public void Execute() => dispatcher.Admit();
-    }
-
-    /// <summary>Collects the operations of one call. Add them in order, then call <see cref="End"/>.</summary>
-    public ref struct ManyStarter(OperationDispatcher dispatcher, PendingOperation operation, PooledBuffer? blob, int count, long bytes)
-    {
-        private OperationWriter _writer = blob is null ? default : new OperationWriter(blob);
-        private int _index;
-
-        /// <summary>Adds the next operation.</summary>
-        public void Add(in Operation data)
-        {
-            if (blob is not null)
-            {
-                _writer.Write(operation.Keyspace, data);
-                return;
-            }
-
-            dispatcher.Route(operation, _index++, data);
-        }
-
-        /// <summary>Completes the call after its last operation has been added.</summary>
-        public readonly void End()
-        {
-            if (blob is not null)
-                dispatcher.Wait(new Waiting(operation, blob, count, bytes));
-        }
     }
 }

@@ -185,14 +185,24 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
         long now = Clock.NowMs;
         TickWaiting(now);
         TickMisrouted(now);
-        Volatile.Read(ref _reads)?.Tick(now);
-        foreach (ShardPipeline pipeline in Volatile.Read(ref _pipelines) ?? [])
-            pipeline.Tick(now);
+        if (Volatile.Read(ref _reads) is { } reads)
+            TickShards(reads, now);
         MoveWhenSettled(now);
         _ticksIdle = IsIdle ? _ticksIdle + 1 : 0;
         if (_ticksIdle >= TicksIdleMax)
             Disarm();
         Volatile.Write(ref _ticking, 0);
+    }
+
+    private static void TickShards(DirectReads reads, long now)
+    {
+        reads.Tick(now);
+        for (int shard = 0; shard < reads.Pipelines.Length; shard++)
+        {
+            // A pipeline whose gate is open has no operations.
+            if (reads.Gates.IsClosed(shard))
+                reads.Pipelines[shard].Tick(now);
+        }
     }
 
     private void Disarm()

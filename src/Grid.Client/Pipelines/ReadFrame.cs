@@ -29,7 +29,7 @@ internal sealed class ReadFrame(ReadLane lane) : IReplyReceiver
     /// <summary>The reads in request order.</summary>
     public Span<DirectRead> Reads => _reads.AsSpan(0, _count);
 
-    /// <summary>The total <see cref="Batch.SizeOf"/> of the reads.</summary>
+    /// <summary>The total <see cref="Batch.SizeOf(in Operation)"/> of the reads.</summary>
     public long Bytes { get; private set; }
 
     public long EarliestDeadlineMs { get; private set; }

@@ -105,9 +105,7 @@ internal partial class ShardPipeline
         int size = Batch.SizeOf(data);
         if (_asideLast is null || !_asideLast.Settings.SharesBatchWith(operation.Settings) || _asideLast.Request.Length + size > _settings.BatchBytesMax)
             _aside.Enqueue(_asideLast = NewBatch(operation.Settings, BlobCapacityMin));
-        Operation unnumbered = data;
-        unnumbered.Number = 0;
-        _asideLast.Add(operation, index, unnumbered);
+        _asideLast.Add(operation, index, data, number: 0);
         _asideKeys.Add(PlaceOf(operation, data));
         _asideKeys.Add(KeyspaceOf(operation));
         _dispatcher.ReserveMore(1, size);

@@ -34,7 +34,7 @@ internal partial class ShardPipeline
             bool fits = last is not null && last.Settings.SharesBatchWith(operation.Settings) && last.Count < _settings.BatchOperationsMax
                 && last.Request.Length + Batch.SizeOf(data) <= _settings.BatchBytesMax;
             Batch batch = fits ? last! : NewBatch(operation.Settings, BlobCapacityMin);
-            batch.Add(operation, index, data with { Number = _nextReturned++ });
+            batch.Add(operation, index, data, _nextReturned++);
             batch.IsSealed = true;
             if (!fits)
                 PutBack(batch, batch);

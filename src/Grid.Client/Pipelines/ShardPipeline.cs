@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Client.Operations;
 using Grid.Formats.Operations;
 
@@ -81,58 +82,68 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
     public void Enqueue(PendingOperation operation, int index, in Operation data)
     {
         int size = Batch.SizeOf(data);
+        Batch? alone = size >= _settings.LargeOperationBytes ? BatchOfOne(operation, index, data, size) : null;
         bool pump;
         bool hasLeft;
         CompletionRun? over = null;
-        if (size >= _settings.LargeOperationBytes)
+        lock (_gate)
         {
-            Batch alone = new();
-            alone.Open(Address, operation.Settings, RequestHeader.Length + size + 256, _dispatcher.Calls.AbandonedStamp);
-            alone.Add(operation, index, data);
-            alone.IsSealed = true;
-            lock (_gate)
-            {
-                hasLeft = _hasLeft;
-                CloseGate();
-                if (hasLeft || (_aside.Count > 0 && JoinsAside(operation, index, data, ref over)))
-                {
-                    alone.Close();
-                }
-                else
-                {
-                    alone.NumberOnly(_nextOperation++);
-                    Append(alone);
-                }
-
-                pump = WantsPump();
-            }
-        }
-        else
-        {
-            lock (_gate)
-            {
-                hasLeft = _hasLeft;
-                CloseGate();
-                if (!hasLeft && (_aside.Count == 0 || !JoinsAside(operation, index, data, ref over)))
-                    AddToOpenBatch(operation, index, data, size);
-                pump = WantsPump();
-            }
+            hasLeft = _hasLeft;
+            CloseGate();
+            if (hasLeft || (_aside.Count > 0 && JoinsAside(operation, index, data, ref over)))
+                alone?.Close();
+            else if (alone is null)
+                AddToOpenBatch(operation, index, data, size);
+            else
+                AppendAlone(alone);
+            pump = WantsPump();
         }
 
+        if (hasLeft)
+            _dispatcher.RerouteOperation(operation, index, data);
+        AfterEnqueue(operation, pump);
+        over?.StartElsewhere();
+    }
+
+    /// <summary>Appends some operations of a call, none of which is large, in the order of <paramref name="indexes"/>.</summary>
+    public void Enqueue(PendingOperation operation, in KeyOperations keys, scoped ReadOnlySpan<int> indexes)
+    {
+        Operation data = keys.Template;
+        int added = 0;
+        bool pump;
+        lock (_gate)
+        {
+            CloseGate();
+            for (; added < indexes.Length && !_hasLeft && _aside.Count == 0; added++)
+            {
+                data.Key = keys.KeyAt(indexes[added]);
+                data.Value = keys.ValueAt(indexes[added]);
+                AddToOpenBatch(operation, indexes[added], data, Batch.SizeOf(data));
+            }
+
+            pump = WantsPump();
+        }
+
+        AfterEnqueue(operation, pump);
+
+        // The pipeline has parked operations or is retired, so each operation needs its own decision.
+        foreach (int index in indexes[added..])
+            Enqueue(operation, index, data with { Key = keys.KeyAt(index), Value = keys.ValueAt(index) });
+    }
+
+    void IThreadPoolWorkItem.Execute() => Pump(inline: false);
+
+    private void AfterEnqueue(PendingOperation operation, bool pump)
+    {
         if (pump && _dispatcher.SendsInline(operation, _shard))
             Pump(inline: true);
         else if (pump)
             _dispatcher.Work.QueueShort(this);
-        over?.StartElsewhere();
-        if (hasLeft)
-            _dispatcher.RerouteOperation(operation, index, data);
 
         // The client may have been disposed since the call began, and nothing else would fail the call.
         if (_dispatcher.IsClosed)
             Close();
     }
-
-    void IThreadPoolWorkItem.Execute() => Pump(inline: false);
 
     /// <summary>Sends every batch that is ready.</summary>
     private void Pump(bool inline)
@@ -150,12 +161,27 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
         }
     }
 
+    /// <summary>Copies a large operation to a batch of its own. This runs outside the lock.</summary>
+    private Batch BatchOfOne(PendingOperation operation, int index, in Operation data, int size)
+    {
+        Batch alone = new();
+        alone.Open(Address, operation.Settings, RequestHeader.Length + size + 256, _dispatcher.Calls.AbandonedStamp);
+        alone.Add(operation, index, data);
+        alone.IsSealed = true;
+        return alone;
+    }
+
+    private void AppendAlone(Batch alone)
+    {
+        alone.NumberOnly(_nextOperation++);
+        Append(alone);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private void AddToOpenBatch(PendingOperation operation, int index, in Operation data, int size)
     {
         Batch batch = OpenBatch(operation.Settings, size);
-        Operation numbered = data;
-        numbered.Number = _nextOperation++;
-        batch.Add(operation, index, numbered);
+        batch.Add(operation, index, data, _nextOperation++);
         if (batch.Count >= _settings.BatchOperationsMax)
             batch.IsSealed = true;
     }

@@ -251,6 +251,24 @@ public sealed class PipelineTests
         Assert.Equal(1000, versions.Count(static v => v != 0));
     }
 
+    /// <summary>The client groups a call's writes by the low bits of their shards, a few hundred at a time.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(7)]
+    [InlineData(200)]
+    public void The_writes_of_a_many_call_to_one_key_keep_their_order_and_their_results(int shards)
+    {
+        SimulatedCluster cluster = new(1, shards);
+        IKeyspace<string, string> keyspace = cluster.Grid.GetKeyspace<string, string>("k");
+        cluster.Get(keyspace.SetAsync("first", ""));
+        KeyValuePair<string, string>[] entries = [.. Enumerable.Range(0, 1000).Select(static i => KeyValuePair.Create($"key{i % 90}", $"{i}"))];
+        ulong[] versions = cluster.Get(keyspace.SetManyAsync(entries));
+        ILookup<string, string> applied = cluster.Shards.SelectMany(static shard => shard.Applied).ToLookup(static a => a.Key, static a => a.Token);
+        foreach (IGrouping<string, string> sent in entries.GroupBy(static entry => entry.Key, static entry => entry.Value))
+            Assert.Equal<string>(sent, applied.Single(ofKey => ofKey.Contains(sent.First())));
+        Assert.All(Enumerable.Range(910, 90), i => Assert.Equal(versions[i], cluster.Get(keyspace.GetEntryAsync(entries[i].Key)).Version));
+    }
+
     [Fact]
     public void Parts_of_a_many_call_fail_by_themselves()
     {

@@ -32,6 +32,19 @@ public sealed class ReplicaWaitTests
         Assert.Equal("3"u8, _cluster.Get(Keyspace.GetAsync("a"u8))!);
     }
 
+    [Fact]
+    public void The_writes_of_a_many_call_follow_a_waiting_write_to_their_key()
+    {
+        _cluster.Get(Keyspace.SetAsync("a"u8, "0"u8));
+        _cluster.Shards[0].LacksReplicas = true;
+        Task first = Keyspace.SetAsync("a"u8, "1"u8).AsTask();
+        _cluster.Run(1000);
+        _cluster.Shards[0].LacksReplicas = false;
+        _cluster.Get(Keyspace.SetManyAsync([new("a"u8.ToArray(), "2"u8.ToArray()), new("a"u8.ToArray(), "3"u8.ToArray())]));
+        Assert.True(first.IsCompletedSuccessfully);
+        Assert.Equal(["0", "1", "2", "3"], _cluster.Shards[0].Applied.Select(static applied => applied.Token));
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
