@@ -26,8 +26,8 @@ public sealed class GridClientOptions
 
     /// <summary>
     /// The minimum number of operations for a batch to be sent while another batch to its shard is in flight. A smaller batch waits for
-    /// that reply and collects more operations, because one call costs as much as many operations. The default is 8; the range is 1 to
-    /// 100,000.
+    /// that reply and collects more operations, because one call costs as much as many operations. A batch with part of a call of this
+    /// many keys waits only while two batches are in flight. The default is 8; the range is 1 to 100,000.
     /// </summary>
     public int BatchOperationsMin { get; set; } = 8;
 

@@ -13,9 +13,9 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
 {
     /// <summary>
     /// The number of resumed operations after which the requests that their callers have started are sent. If those waited for the end
-    /// of the run, client and silo would take turns instead of working at the same time.
+    /// of the run, client and silo would take turns instead of working at the same time. Fewer would make the batches too small.
     /// </summary>
-    internal const int OperationsPerSend = 384;
+    internal const int OperationsPerSend = 768;
 
     private const int MaxPooled = 64;
     private static readonly ConcurrentQueue<CompletionRun> Pool = new();

@@ -40,6 +40,9 @@ internal sealed class Batch
     /// <summary>The total size of the operations, as measured by <see cref="SizeOf(in Operation)"/>.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The largest number of operations of any call in the batch, including those for other shards.</summary>
+    public int LargestCall { get; private set; }
+
     /// <summary>The settings shared by all operations.</summary>
     public CallSettings Settings { get; private set; }
 
@@ -127,6 +130,7 @@ internal sealed class Batch
             FirstOperation = number;
         Entries[Count++] = new BatchEntry(operation, index);
         Bytes += SizeOf(data);
+        LargestCall = Math.Max(LargestCall, operation.OperationCount);
         IsTraced |= operation.Span is not null;
         EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
         LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
@@ -225,7 +229,7 @@ internal sealed class Batch
             RoutingVersion = _address.RoutingVersion,
         }.Write(Request);
         _writer = new OperationWriter(Request);
-        Count = 0;
+        Count = LargestCall = 0;
         Bytes = 0;
         IsTraced = false;
         EarliestDeadlineMs = long.MaxValue;

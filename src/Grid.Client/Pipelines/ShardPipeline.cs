@@ -249,7 +249,12 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
             return false;
         if (_probing)
             return _next == _low;
-        return _unanswered == 0 || _head.IsSealed || _head.Count >= _settings.BatchOperationsMin;
+
+        // A large call waits for all its shards, so holding back its share of one would delay all its operations by a round trip.
+        return _unanswered == 0
+            || _head.IsSealed
+            || _head.Count >= _settings.BatchOperationsMin
+            || (_unanswered == 1 && _head.LargestCall >= _settings.BatchOperationsMin);
     }
 
     private Attempt? NextAttempt()

@@ -5,7 +5,8 @@ namespace Grid.Transport.Sockets;
 /// <summary>The received bytes that a reader has not consumed, in a chain of pooled arrays. Bytes never move. Not thread-safe.</summary>
 internal sealed class ReceiveBuffer
 {
-    private const int SegmentBytes = 64 * 1024;
+    /// <summary>Holds what a busy client sends at once, so that the silo executes and answers it in one pass.</summary>
+    private const int SegmentBytes = 128 * 1024;
 
     /// <summary>Starts another segment rather than receiving into a small remainder.</summary>
     private const int MinSpaceBytes = 4 * 1024;

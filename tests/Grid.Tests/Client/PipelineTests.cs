@@ -1,4 +1,6 @@
+using System.Text;
 using Grid.Client;
+using Grid.Client.Routing;
 using Grid.Formats.Operations;
 using Xunit;
 
@@ -249,6 +251,29 @@ public sealed class PipelineTests
         IKeyspace<int, int> keyspace = cluster.Grid.GetKeyspace<int, int>("k");
         ulong[] versions = cluster.Get(keyspace.SetManyAsync([.. Enumerable.Range(0, 1000).Select(static i => KeyValuePair.Create(i, i))]));
         Assert.Equal(1000, versions.Count(static v => v != 0));
+    }
+
+    [Theory]
+    [InlineData(7, 1)]
+    [InlineData(8, 2)]
+    public void A_small_batch_is_sent_beside_one_other_only_if_it_has_part_of_a_large_call(int keys, int inFlight)
+    {
+        SimulatedCluster cluster = new(1, shards: 2);
+        IKeyspace<string, string> keyspace = cluster.Grid.GetKeyspace<string, string>("k");
+        ILookup<int, string> keysOf = Enumerable.Range(0, 100).Select(static i => $"{i}").ToLookup(static key => ShardHash.Shard(Encoding.UTF8.GetBytes(key), 2));
+        KeyValuePair<string, string>[] entries = [.. keysOf[0].Take(keys / 2).Concat(keysOf[1].Take(keys - (keys / 2))).Select(static key => KeyValuePair.Create(key, "v"))];
+        cluster.Get(keyspace.SetManyAsync(entries));
+
+        // No batch gets a response, and each call has only three or four keys for a shard.
+        cluster.Misfortunes = Misfortunes.None with { Silent = 1 };
+        int before = cluster.Calls;
+        for (int call = 0; call < inFlight + 1; call++)
+        {
+            _ = keyspace.SetManyAsync(entries).AsTask();
+            cluster.Run(0);
+        }
+
+        Assert.Equal(2 * inFlight, cluster.Calls - before);
     }
 
     /// <summary>The client groups a call's writes by the low bits of their shards, a few hundred at a time.</summary>
