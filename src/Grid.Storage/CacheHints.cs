@@ -11,7 +11,8 @@ internal static class CacheHints
 
     /// <summary>Prefetches cache lines from the start of <paramref name="bytes"/>, whatever its length.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static unsafe void Prefetch(ReadOnlySpan<byte> bytes, int lines) => Prefetch(Unsafe.AsPointer(ref MemoryMarshal.GetReference(bytes)), lines);
+    public static unsafe void Prefetch(ReadOnlySpan<byte> bytes, int lines) =>
+        Prefetch(Unsafe.AsPointer(ref MemoryMarshal.GetReference(bytes)), lines);
 
     /// <summary>Prefetches cache lines from an address, which need not be valid.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Grid.Formats.Binary;
 
-/// <summary>Reads varints for the decoders of common cases. They return false instead of throwing, and leave the rest to <see cref="SpanReader"/>.</summary>
+/// <summary>Reads varints for the decoders of common cases, which return false and leave errors to <see cref="SpanReader"/>.</summary>
 internal static class ShortFields
 {
     /// <summary>Reads a varint of one or two bytes at <paramref name="position"/>, and advances past it.</summary>

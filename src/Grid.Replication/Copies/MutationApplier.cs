@@ -15,6 +15,9 @@ public static class MutationApplier
     /// <summary>The number of mutations that are prefetched together.</summary>
     private const int WindowMutations = 32;
 
+    /// <summary>The length from which a run of sets is applied on its own.</summary>
+    private const int MinSets = 8;
+
     /// <summary>How much of the log is prefetched for a window. A replica applies mutations long after they have left the CPU's cache.</summary>
     private const int WindowBytes = 4096;
 
@@ -33,21 +36,23 @@ public static class MutationApplier
         while (done < slice.Count)
         {
             CacheHints.Prefetch(rest, Math.Min(rest.Length, WindowBytes) / CacheHints.LineBytes);
-            rest = rest[(SetMutation.TryRead(rest, 0, out SetMutation first) && store.Find(first.Keyspace) is { } keyspace
-                ? ApplySets(keyspace, sessions, slice, rest, ref done)
-                : ApplyAny(store, sessions, slice, rest, ref done))..];
+            int bytes = TryApplySets(store, sessions, slice, rest, ref done);
+            rest = rest[(bytes > 0 ? bytes : ApplyAny(store, sessions, slice, rest, ref done))..];
         }
 
         return slice.Bytes.Length - rest.Length;
     }
 
-    /// <summary>Applies a window of sets of one keyspace from the start of <paramref name="rest"/>, and returns their size.</summary>
-    private static int ApplySets(Keyspace keyspace, SessionTable sessions, in LogSlice slice, ReadOnlySpan<byte> rest, ref int done)
+    /// <summary>Applies a window of sets of one keyspace from the start of <paramref name="rest"/>.</summary>
+    /// <returns>Their size, or 0 if there are too few for their cache misses to overlap.</returns>
+    private static int TryApplySets(ShardStore store, SessionTable sessions, in LogSlice slice, ReadOnlySpan<byte> rest, ref int done)
     {
+        if (!SetMutation.TryRead(rest, 0, out SetMutation first) || store.Find(first.Keyspace) is not { } keyspace)
+            return 0;
         Window<SetMutation> sets = default;
         Window<ulong> hashes = default;
-        (int count, int end) = (0, 0);
-        while (count < Math.Min(WindowMutations, slice.Count - done) && SetMutation.TryRead(rest, end, out SetMutation set) && set.Keyspace == keyspace.Id)
+        (int count, int end, int maxCount) = (0, 0, Math.Min(WindowMutations, slice.Count - done));
+        while (count < maxCount && SetMutation.TryRead(rest, end, out SetMutation set) && set.Keyspace == keyspace.Id)
         {
             hashes[count] = KeyHash.Compute(rest.Slice(set.KeyStart, set.KeyLength));
             keyspace.PrefetchSlot(hashes[count]);
@@ -55,6 +60,8 @@ public static class MutationApplier
             end = set.End;
         }
 
+        if (count < Math.Min(maxCount, MinSets))
+            return 0;
         foreach (ulong hash in hashes[..count])
             keyspace.PrefetchRecord(hash);
         for (int i = 0; i < count; i++, done++)

@@ -202,7 +202,8 @@ public sealed class MutationLog : IDisposable
     {
         LogChunk chunk = Find(offset);
         int count = (int)Math.Min(chunk.FirstOffset + chunk.Count - offset, lastOffset - offset + 1);
-        return new LogSlice { Epoch = chunk.Epoch, FirstOffset = offset, Count = count, Bytes = chunk.Buffer.AsSpan(chunk.Seek(offset)..chunk.Used) };
+        ReadOnlySpan<byte> bytes = chunk.Buffer.AsSpan(chunk.Seek(offset)..chunk.Used);
+        return new LogSlice { Epoch = chunk.Epoch, FirstOffset = offset, Count = count, Bytes = bytes };
     }
 
     /// <summary>Records the size of an open-ended slice's mutations, so that reading on from there needs no scan.</summary>

@@ -33,8 +33,12 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     private long CrowdedAbove => Options.BacklogBytesMax + Math.Min(Options.UncommittedBytesMax, Options.SyncPinBytes);
 
     /// <summary>Returns a size up to which the log can grow without becoming crowded or full.</summary>
-    public long MaxBytes(long committed) =>
-        Math.Min(CrowdedAbove, Options.UncommittedBytesMax + (log.Bytes > Options.UncommittedBytesMax ? log.Bytes - log.BytesFrom(committed + 1) : 0));
+    public long MaxBytes(long committed)
+    {
+        // Finding the size of the committed part takes a scan, which a small log does not need.
+        long committedBytes = log.Bytes > Options.UncommittedBytesMax ? log.Bytes - log.BytesFrom(committed + 1) : 0;
+        return Math.Min(CrowdedAbove, Options.UncommittedBytesMax + committedBytes);
+    }
 
     /// <summary>Returns whether the limit on uncommitted bytes is exceeded. One mutation always fits in an empty log.</summary>
     public bool IsFull(long committed) =>

@@ -8,7 +8,7 @@ namespace Grid.Replication.Primary.Execution;
 
 /// <summary>Executes consecutive <see cref="PlainSet"/> operations of a batch, and checks once what all of them have in common.</summary>
 /// <remarks>
-/// It only ever succeeds. It stops at the first set that is near a limit or needs any other decision, and leaves that to
+/// It never rejects a set. It stops at the first set that is near a limit or needs any other decision, and leaves that to
 /// <see cref="BatchExecutor"/>. The log, data, sessions and reply must be those that the executor would have produced.
 /// </remarks>
 internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWriteAdmission admission)
@@ -37,6 +37,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
 
         // Memory was checked once, so the sets together must be no larger than a value that needs no check of its own.
         log = log[..(int)Math.Min(Math.Min(log.Length, MemoryLimits.LargeValueBytes), logRoom)];
+        Span<byte> reply = run.Reply.GetSpan(count * OperationResult.OverheadMax);
         Stored stored = default;
         try
         {
@@ -46,9 +47,13 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         {
             // The set that failed left no trace. The executor tries it again and reports the failure.
         }
+        finally
+        {
+            // The store must never be ahead of the log, whatever has failed.
+            if (stored.Count > 0)
+                Complete(ref run, keyspace.Data, reader.NextNumber, stored, reply);
+        }
 
-        if (stored.Count > 0)
-            Complete(ref run, keyspace.Data, reader.NextNumber, stored);
         reader.Skip(stored.Count, stored.RequestBytes);
         return stored.Count;
     }
@@ -101,7 +106,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
 
     /// <summary>Adds the stored sets to the log, the session and the reply.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Complete(ref BatchRun run, Keyspace data, long number, in Stored stored)
+    private void Complete(ref BatchRun run, Keyspace data, long number, in Stored stored, Span<byte> reply)
     {
         ulong version = EntryVersion.Pack(term.Epoch, term.LogEnd + 1);
         run.Wrote(term.Append(stored.LogBytes, stored.Count));
@@ -110,7 +115,6 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
 
         SessionTable sessions = term.Copy.Sessions;
         int place = AppliedOperation.PlaceOf(data.Id, clears: false);
-        Span<byte> reply = run.Reply.GetSpan(stored.Count * OperationResult.OverheadMax);
         int replyBytes = 0;
         foreach ((ulong hash, long expiry) in stored.Sets[..stored.Count])
         {
