@@ -26,6 +26,16 @@ public sealed class PeerRunnerTests
         Assert.Equal(clients * callers, server.Clients.SelectMany(static client => client.Callers).Distinct().Count());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_keys_of_a_set_many_are_consecutive_unless_the_row_scatters_them(bool scatters)
+    {
+        LoadCaller caller = new(new LoadBenchOptions { ScattersKeys = scatters }, new byte[1000], number: 0);
+        int[] keys = [.. caller.RandomEntries().ToArray().Select(static entry => int.Parse(entry.Key.Span["key:".Length..], provider: null))];
+        Assert.Equal(!scatters, keys.SequenceEqual(Enumerable.Range(keys[0], 100)));
+    }
+
     [Fact]
     public void Scheduled_calls_are_evenly_spaced()
     {
