@@ -31,9 +31,6 @@ internal static unsafe class Segment
     public const int TagBits = 24;
     public const uint TagMask = (1u << TagBits) - 1;
 
-    /// <summary>The number of slots that <see cref="CountBefore"/> examines. At least this many follow every home position.</summary>
-    public const int ProbeSlots = 8;
-
     /// <summary>Returns the tag of a hash in a segment of the given depth.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static uint Tag(ulong hash, int depth) => (uint)((hash << (depth & ~7)) >> AddressBits);
@@ -42,7 +39,7 @@ internal static unsafe class Segment
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Home(uint tag, int depth) => 1 + (int)((((tag << (depth & 7)) & TagMask) * (ulong)Homes) >> TagBits);
 
-    /// <summary>Returns how many slots from a tag's home position on hold smaller tags, up to <see cref="ProbeSlots"/>.</summary>
+    /// <summary>Returns how many slots from a tag's home position on hold smaller tags, up to 8. At least 8 slots follow every home.</summary>
     /// <remarks>A loop would end at a position that the CPU cannot predict.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int CountBefore(ref readonly ulong home, uint tag)
