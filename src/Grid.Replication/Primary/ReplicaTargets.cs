@@ -49,7 +49,9 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
         int linked = 0;
         foreach (PrimaryLink link in links)
             linked += alive.Contains(link.Silo) ? 1 : 0;
-        if (linked < replicas)
+
+        // A cluster with too few silos has no target for the missing replicas.
+        if (linked < Math.Min(replicas, alive.Count - (alive.Contains(own) ? 1 : 0)))
             return false;
         foreach (CopyName member in record.InSync)
         {

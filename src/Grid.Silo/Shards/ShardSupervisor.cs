@@ -117,11 +117,14 @@ internal sealed partial class ShardSupervisor(
     private Task EnsureMineAsync(Func<int, bool> isDue, CancellationToken stopping)
     {
         IReadOnlyList<string> active = membership.Current.Active;
-        int[] mine = [.. Enumerable.Range(0, options.Value.ShardCount)
-            .Where(shard => ReplicaPlacement.Rank(shard, active).FirstOrDefault() == membership.Local)];
-        foreach (int others in _problems.Keys.Except(mine))
+        foreach (int others in _problems.Keys.Where(shard => !IsMine(shard)))
             _problems.TryRemove(others, out _);
-        return Parallel.ForEachAsync(mine.Where(isDue), new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = stopping }, EnsureAsync);
+
+        // Ranking costs more than the other test, and few shards are due.
+        IEnumerable<int> due = Enumerable.Range(0, options.Value.ShardCount).Where(shard => isDue(shard) && IsMine(shard));
+        return Parallel.ForEachAsync(due, new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = stopping }, EnsureAsync);
+
+        bool IsMine(int shard) => ReplicaPlacement.Rank(shard, active).FirstOrDefault() == membership.Local;
     }
 
     private async ValueTask EnsureAsync(int shard, CancellationToken stopping)

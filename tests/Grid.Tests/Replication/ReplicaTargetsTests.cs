@@ -55,6 +55,17 @@ public sealed class ReplicaTargetsTests
     }
 
     [Fact]
+    public void A_cluster_with_too_few_silos_needs_a_link_to_each_other_silo()
+    {
+        Assert.True(_targets.AreAllLinked(["a"], Record(), replicas: 2));
+        Assert.False(_targets.AreAllLinked(["a", "b"], Record(), replicas: 2));
+        Assert.False(_targets.AreAllLinked(["b"], Record(), replicas: 2));
+        _links.Add(SyncStage.Link("b"));
+        Assert.True(_targets.AreAllLinked(["a", "b"], Record("b"), replicas: 2));
+        Assert.False(_targets.AreAllLinked(["a", "b", "c"], Record("b"), replicas: 2));
+    }
+
+    [Fact]
     public void A_silo_is_asked_once_in_a_pause()
     {
         Assert.True(_targets.TryAsk("b", nowMs: 0, pauseMs: 100));
