@@ -12,6 +12,9 @@ namespace Grid.Transport.Sockets;
 /// </remarks>
 internal sealed class SocketLoop : IDisposable
 {
+    /// <summary>Shorter than the default slice, so that a request doesn't wait behind the JIT compiler or background work on a busy CPU.</summary>
+    internal static readonly TimeSpan Slice = TimeSpan.FromMicroseconds(400);
+
     /// <summary>How long the loop polls before it sleeps, if its last pause was shorter than this. Waking a thread takes about as long.</summary>
     private static readonly TimeSpan MaxSpin = TimeSpan.FromMicroseconds(50);
 
@@ -74,6 +77,7 @@ internal sealed class SocketLoop : IDisposable
     private void Run()
     {
         _isCurrentThread = true;
+        TimeSlice.Request(Slice);
         while (!_isDisposed)
         {
             for (int events = Wait(); !TryHandle(events); events = 0)

@@ -57,6 +57,30 @@ public sealed class SocketLoopTests : IAsyncLifetime
         Assert.Equal(isInline, onLoop > 0);
     }
 
+    [Fact]
+    public async Task A_loop_has_a_short_time_slice_that_its_new_threads_do_not_inherit()
+    {
+        Assert.SkipWhen(TimeSlice.Current is null, "Time slices can be set since Linux 6.12.");
+        (SocketConnection served, SocketConnection peer) = await ConnectAsync(isInline: true);
+        (TimeSpan? own, TimeSpan? inherited) = (null, null);
+        for (bool isOnLoop = false; !isOnLoop;)
+        {
+            Task<bool> reading = ReadAsync(served, () =>
+            {
+                own = TimeSlice.Current;
+                Thread child = new(() => inherited = TimeSlice.Current);
+                child.Start();
+                child.Join();
+                return SocketLoop.IsCurrentThread;
+            });
+            await SendAsync(peer, [1]);
+            isOnLoop = await reading;
+        }
+
+        Assert.Equal(SocketLoop.Slice, own);
+        Assert.True(inherited > SocketLoop.Slice, $"The new thread has a slice of {inherited}.");
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(32 * 1024)]
