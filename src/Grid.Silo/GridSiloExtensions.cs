@@ -150,6 +150,7 @@ public static class GridSiloExtensions
         services.AddSingleton<SiloTransport>();
         services.AddSingleton<IGridTransport>(static sp => sp.GetRequiredService<SiloTransport>());
         services.AddLoop<PrimaryMap>();
+        services.AddSingleton<ClientRoutes>();
         services.AddSingleton<AcknowledgementSender>();
         services.AddSingleton<PairSender>();
         services.AddSingleton<PairFlush>();

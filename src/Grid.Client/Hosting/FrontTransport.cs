@@ -13,15 +13,19 @@ namespace Grid.Client.Hosting;
 /// </summary>
 /// <remarks>
 /// Orleans pins each front key to a gateway of its choice, so this class probes keys until every silo with a gateway has one. Batches for
-/// other silos go through any front, which forwards them.
+/// other silos go through any front, which forwards them. Silos report route changes on direct connections, so this class polls only
+/// while some front has none.
 /// </remarks>
 internal sealed class FrontTransport : IGridTransport
 {
     /// <summary>The maximum number of keys probed for one set of silos, since some silos may have no gateway.</summary>
     private const int KeysMax = 256;
-    private const int KeysPerLook = 4;
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LookTimeout = TimeSpan.FromMilliseconds(500);
+    private const int KeysPerRefresh = 4;
+    private static readonly TimeSpan RefreshPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The longest time without a refresh while the client is in use and no silo reports a change.</summary>
+    private static readonly TimeSpan MaxRouteAge = TimeSpan.FromMinutes(1);
 
     private readonly IGrainFactory _grains;
     private readonly UnbundledTransport _plain;
@@ -37,7 +41,7 @@ internal sealed class FrontTransport : IGridTransport
     private int _nextKey;
     private int _keysEnd = KeysMax;
     private bool _complete;
-    private int _looking;
+    private int _isRefreshing;
     private bool _used;
 
     public FrontTransport(
@@ -57,6 +61,9 @@ internal sealed class FrontTransport : IGridTransport
     private sealed record Front(int Key, ConnectionSlot Connection, SiloRoute Route);
 
     public IShardTransport ForWaiting => _plain;
+
+    /// <summary>Whether some silo has no front and there are keys left to try.</summary>
+    private bool IsProbing => !_complete && _nextKey < _keysEnd;
 
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
     {
@@ -83,8 +90,8 @@ internal sealed class FrontTransport : IGridTransport
     public async ValueTask<ClusterInfo> GetAsync()
     {
         ClusterInfo info = await _plain.GetAsync().ConfigureAwait(false);
-        if (_maxBundles > 0 && Interlocked.Exchange(ref _looking, 1) == 0)
-            _ = KeepLookingAsync(_closing.Token);
+        if (_maxBundles > 0 && Interlocked.Exchange(ref _isRefreshing, 1) == 0)
+            _ = KeepRefreshingAsync(_closing.Token);
         return info;
     }
 
@@ -100,7 +107,7 @@ internal sealed class FrontTransport : IGridTransport
             Volatile.Write(ref _used, true);
     }
 
-    private async Task KeepLookingAsync(CancellationToken closing)
+    private async Task KeepRefreshingAsync(CancellationToken closing)
     {
         try
         {
@@ -108,10 +115,14 @@ internal sealed class FrontTransport : IGridTransport
             while (true)
             {
                 Task lost = _alarm.NextLoss;
-                await LookAsync().ConfigureAwait(false);
-                do
-                    await WaitAsync(lost, closing).ConfigureAwait(false);
-                while (!lost.IsCompleted && !Volatile.Read(ref _used));
+                await RefreshAsync().ConfigureAwait(false);
+
+                // This also limits the rate of refreshes while primaries keep moving.
+                await WaitAsync([lost], RefreshPeriod, closing).ConfigureAwait(false);
+                if (FindChangeReports() is { } reports)
+                    await WaitAsync([lost, .. reports], MaxRouteAge - RefreshPeriod, closing).ConfigureAwait(false);
+                while (!lost.IsCompleted && !Volatile.Read(ref _used))
+                    await WaitAsync([lost], RefreshPeriod, closing).ConfigureAwait(false);
                 Volatile.Write(ref _used, false);
             }
         }
@@ -123,20 +134,28 @@ internal sealed class FrontTransport : IGridTransport
         }
     }
 
-    /// <summary>Waits for the refresh interval, or until a gateway connection is lost.</summary>
-    private async Task WaitAsync(Task lost, CancellationToken closing)
+    /// <summary>Returns the tasks that report route changes, or null if only polling can detect them.</summary>
+    private Task[]? FindChangeReports() =>
+        _fronts.Count > 0 && !IsProbing && _fronts.Values.All(static front => front.Route.FindOpenConnection() is not null)
+            ? [.. _fronts.Values.Select(static front => front.Connection.Current!.RoutesChanged)]
+            : null;
+
+    /// <summary>Waits for any of the events, or until the timeout.</summary>
+    private async Task WaitAsync(Task[] events, TimeSpan timeout, CancellationToken closing)
     {
         using CancellationTokenSource over = CancellationTokenSource.CreateLinkedTokenSource(closing);
-        await Task.WhenAny(lost, Task.Delay(LookPeriod, _clock.Time, over.Token)).ConfigureAwait(false);
+        await Task.WhenAny([.. events, Task.Delay(timeout, _clock.Time, over.Token)]).ConfigureAwait(false);
         await over.CancelAsync().ConfigureAwait(false);
         closing.ThrowIfCancellationRequested();
     }
 
     /// <summary>Refreshes the known fronts, and probes more keys while some silo has no front.</summary>
-    private async Task LookAsync()
+    private async Task RefreshAsync()
     {
+        foreach (Front front in _fronts.Values)
+            front.Connection.Current?.ResetRoutesChanged();
         List<int> keys = [.. _fronts.Values.Select(static front => front.Key)];
-        for (int i = 0; i < KeysPerLook && _nextKey < _keysEnd && !_complete; i++)
+        for (int i = 0; i < KeysPerRefresh && IsProbing; i++)
             keys.Add(_nextKey++);
         (int Key, FrontInfo? Info)[] answers = await Task.WhenAll(keys.Select(AskAsync)).ConfigureAwait(false);
         FrontInfo? newest = null;
@@ -179,7 +198,7 @@ internal sealed class FrontTransport : IGridTransport
     {
         try
         {
-            return (key, await _grains.GetGrain<IFrontGrain>(key).DescribeAsync().AsTask().WaitAsync(LookTimeout, _clock.Time).ConfigureAwait(false));
+            return (key, await _grains.GetGrain<IFrontGrain>(key).DescribeAsync().AsTask().WaitAsync(RefreshTimeout, _clock.Time).ConfigureAwait(false));
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {

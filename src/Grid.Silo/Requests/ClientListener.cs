@@ -63,6 +63,16 @@ internal sealed partial class ClientListener(
     /// <summary>Counts a read that contained batches.</summary>
     public void CountBundle() => Interlocked.Increment(ref _bundles);
 
+    /// <summary>Asks all clients to refresh their routes.</summary>
+    public void NotifyRoutesChanged()
+    {
+        lock (_gate)
+        {
+            foreach (ServedClient connection in _connections)
+                connection.NotifyRoutesChanged();
+        }
+    }
+
     private async Task RunAsync(ConnectionDelegate next, ConnectionContext context)
     {
         using CancellationTokenSource deadline = new(HandshakeTimeout);
@@ -101,6 +111,8 @@ internal sealed partial class ClientListener(
 
         try
         {
+            // The client missed any change between its last refresh and now.
+            connection.NotifyRoutesChanged();
             (context as SocketConnection)?.ReadInline();
             await connection.RunAsync().ConfigureAwait(false);
         }

@@ -7,11 +7,11 @@ namespace Grid.Silo.Fronts;
 
 /// <summary>The entry point for clients' bundles. Every call is handled by the silo that receives it.</summary>
 [StatelessWorker, Reentrant, GrainType("grid-front")]
-internal sealed class FrontGrain(SiloFront front, SiloTransport transport, PrimaryMap primaries, CallGate gate, ClientListener receiver) : Grain, IFrontGrain, IIncomingGrainCallFilter
+internal sealed class FrontGrain(SiloFront front, SiloTransport transport, ClientRoutes routes, CallGate gate) : Grain, IFrontGrain, IIncomingGrainCallFilter
 {
     public Task Invoke(IIncomingGrainCallContext context) => gate.FrontAsync(context);
 
-    public ValueTask<FrontInfo> DescribeAsync() => new(primaries.Describe() with { HasUsers = gate.HasUsers, BundleAddress = receiver.Address });
+    public ValueTask<FrontInfo> DescribeAsync() => new(routes.Refresh());
 
     public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle)
     {

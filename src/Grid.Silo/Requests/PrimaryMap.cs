@@ -25,6 +25,9 @@ internal sealed partial class PrimaryMap(
     private readonly Dictionary<string, int[]> _primaries = [];
     private string?[] _siloOfShard = [];
 
+    /// <summary>Occurs after each update, even if nothing has changed. Handlers must not block.</summary>
+    public event Action? Updated;
+
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
@@ -41,7 +44,9 @@ internal sealed partial class PrimaryMap(
     public FrontInfo Describe()
     {
         string[] active = [.. membership.Current.Active];
-        int[] map = [.. Enumerable.Range(0, options.Value.ShardCount).Select(shard => Array.IndexOf(active, SiloOf(shard)))];
+        int[] map = new int[options.Value.ShardCount];
+        for (int shard = 0; shard < map.Length; shard++)
+            map[shard] = Array.IndexOf(active, SiloOf(shard));
         return new FrontInfo(membership.Local, active, map);
     }
 
@@ -89,6 +94,8 @@ internal sealed partial class PrimaryMap(
             Volatile.Write(ref _siloOfShard, map);
             transport.SetSilos(map);
         }
+
+        Updated?.Invoke();
     }
 
     [LoggerMessage(EventId = 2602, Level = LogLevel.Debug, Message = "Failed to poll silo {Silo} for its primaries: {Reason}")]

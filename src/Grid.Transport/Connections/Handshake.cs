@@ -15,7 +15,7 @@ namespace Grid.Transport.Connections;
 internal readonly record struct Handshake(byte Version, bool IsRejected, string Text)
 {
     /// <summary>The version of the frames. A peer with another version is rejected and uses Orleans calls instead.</summary>
-    public const byte CurrentVersion = 3;
+    public const byte CurrentVersion = 4;
 
     private const int Magic = 0x4249_5247;
     private const int MagicBytes = 4;

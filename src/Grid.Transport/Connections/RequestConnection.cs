@@ -24,6 +24,7 @@ internal sealed class RequestConnection : IRequestChannel
     private readonly IWorkQueue _work;
     private readonly Action _onRead;
     private ConfiguredValueTaskAwaitable<ReadResult>.ConfiguredValueTaskAwaiter _reading;
+    private volatile TaskCompletionSource _routesChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isLeaving;
 
     /// <summary>Takes over a connection whose handshake is complete.</summary>
@@ -45,7 +46,23 @@ internal sealed class RequestConnection : IRequestChannel
     /// <summary>Gets whether the connection has ended. A connection to a silo that is stopping is neither open nor closed.</summary>
     public bool IsClosed => _requests.IsClosed;
 
+    /// <summary>
+    /// Gets a task that completes when the silo has reported a route change since <see cref="ResetRoutesChanged"/>, or when the connection
+    /// is no longer open.
+    /// </summary>
+    public Task RoutesChanged => _routesChanged.Task;
+
     bool IRequestChannel.CanSendInline => IsOpen;
+
+    /// <summary>Forgets the reported route changes. Call this before requesting the routes, from one thread at a time.</summary>
+    public void ResetRoutesChanged()
+    {
+        if (!RoutesChanged.IsCompleted)
+            return;
+        Interlocked.Exchange(ref _routesChanged, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        if (!IsOpen)
+            _routesChanged.TrySetResult();
+    }
 
     /// <summary>Starts reading. Call once.</summary>
     public void Start() => Read(null);
@@ -73,6 +90,7 @@ internal sealed class RequestConnection : IRequestChannel
     {
         if (_requests.Close() is not { } unanswered)
             return;
+        _routesChanged.TrySetResult();
         _input.CancelPendingRead();
         if (unanswered.Length > 0)
             _work.Queue(new Failure(unanswered, reason));
@@ -169,6 +187,10 @@ internal sealed class RequestConnection : IRequestChannel
                 break;
             case FrameKind.Leaving:
                 _isLeaving = true;
+                _routesChanged.TrySetResult();
+                break;
+            case FrameKind.RoutesChanged:
+                _routesChanged.TrySetResult();
                 break;
             case FrameKind.Pong:
                 break;

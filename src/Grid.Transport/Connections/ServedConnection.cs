@@ -39,6 +39,9 @@ internal abstract class ServedConnection
     /// <summary>Asks the client to send new requests elsewhere.</summary>
     public void Leave() => Schedule(_writer.Append(FrameKind.Leaving, 0, []));
 
+    /// <summary>Asks the client to refresh its routes.</summary>
+    public void NotifyRoutesChanged() => Schedule(_writer.Append(FrameKind.RoutesChanged, 0, []));
+
     /// <summary>Handles requests until the connection ends.</summary>
     /// <exception cref="InvalidDataException">The client sent an invalid frame.</exception>
     public async Task RunAsync()

@@ -29,6 +29,9 @@ internal enum FrameKind : byte
 
     /// <summary>A request with reads of any shards. The silo answers it immediately.</summary>
     Reads = 8,
+
+    /// <summary>The silo's routing information may have changed since the client last requested it.</summary>
+    RoutesChanged = 9,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -65,7 +68,7 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Reads)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.RoutesChanged)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

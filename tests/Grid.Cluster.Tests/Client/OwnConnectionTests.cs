@@ -1,12 +1,16 @@
 using System.Collections.Concurrent;
 using Grid.Client;
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Silo;
 using Grid.Silo.Requests;
 using Grid.Testing;
+using Grid.Transport;
+using Grid.Transport.Connections;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -73,6 +77,31 @@ public sealed class OwnConnectionTests
         for (int counter = 0; counter < Counters; counter++)
             Assert.Equal(await counts[counter], await EmbeddedHost.GridOf(first).GetKeyspace<int, long>("counters").IncrementAsync(counter, delta: 0, cancellationToken: Token));
         await client.StopAsync(CancellationToken.None);
+        await EmbeddedHost.StopAsync(first);
+    }
+
+    [Fact]
+    public async Task A_silo_notifies_a_connection_when_it_opens_and_when_another_silo_joins()
+    {
+        IHost first = await EmbeddedHost.StartSiloAsync();
+
+        // Without bundles, the client never refreshes its routes, which would also make the silo compare them.
+        using IHost client = EmbeddedHost.Build(
+            static builder => builder.AddGridClient(static options => options.BundlesInFlightMax = 0),
+            $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(first)}");
+        await client.StartAsync(Token);
+        IServiceProvider orleans = client.Services.GetRequiredService<OwnClient>().Services;
+        FrontInfo front = await orleans.GetRequiredService<IGrainFactory>().GetGrain<IFrontGrain>(0).DescribeAsync();
+        GatewayConnector connector = new(orleans, ThreadPoolWorkQueue.Instance, TimeProvider.System);
+        RequestConnection connection = Assert.IsType<RequestConnection>(await connector.ConnectAsync(front, Token));
+        await Until.TrueAsync("the new connection is notified", () => connection.RoutesChanged.IsCompleted);
+
+        connection.ResetRoutesChanged();
+        IHost second = await EmbeddedHost.StartSiloAsync($"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}");
+        await Until.TrueAsync("the join is reported", () => connection.RoutesChanged.IsCompleted);
+        Assert.True(connection.IsOpen);
+        await client.StopAsync(CancellationToken.None);
+        await EmbeddedHost.StopAsync(second);
         await EmbeddedHost.StopAsync(first);
     }
 
