@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Formats.Operations;
 using Grid.Transport;
 using Grid.Transport.Sockets;
 
@@ -16,6 +17,9 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     /// of the run, client and silo would take turns instead of working at the same time. Fewer would make the batches too small.
     /// </summary>
     internal const int OperationsPerSend = 768;
+
+    /// <summary>The same for commands on collections and procedures. They keep the silo busy for longer, so smaller batches pay off.</summary>
+    internal const int CommandsPerSend = 64;
 
     private const int MaxPooled = 64;
     private static readonly ConcurrentQueue<CompletionRun> Pool = new();
@@ -89,7 +93,7 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         {
             PendingOperation operation = _operations[i]!;
             _operations[i] = null;
-            resumed += operation.OperationCount;
+            resumed += WeightOf(operation);
             operation.Signal();
             if (resumed < OperationsPerSend || Volatile.Read(ref _next) >= _count)
                 continue;
@@ -106,4 +110,7 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         else if (Pool.Count < MaxPooled)
             Pool.Enqueue(this);
     }
+
+    private static int WeightOf(PendingOperation operation) =>
+        operation.Kind is OperationKind.ReadCommand or OperationKind.WriteCommand ? OperationsPerSend / CommandsPerSend : operation.OperationCount;
 }

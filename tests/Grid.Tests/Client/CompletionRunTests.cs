@@ -1,4 +1,5 @@
 using Grid.Client.Operations;
+using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
 using Grid.Tests.Transport;
 using Xunit;
@@ -27,6 +28,18 @@ public sealed class CompletionRunTests
         Assert.Equal(["resume 0", "resume 1", "send 0", "send 1", "resume 2", "send 2"], _steps);
     }
 
+    [Theory]
+    [InlineData(OperationKind.Get, CompletionRun.OperationsPerSend)]
+    [InlineData(OperationKind.Set, CompletionRun.OperationsPerSend)]
+    [InlineData(OperationKind.ReadCommand, CompletionRun.CommandsPerSend)]
+    [InlineData(OperationKind.WriteCommand, CompletionRun.CommandsPerSend)]
+    public void The_number_of_callers_before_a_send_depends_on_the_kind(OperationKind kind, int expected)
+    {
+        Resume(calls: 2 * CompletionRun.OperationsPerSend, operationsEach: 1, kind);
+
+        Assert.Equal(expected, _steps.IndexOf("send 0"));
+    }
+
     [Fact]
     public void Short_work_never_runs_inside_other_short_work()
     {
@@ -41,16 +54,18 @@ public sealed class CompletionRunTests
         Assert.Equal(["first", "second"], _steps);
     }
 
-    private void Resume(int calls, int operationsEach)
+    private void Resume(int calls, int operationsEach, OperationKind kind = OperationKind.Set)
     {
         CompletionRun run = CompletionRun.Rent(_work);
         foreach (int call in Enumerable.Range(0, calls))
         {
-            run.Add(new FinishedCall(operationsEach, () =>
+            FinishedCall finished = new(operationsEach, () =>
             {
                 _steps.Add($"resume {call}");
                 _work.QueueSending(new Step(() => _steps.Add($"send {call}")));
-            }));
+            });
+            finished.Begin(new ClientCalls(_work, ClientMeter.Off), "test", kind, default, state: null, CancellationToken.None);
+            run.Add(finished);
         }
 
         run.Start();
