@@ -15,13 +15,14 @@ internal static partial class TimeSlice
     // Most C libraries have no wrappers for these system calls.
     private static readonly (nint Set, nint Get) SystemCalls = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (314, 315) : (274, 275);
 
-    /// <summary>Gets the slice of the current thread, or null if the kernel or the thread's scheduling policy doesn't allow changing it.</summary>
-    public static TimeSpan? Current => Read() is { } attributes ? TimeSpan.FromMicroseconds(attributes.RuntimeNs / 1000.0) : null;
-
-    /// <summary>Sets the slice of the current thread, if possible.</summary>
+    /// <summary>Sets the slice of the current thread, if the kernel and the thread's scheduling policy allow it.</summary>
     public static void Request(TimeSpan slice)
     {
-        if (Read() is not { } attributes)
+        if (GetAttributes(SystemCalls.Get, thread: 0, out Attributes attributes, Marshal.SizeOf<Attributes>(), flags: 0) != 0)
+            return;
+
+        // Older kernels report no slice.
+        if (attributes.Policy != DefaultPolicy || attributes.RuntimeNs == 0)
             return;
         attributes.RuntimeNs = (ulong)slice.TotalNanoseconds;
 
@@ -30,10 +31,6 @@ internal static partial class TimeSlice
             attributes.Flags |= ResetOnFork;
         _ = SetAttributes(SystemCalls.Set, thread: 0, attributes, flags: 0);
     }
-
-    private static Attributes? Read() =>
-        GetAttributes(SystemCalls.Get, thread: 0, out Attributes attributes, Marshal.SizeOf<Attributes>(), flags: 0) == 0
-        && attributes is { Policy: DefaultPolicy, RuntimeNs: > 0 } ? attributes : null;
 
     [LibraryImport("libc", EntryPoint = "syscall")]
     private static partial nint GetAttributes(nint number, nint thread, out Attributes attributes, nint size, nint flags);

@@ -60,15 +60,15 @@ public sealed class SocketLoopTests : IAsyncLifetime
     [Fact]
     public async Task A_loop_has_a_short_time_slice_that_its_new_threads_do_not_inherit()
     {
-        Assert.SkipWhen(TimeSlice.Current is null, "Time slices can be set since Linux 6.12.");
+        Assert.SkipWhen(Environment.OSVersion.Version < new Version(6, 12) || ReadSlice() is null, "Time slices can be set since Linux 6.12.");
         (SocketConnection served, SocketConnection peer) = await ConnectAsync(isInline: true);
         (TimeSpan? own, TimeSpan? inherited) = (null, null);
         for (bool isOnLoop = false; !isOnLoop;)
         {
             Task<bool> reading = ReadAsync(served, () =>
             {
-                own = TimeSlice.Current;
-                Thread child = new(() => inherited = TimeSlice.Current);
+                own = ReadSlice();
+                Thread child = new(() => inherited = ReadSlice());
                 child.Start();
                 child.Join();
                 return SocketLoop.IsCurrentThread;
@@ -79,6 +79,15 @@ public sealed class SocketLoopTests : IAsyncLifetime
 
         Assert.Equal(SocketLoop.Slice, own);
         Assert.True(inherited > SocketLoop.Slice, $"The new thread has a slice of {inherited}.");
+
+        // Does not use the code under test, so that a bug there fails the test instead of skipping it.
+        static TimeSpan? ReadSlice()
+        {
+            const string Statistics = "/proc/thread-self/sched";
+            string[] lines = File.Exists(Statistics) ? File.ReadAllLines(Statistics) : [];
+            string? slice = Array.Find(lines, static line => line.StartsWith("se.slice", StringComparison.Ordinal));
+            return slice is null ? null : TimeSpan.FromMicroseconds(long.Parse(slice.Split(':')[1], provider: null) / 1000);
+        }
     }
 
     [Theory]
