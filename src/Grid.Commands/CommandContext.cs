@@ -81,6 +81,8 @@ internal sealed class CommandContext(Transaction transaction)
             if (!spec.Accepts(arguments.Count))
                 throw CommandException.WrongArity(spec.Name);
             Demand(keyspace, spec.Access);
+            if (spec.FormatLevel != 0)
+                DemandFormatLevel(spec.FormatLevel, spec.Name);
             (Keyspace, Reply) = (keyspace, reply);
             spec.Handler(this, arguments);
         }
@@ -123,6 +125,28 @@ internal sealed class CommandContext(Transaction transaction)
             _call.Host.OnDenied(_call.Principal, keyspace, missing);
             throw new CommandException($"NOPERM This user lacks the permission '{missing}' on keyspace '{keyspace}'");
         }
+    }
+
+    /// <summary>Returns whether the cluster has a format level, without raising it.</summary>
+    public bool HasFormatLevel(int level) => _call.Host.FormatLevel() >= level;
+
+    /// <summary>Returns whether the cluster has a format level, and otherwise starts raising it for later calls.</summary>
+    public bool TryUseFormatLevel(int level)
+    {
+        if (HasFormatLevel(level))
+            return true;
+        _ = _call.Host.RequestFormatLevel(level);
+        return false;
+    }
+
+    /// <summary>Ends the call unless the cluster has a format level, and starts raising it.</summary>
+    /// <param name="level">The level.</param>
+    /// <param name="feature">The subject of the error message.</param>
+    /// <exception cref="CommandException">The level is being raised, or older silos prevent that.</exception>
+    public void DemandFormatLevel(int level, string feature)
+    {
+        if (!HasFormatLevel(level))
+            throw CommandException.FormatLevel(level, feature, _call.Host.RequestFormatLevel(level));
     }
 
     /// <summary>Returns a pseudorandom number from 0 up to, but not including, <paramref name="bound"/>.</summary>

@@ -1,3 +1,5 @@
+using Grid.Formats.Operations;
+
 namespace Grid.Commands;
 
 /// <summary>What the process that hosts a shard provides to its commands.</summary>
@@ -15,8 +17,11 @@ internal sealed record CommandHost
     /// <summary>Reports that a principal lacked permissions on a keyspace.</summary>
     public Action<ulong, string, KeyAccess> OnDenied { get; init; } = static (_, _, _) => { };
 
-    /// <summary>Returns whether the cluster's format level allows commands. The primary runs none until it does.</summary>
-    public Func<bool> AllowsCommands { get; init; } = static () => true;
+    /// <summary>Returns the cluster's format level. The primary runs no command below <see cref="FormatLevels.Commands"/>.</summary>
+    public Func<int> FormatLevel { get; init; } = static () => FormatLevels.Supported;
+
+    /// <summary>Starts raising the format level in the background. Returns why the last attempt needs an operator, or null.</summary>
+    public Func<int, string?> RequestFormatLevel { get; init; } = static _ => null;
 }
 
 /// <summary>The origin of a call to the engine.</summary>

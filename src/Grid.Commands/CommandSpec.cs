@@ -32,6 +32,11 @@ internal sealed record CommandSpec(string Name, int Arity, KeyAccess Access, Com
     /// <summary>Whether the command can write. Set it for a command that only calls others and needs no permission of its own.</summary>
     public bool CanWrite { get; init; } = (Access & (KeyAccess.Write | KeyAccess.Delete)) != 0;
 
+    /// <summary>
+    /// The format level that every use of the command needs, or 0. The engine enforces it, and the Redis port waits for it.
+    /// </summary>
+    public int FormatLevel { get; init; }
+
     /// <summary>The indexes of the first and last key, and the distance between keys. A negative index counts from the end.</summary>
     public (int First, int Last, int Step) Keys { get; init; } = (1, 1, 1);
 

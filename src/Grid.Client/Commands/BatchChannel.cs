@@ -32,7 +32,8 @@ internal sealed class BatchChannel(BatchRecorder recorder, ClusterChannel origin
                 {
                     result.SetException(unreadable);
                 }
-            });
+            })
+            { FormatLevel = command.FormatLevel };
             recorder.Commands.Add(_command);
             Recorded = result.Task;
             return result.Task;

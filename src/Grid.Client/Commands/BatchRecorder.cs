@@ -5,7 +5,11 @@ using Grid.Formats.Operations;
 namespace Grid.Client.Commands;
 
 /// <summary>An encoded command of a batch, and the receiver of its reply.</summary>
-internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effect, byte[] Key, byte[] Encoded, Action<ReadOnlySpan<byte>> Complete);
+internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effect, byte[] Key, byte[] Encoded, Action<ReadOnlySpan<byte>> Complete)
+{
+    /// <inheritdoc cref="CommandBuilder.FormatLevel"/>
+    public int FormatLevel { get; init; }
+}
 
 /// <summary>Collects the conditions and commands of a batch, and sends them as one GRID.BATCH command. Not thread-safe.</summary>
 internal sealed class BatchRecorder
@@ -64,7 +68,7 @@ internal sealed class BatchRecorder
         }
 
         foreach (RecordedCommand command in Commands)
-            batch.Add(command.Origin.Keyspace).Add(command.Encoded);
+            batch.Add(command.Origin.Keyspace).Add(command.Encoded).NeedsFormatLevel(command.FormatLevel);
         return batch;
     }
 

@@ -41,7 +41,8 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             if (effect == CommandEffect.Take && !token.IsCancellationRequested)
                 token = CancellationToken.None;
             OperationKind kind = effect == CommandEffect.Read ? OperationKind.ReadCommand : OperationKind.WriteCommand;
-            return calls.Command(key, new Operation { Kind = kind, Value = command.Written }, parser.ResultReader, state, options, token);
+            Operation operation = new() { Kind = kind, Value = command.Written };
+            return calls.Command(key, operation, parser.ResultReader, state, options, token, command.FormatLevel);
         }
     }
 }

@@ -18,11 +18,14 @@ internal sealed class CommandBuilder : IDisposable
     /// <summary>The encoded command, which is valid until the builder is disposed.</summary>
     public ReadOnlySpan<byte> Written => _command.Buffer.Span;
 
+    /// <summary>The format level that the command needs, or 0 if it needs no more than any command.</summary>
+    public int FormatLevel { get; private set; }
+
     /// <summary>Starts a command. A reentrant call, for example from a serializer, gets another builder.</summary>
     public static CommandBuilder Start(ReadOnlySpan<byte> name)
     {
         CommandBuilder builder = _idle ?? new();
-        _idle = null;
+        (_idle, builder.FormatLevel) = (null, 0);
         return builder.Add(name);
     }
 
@@ -34,6 +37,13 @@ internal sealed class CommandBuilder : IDisposable
         builder._serialized.Clear();
         Keyspaces.Checks.Key(bytes);
         return bytes;
+    }
+
+    /// <summary>Makes the client hold back the command, or the batch that contains it, until the cluster has a format level.</summary>
+    public CommandBuilder NeedsFormatLevel(int level)
+    {
+        FormatLevel = Math.Max(FormatLevel, level);
+        return this;
     }
 
     public CommandBuilder Add(ReadOnlySpan<byte> argument)

@@ -1,3 +1,5 @@
+using Grid.Formats.Operations;
+
 namespace Grid.Client.Contracts;
 
 /// <summary>
@@ -18,7 +20,8 @@ internal interface IFormatLevelGrain : IGrainWithIntegerKey
 [GenerateSerializer, Immutable, Alias("Grid.FormatLevelRefusal")]
 internal sealed record FormatLevelRefusal([property: Id(0)] string Reason, [property: Id(1)] bool IsTransient)
 {
-    /// <summary>Creates the refusal for silos whose version is too old.</summary>
-    public static FormatLevelRefusal Outdated(IEnumerable<string> silos) =>
-        new($"these silos must first be upgraded to version 0.2.0 or later: {string.Join(", ", silos)}", IsTransient: false);
+    /// <summary>Creates the refusal for silos whose version is too old for a level.</summary>
+    public static FormatLevelRefusal Outdated(int level, IEnumerable<string> silos) => new(
+        $"these silos must first be upgraded to version {FormatLevels.FirstVersionOf(level)} or later: {string.Join(", ", silos)}",
+        IsTransient: false);
 }

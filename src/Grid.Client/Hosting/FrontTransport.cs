@@ -85,7 +85,7 @@ internal sealed class FrontTransport : IGridTransport
         _routing.Send(shard, request, receiver, inline);
     }
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => _plain.RaiseFormatLevelAsync();
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _plain.RaiseFormatLevelAsync(level);
 
     public async ValueTask<ClusterInfo> GetAsync()
     {

@@ -2,14 +2,13 @@ using Grid.Client.Contracts;
 using Grid.Client.Pipelines;
 using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
-using Grid.Formats.Operations;
 
 namespace Grid.Client.Hosting;
 
 /// <summary>Sends batches as calls to shard grains, from an external client or a silo.</summary>
 internal sealed class OrleansTransport(IGrainFactory grains) : IShardTransport, IClusterInfoSource
 {
-    /// <summary>The number of grain keys, each of which selects a gateway, that are tried to find a silo with format levels.</summary>
+    /// <summary>The number of grain keys, each of which selects a gateway, that are tried to find a silo that supports a level.</summary>
     private const int MaxGatewayProbes = 16;
 
     private IShardGrain[] _shards = [];
@@ -31,16 +30,16 @@ internal sealed class OrleansTransport(IGrainFactory grains) : IShardTransport, 
         return info;
     }
 
-    public async Task<FormatLevelRefusal?> RaiseFormatLevelAsync()
+    public async Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level)
     {
         for (int key = 0; key < MaxGatewayProbes; key++)
         {
             IGridManagementGrain gateway = grains.GetGrain<IGridManagementGrain>(key);
-            if ((await gateway.GetClusterInfo().ConfigureAwait(false)).SupportedFormatLevel >= FormatLevels.Commands)
-                return await gateway.AsReference<IFormatLevelGrain>().RaiseFormatLevelAsync(FormatLevels.Commands).ConfigureAwait(false);
+            if ((await gateway.GetClusterInfo().ConfigureAwait(false)).SupportedFormatLevel >= level)
+                return await gateway.AsReference<IFormatLevelGrain>().RaiseFormatLevelAsync(level).ConfigureAwait(false);
         }
 
         FrontInfo cluster = await grains.GetGrain<IFrontGrain>(0).DescribeAsync().ConfigureAwait(false);
-        return FormatLevelRefusal.Outdated(cluster.Silos.Select(GridAttributes.EndpointOf));
+        return FormatLevelRefusal.Outdated(level, cluster.Silos.Select(GridAttributes.EndpointOf));
     }
 }

@@ -19,7 +19,7 @@ internal sealed class OwnTransport(OwnClient client, FrontTransport through) : I
 
     public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) => through.Send(shard, request, receiver, inline);
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => through.RaiseFormatLevelAsync();
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => through.RaiseFormatLevelAsync(level);
 
     public async ValueTask<ClusterInfo> GetAsync()
     {

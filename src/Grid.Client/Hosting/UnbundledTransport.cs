@@ -21,7 +21,7 @@ internal sealed class UnbundledTransport(IGrainFactory grains) : IShardTransport
 
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request) => _hasUsers ? ThroughFrontAsync(grains.GetGrain<IFrontGrain>(shard), request) : _direct.ExecuteAsync(shard, request);
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => _direct.RaiseFormatLevelAsync();
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _direct.RaiseFormatLevelAsync(level);
 
     public async ValueTask<ClusterInfo> GetAsync()
     {

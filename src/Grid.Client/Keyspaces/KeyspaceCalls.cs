@@ -179,11 +179,13 @@ internal sealed class KeyspaceCalls
     /// <param name="state">State for the reader.</param>
     /// <param name="options">The call's options.</param>
     /// <param name="token">Cancels the call.</param>
+    /// <param name="formatLevel">See <see cref="CallSettings.FormatLevel"/>.</param>
     public ValueTask<T> Command<T>(
-        ReadOnlySpan<byte> key, Operation command, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token)
+        ReadOnlySpan<byte> key, Operation command, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
+        int formatLevel = 0)
     {
         Checks.Value(command.Value);
-        return Call(key, ref command, reader, state, options, token);
+        return Call(key, ref command, reader, state, options, token, formatLevel);
     }
 
     /// <summary>Starts a multi-key read or delete.</summary>
@@ -282,11 +284,12 @@ internal sealed class KeyspaceCalls
         shards != Dispatcher.Shards && Dispatcher.Clock.NowMs < untilMs && !some.Failures.Any(static failure => failure.Error is GridIndeterminateException);
 
     private ValueTask<T> Call<T>(
-        ReadOnlySpan<byte> key, ref Operation data, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token)
+        ReadOnlySpan<byte> key, ref Operation data, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
+        int formatLevel = 0)
     {
         Checks.Key(key);
         data.Key = key;
-        CallSettings settings = Settings(options);
+        CallSettings settings = Settings(options) with { FormatLevel = formatLevel };
         if (token.IsCancellationRequested)
             return ValueTask.FromCanceled<T>(token);
         SingleOperation<T> call = SingleOperation<T>.Rent(Dispatcher.Calls, Name, data.Kind, settings.ForPrimary, reader, state, token);

@@ -9,6 +9,9 @@ namespace Grid.Client.Operations;
 /// <param name="MaxStalenessMs">The maximum staleness of a local read.</param>
 internal readonly record struct CallSettings(Durability Durability, ReadMode ReadMode, int TimeoutMs, int MaxStalenessMs)
 {
+    /// <summary>The format level that the cluster must have before the call is sent, or 0 if the call's kind alone determines it.</summary>
+    public int FormatLevel { get; init; }
+
     /// <summary>The settings for a request to the primary. A local read that no local copy can serve becomes linearizable.</summary>
     public CallSettings ForPrimary => ReadMode == ReadMode.Local ? this with { ReadMode = ReadMode.Linearizable } : this;
 

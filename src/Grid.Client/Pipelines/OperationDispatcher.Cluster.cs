@@ -188,7 +188,7 @@ internal sealed partial class OperationDispatcher
         ulong client;
         lock (_random)
             client = NewClientId(Clock.Time.GetUtcNow(), _random);
-        (_routing, _hasFormatLevel) = (RoutingOf(info), info.FormatLevel >= FormatLevels.Commands);
+        (_routing, _formatLevel) = (RoutingOf(info), info.FormatLevel);
         ShardPipeline[] pipelines = new ShardPipeline[info.ShardCount];
         for (int shard = 0; shard < pipelines.Length; shard++)
         {

@@ -4,33 +4,38 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Holds back the first command until the cluster has the format level for it.</summary>
+/// <summary>Holds back a call until the cluster has the format level for it.</summary>
 /// <remarks>
-/// A silo of version 0.1.0 rejects a whole batch that contains a command. The command waits at the head of the admission queue, so later
-/// calls stay behind it.
+/// An older silo would misread the call or reject its whole batch. The call waits at the head of the admission queue, so later calls stay
+/// behind it.
 /// </remarks>
 internal sealed partial class OperationDispatcher
 {
-    /// <summary>How long commands fail at once after the cluster has reported silos that are too old.</summary>
+    /// <summary>How long calls fail at once after the cluster has reported silos that are too old.</summary>
     private const int RefusalLifetimeMs = 1000;
 
     private static readonly TimeSpan RaiseTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RaiseRetryDelay = TimeSpan.FromMilliseconds(100);
 
-    private volatile bool _hasFormatLevel;
+    private volatile int _formatLevel;
     private bool _isRaising;
     private FormatLevelRefusal? _levelRefusal;
+    private int _refusedLevel;
     private long _refusedAtMs;
 
     /// <summary>Makes the next command ask for the level again. The cluster was re-created, or one of its silos missed the level.</summary>
-    public void ForgetFormatLevel() => _hasFormatLevel = false;
+    public void ForgetFormatLevel() => _formatLevel = 0;
 
-    private bool NeedsFormatLevel(PendingOperation operation) => operation.Kind >= OperationKind.ReadCommand && !_hasFormatLevel;
+    private static int LevelOf(PendingOperation operation) =>
+        Math.Max(operation.Settings.FormatLevel, operation.Kind >= OperationKind.ReadCommand ? FormatLevels.Commands : 0);
 
-    /// <summary>Fails a command if the level was just refused. Otherwise asks for the level and returns false. Call this under the lock.</summary>
+    private bool NeedsFormatLevel(PendingOperation operation) => LevelOf(operation) > _formatLevel;
+
+    /// <summary>Fails a call if its level was just refused. Otherwise asks for the level and returns false. Call this under the lock.</summary>
     private bool TryRefuseCommand(in Waiting call)
     {
-        if (_levelRefusal is { IsTransient: false } && Clock.NowMs - _refusedAtMs < RefusalLifetimeMs)
+        int level = LevelOf(call.Operation);
+        if (_levelRefusal is { IsTransient: false } && level == _refusedLevel && Clock.NowMs - _refusedAtMs < RefusalLifetimeMs)
         {
             Fail(call, NoFormatLevel(call.Operation));
             return true;
@@ -39,18 +44,18 @@ internal sealed partial class OperationDispatcher
         if (!_isRaising)
         {
             _isRaising = true;
-            Work.Queue(new Background(RaiseFormatLevelAsync));
+            Work.Queue(new Background(() => RaiseFormatLevelAsync(level)));
         }
 
         return false;
     }
 
-    private async Task RaiseFormatLevelAsync()
+    private async Task RaiseFormatLevelAsync(int level)
     {
         FormatLevelRefusal? refusal;
         try
         {
-            refusal = await _source.RaiseFormatLevelAsync().WaitAsync(RaiseTimeout, Clock.Time).ConfigureAwait(false);
+            refusal = await _source.RaiseFormatLevelAsync(level).WaitAsync(RaiseTimeout, Clock.Time).ConfigureAwait(false);
         }
         catch (Exception fault)
         {
@@ -60,13 +65,20 @@ internal sealed partial class OperationDispatcher
         if (refusal is { IsTransient: true })
             await Task.Delay(RaiseRetryDelay, Clock.Time).ConfigureAwait(false);
         lock (_waitGate)
-            (_hasFormatLevel, _levelRefusal, _refusedAtMs, _isRaising) = (refusal is null, refusal, Clock.NowMs, false);
+        {
+            if (refusal is null)
+                _formatLevel = Math.Max(_formatLevel, level);
+            (_levelRefusal, _refusedLevel, _refusedAtMs, _isRaising) = (refusal, level, Clock.NowMs, false);
+        }
+
         Admit();
     }
 
     private GridUnavailableException NoFormatLevel(PendingOperation operation) => new(
-        $"The call on keyspace '{operation.Keyspace}' was not sent. Collections, atomic batches and other commands need format level " +
-        $"{FormatLevels.Commands}, but {_levelRefusal?.Reason ?? "the cluster has not confirmed it in time"}.")
+        $"The call on keyspace '{operation.Keyspace}' was not sent. " +
+        (LevelOf(operation) > FormatLevels.Commands ? "It needs" : "Collections, atomic batches and other commands need") +
+        $" format level {Math.Max(LevelOf(operation), FormatLevels.Commands)}, but " +
+        $"{_levelRefusal?.Reason ?? "the cluster has not confirmed it in time"}.")
     {
         Keyspace = operation.Keyspace,
     };

@@ -29,6 +29,15 @@ internal sealed class CommandException(string message) : Exception(message)
     /// <summary>Creates the error for exceeding one of the limits of a call.</summary>
     public static CommandException Limit(string description) => new($"LIMIT {description}") { IsFatal = true };
 
+    /// <summary>Creates the error for a feature above the cluster's format level.</summary>
+    /// <param name="level">The level that the feature needs.</param>
+    /// <param name="feature">The subject of the message.</param>
+    /// <param name="obstacle">The reason why the level cannot be raised, or null if it is being raised.</param>
+    public static CommandException FormatLevel(int level, string feature, string? obstacle) => new(obstacle is null
+        ? $"TRYAGAIN {feature} needs format level {level}, which the cluster is now adopting. Retry the command"
+        : $"ERR {feature} needs format level {level}, but {obstacle}")
+    { IsFatal = true };
+
     /// <summary>Returns the start of a user's bytes as text for a message.</summary>
     public static string Quote(ReadOnlySpan<byte> text) => Encoding.UTF8.GetString(text[..Math.Min(text.Length, MaxQuotedBytes)]);
 }

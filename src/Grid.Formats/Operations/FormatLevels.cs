@@ -9,6 +9,12 @@ internal static class FormatLevels
     /// <summary>Adds commands, collections and single-shard keyspaces.</summary>
     public const int Commands = 2;
 
+    /// <summary>Adds the formats and requests of version 0.3.0, such as changes to part of a string and renames of constant size.</summary>
+    public const int Extended = 3;
+
     /// <summary>The highest level that this version supports.</summary>
-    public const int Supported = Commands;
+    public const int Supported = Extended;
+
+    /// <summary>Returns the first version that supports a level above <see cref="Initial"/>.</summary>
+    public static string FirstVersionOf(int level) => level <= Commands ? "0.2.0" : "0.3.0";
 }

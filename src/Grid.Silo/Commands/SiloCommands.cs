@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
-using Grid.Formats.Operations;
 using Grid.Silo.Metadata;
 using Grid.Silo.Security;
 
@@ -17,7 +16,8 @@ internal sealed class SiloCommands
     private readonly Callers _callers;
     private readonly AuditLog _audit;
 
-    public SiloCommands(IEnumerable<ICommandProvider> providers, Callers callers, AuditLog audit, SiloFormat format)
+    public SiloCommands(
+        IEnumerable<ICommandProvider> providers, Callers callers, AuditLog audit, SiloFormat format, ClusterFormat? cluster = null)
     {
         (_callers, _audit) = (callers, audit);
         _table = new(() => CommandTable.Standard.With(providers.SelectMany(static provider => provider.Commands)));
@@ -26,7 +26,8 @@ internal sealed class SiloCommands
             Commands = () => Table,
             Permissions = PermissionsOf,
             OnDenied = AuditDenial,
-            AllowsCommands = () => format.Level >= FormatLevels.Commands,
+            FormatLevel = () => format.Level,
+            RequestFormatLevel = level => cluster?.RaiseInBackground(level),
         };
     }
 

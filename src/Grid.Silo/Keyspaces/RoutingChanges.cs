@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts;
+using Grid.Formats.Operations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.DependencyInjection;
@@ -9,7 +10,7 @@ namespace Grid.Silo.Keyspaces;
 /// <summary>The steps of a routing change that involve other silos.</summary>
 internal interface IRoutingParticipants
 {
-    /// <inheritdoc cref="ClusterFormat.RaiseAsync"/>
+    /// <summary>Raises the format level to the one for single-shard keyspaces. Returns null if the cluster has it.</summary>
     Task<FormatLevelRefusal?> RaiseFormatLevelAsync();
 
     /// <summary>Makes every silo that can host a primary load the stored routing.</summary>
@@ -114,7 +115,7 @@ internal sealed class RoutingParticipants(ClusterFormat format, ISiloRoster rost
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => format.RaiseAsync();
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => format.RaiseAsync(FormatLevels.Commands);
 
     public async Task<string[]> ReloadEverywhereAsync() => await silos.NotifyAllAsync(
         (await roster.ReadAsync()).Where(static silo => !silo.IsJoining).Select(static silo => silo.Silo),

@@ -12,23 +12,46 @@ namespace Grid.Silo.Metadata;
 /// is read after that, and the level is established by a compare-and-set on the same pending state. Every older silo is therefore either
 /// in that membership or refused at its start. Any number of silos can do this concurrently. Thread-safe.
 /// </remarks>
-internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRoster roster, ILogger<ClusterFormat> logger)
+internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRoster roster, TimeProvider time, ILogger<ClusterFormat> logger)
 {
     private const int MaxAttempts = 10;
 
+    /// <summary>The minimum time between two background attempts, each of which reads the membership table.</summary>
+    private static readonly TimeSpan BackgroundInterval = TimeSpan.FromSeconds(1);
+
     private readonly Lock _lock = new();
-    private Task<FormatLevelRefusal?>? _raising;
+    private readonly Attempt[] _attempts = new Attempt[FormatLevels.Supported + 1];
     private volatile int _announcedLevel;
 
     /// <summary>The level that this silo has announced to the others. Before that, some of them might still reject its formats.</summary>
     public int AnnouncedLevel => _announcedLevel;
 
-    /// <summary>Raises the level to <see cref="FormatLevels.Commands"/>. Concurrent callers share one attempt.</summary>
+    /// <summary>Raises the level to at least <paramref name="level"/>. Concurrent callers share one attempt.</summary>
     /// <returns>Null if the cluster has the level.</returns>
-    public Task<FormatLevelRefusal?> RaiseAsync()
+    public Task<FormatLevelRefusal?> RaiseAsync(int level)
     {
         lock (_lock)
-            return _raising is { IsCompleted: false } ? _raising : _raising = Task.Run(() => RaiseAndAnnounceAsync(FormatLevels.Commands));
+        {
+            ref Attempt attempt = ref _attempts[level];
+            if (attempt.Task is not { IsCompleted: false })
+                (attempt.Task, attempt.StartedAt) = (Task.Run(() => RaiseAndAnnounceAsync(level)), time.GetTimestamp());
+            return attempt.Task;
+        }
+    }
+
+    /// <summary>Starts raising the level unless that was tried a moment ago. It never blocks, so a primary can call it.</summary>
+    /// <returns>The reason why the last completed attempt was refused, if that needs an operator, and otherwise null.</returns>
+    public string? RaiseInBackground(int level)
+    {
+        lock (_lock)
+        {
+            ref Attempt attempt = ref _attempts[level];
+            if (attempt.Task is { IsCompletedSuccessfully: true } last)
+                attempt.Obstacle = last.Result is { IsTransient: false } refusal ? refusal.Reason : null;
+            if (attempt.Task is null || time.GetElapsedTime(attempt.StartedAt) >= BackgroundInterval)
+                _ = RaiseAsync(level);
+            return attempt.Obstacle;
+        }
     }
 
     private async Task<FormatLevelRefusal?> RaiseAndAnnounceAsync(int level)
@@ -36,8 +59,10 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         if (bootstrap.Store.Format.Level < level && await EstablishAsync(level) is { } refusal)
             return refusal;
         _ = bootstrap.Store.Format.Adopt(level);
+        level = bootstrap.Store.Format.Level;
         await roster.AnnounceLevelAsync(level);
-        _announcedLevel = level;
+        lock (_lock)
+            _announcedLevel = Math.Max(_announcedLevel, level);
         return null;
     }
 
@@ -97,7 +122,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         int?[] levels = await Task.WhenAll(silos.Select(silo => roster.GetSupportedLevelAsync(silo.Silo)));
         string[] outdated = [.. silos.Where((_, i) => levels[i] < level).Select(static silo => silo.Endpoint)];
         string[] silent = [.. silos.Where((silo, i) => levels[i] is null && !silo.IsJoining).Select(static silo => silo.Endpoint)];
-        return outdated.Length > 0 ? FormatLevelRefusal.Outdated(outdated)
+        return outdated.Length > 0 ? FormatLevelRefusal.Outdated(level, outdated)
             : silent.Length > 0 ? new FormatLevelRefusal($"these silos did not report their version: {string.Join(", ", silent)}", IsTransient: true)
             : null;
     }
@@ -105,4 +130,12 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
     [LoggerMessage(EventId = 2240, Level = LogLevel.Information,
         Message = "Raised the cluster's format level to {FormatLevel}; silos that do not support it can no longer start")]
     private partial void LogRaised(int formatLevel);
+
+    /// <summary>The latest attempt to reach one level.</summary>
+    private struct Attempt
+    {
+        public Task<FormatLevelRefusal?>? Task;
+        public long StartedAt;
+        public string? Obstacle;
+    }
 }

@@ -69,7 +69,11 @@ internal sealed class ClusterStateStore(IServiceProvider services, string storag
             next.FormatLevel = level;
         ClusterState stored = next.Copy();
         if (next.RequiredFormatLevel > FormatLevels.Initial)
-            stored.ClusterId += $"{LevelSuffix}{next.RequiredFormatLevel}: this silo is too old; upgrade it to Grid 0.2.0 or later)";
+        {
+            string version = FormatLevels.FirstVersionOf(next.RequiredFormatLevel);
+            stored.ClusterId += $"{LevelSuffix}{next.RequiredFormatLevel}: this silo is too old; upgrade it to Grid {version} or later)";
+        }
+
         StoredCluster state = new() { State = stored, ETag = read.ETag, RecordExists = read.RecordExists };
         await StoreAttempt.RunAsync(cancellation => _storage.WriteStateAsync(StateName, Id, state, cancellation), StoreAttempt.TimeMax);
         (read.State, read.ETag, read.RecordExists) = (next, state.ETag, true);

@@ -29,7 +29,7 @@ internal sealed class ManagementGrain(GridSettings settings, CallGate gate, Clus
         });
     }
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => level == FormatLevels.Commands
-        ? format.RaiseAsync()
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => level is > FormatLevels.Initial and <= FormatLevels.Supported
+        ? format.RaiseAsync(level)
         : Task.FromResult<FormatLevelRefusal?>(new($"silos of version {Version} cannot raise it to {level}", IsTransient: false));
 }

@@ -76,7 +76,7 @@ internal sealed class SiloTransport : IGridTransport
 
     public ValueTask<ClusterInfo> GetAsync() => _grains.GetAsync();
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => _grains.RaiseFormatLevelAsync();
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _grains.RaiseFormatLevelAsync(level);
 
     /// <summary>Sets the silo of each shard's primary; null means unknown or local. Not thread-safe.</summary>
     public void SetSilos(IReadOnlyList<string?> siloOfShard)

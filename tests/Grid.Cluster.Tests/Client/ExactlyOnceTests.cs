@@ -153,7 +153,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
 
         public int Lost => Volatile.Read(ref _lost);
 
-        public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => inner.RaiseFormatLevelAsync();
+        public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => inner.RaiseFormatLevelAsync(level);
 
         public async ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
         {

@@ -21,13 +21,14 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
     private readonly TaskCompletionSource<FormatLevelRefusal?> _raised = new();
     private readonly OperationDispatcher _dispatcher;
     private readonly KeyspaceCalls _calls;
-    private volatile bool _hasLevel;
+    private volatile int _level;
+    private int _supportedLevel = FormatLevels.Supported;
     private int _transientRefusals;
     private int _requests;
 
     public FirstCommandTests()
     {
-        _shard.Core.CommandHost = new CommandHost { AllowsCommands = () => _hasLevel };
+        _shard.Core.CommandHost = new CommandHost { FormatLevel = () => _level };
         GridClientOptions options = new() { Timeout = TimeSpan.FromMinutes(2) };
         _dispatcher = new OperationDispatcher(options, this, this, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random(1));
         _calls = new KeyspaceCalls(_dispatcher, new ChangeFeeds(_dispatcher), "ks", null);
@@ -52,7 +53,7 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
     public async Task A_refusal_fails_only_the_commands_and_none_is_sent()
     {
         (Task<string> delete, Task set) = (DeleteAsync(), SetAsync());
-        _raised.SetResult(FormatLevelRefusal.Outdated(["old:1"]));
+        _raised.SetResult(FormatLevelRefusal.Outdated(FormatLevels.Commands, ["old:1"]));
         await set;
         Assert.EndsWith("later: old:1.", (await Assert.ThrowsAsync<GridUnavailableException>(() => delete)).Message, StringComparison.Ordinal);
     }
@@ -62,17 +63,44 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
     {
         _raised.SetResult(null);
         await DeleteAsync();
-        _hasLevel = false;
-        await Assert.ThrowsAsync<GridUnavailableException>(DeleteAsync);
+        _level = FormatLevels.Initial;
+        await Assert.ThrowsAsync<GridUnavailableException>(() => DeleteAsync());
         Assert.Equal(":0\r\n", await DeleteAsync());
+    }
+
+    [Fact]
+    public async Task Only_a_call_that_states_a_higher_level_raises_it()
+    {
+        _raised.SetResult(null);
+        await DeleteAsync();
+        Assert.Equal(FormatLevels.Commands, _level);
+        await DeleteAsync(FormatLevels.Extended);
+        await DeleteAsync();
+        Assert.Equal((FormatLevels.Extended, 2), (_level, _requests));
+    }
+
+    [Fact]
+    public async Task A_refused_higher_level_does_not_fail_the_commands_behind_it()
+    {
+        _supportedLevel = FormatLevels.Commands;
+        _raised.SetResult(null);
+        (Task<string> extended, Task<string> plain) = (DeleteAsync(FormatLevels.Extended), DeleteAsync());
+        Assert.EndsWith(
+            "It needs format level 3, but these silos must first be upgraded to version 0.3.0 or later: old:1.",
+            (await Assert.ThrowsAsync<GridUnavailableException>(() => extended)).Message,
+            StringComparison.Ordinal);
+        Assert.Equal(":0\r\n", await plain);
     }
 
     ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() => new(new ClusterInfo(1, 65536, 1 << 26, "test"));
 
-    async Task<FormatLevelRefusal?> IClusterInfoSource.RaiseFormatLevelAsync()
+    async Task<FormatLevelRefusal?> IClusterInfoSource.RaiseFormatLevelAsync(int level)
     {
+        if (level > _supportedLevel)
+            return FormatLevelRefusal.Outdated(level, ["old:1"]);
         FormatLevelRefusal? refusal = Interlocked.Increment(ref _requests) <= _transientRefusals ? new("not yet", IsTransient: true) : await _raised.Task;
-        _hasLevel = refusal is null;
+        if (refusal is null)
+            _level = level;
         return refusal;
     }
 
@@ -89,11 +117,12 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
 
     private Task<SetResult> SetAsync() => _calls.Set("k"u8, "v"u8, default, default, Token).AsTask();
 
-    private Task<string> DeleteAsync() => _calls.Command(
+    private Task<string> DeleteAsync(int formatLevel = 0) => _calls.Command(
         "k"u8,
         new Operation { Kind = OperationKind.WriteCommand, Value = CommandRig.Encode("DEL", "k") },
         static (_, in result) => Encoding.UTF8.GetString(result.Value),
         null,
         default,
-        Token).AsTask();
+        Token,
+        formatLevel).AsTask();
 }

@@ -116,7 +116,7 @@ public sealed class PrimaryCommandTests
     public void Below_the_format_level_nothing_runs_from_the_first_command_of_a_batch_on()
     {
         PrimaryRig rig = new(Alone);
-        rig.Core.CommandHost = new CommandHost { AllowsCommands = static () => false };
+        rig.Core.CommandHost = new CommandHost { FormatLevel = static () => FormatLevels.Initial };
         Op read = Write("LRANGE", "b", "0", "-1") with { Kind = OperationKind.ReadCommand };
         Assert.Equal(
             [OperationStatus.Ok, OperationStatus.FormatLevelTooLow, OperationStatus.FormatLevelTooLow, OperationStatus.FormatLevelTooLow],

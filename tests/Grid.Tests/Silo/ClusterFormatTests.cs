@@ -122,18 +122,41 @@ public sealed class ClusterFormatTests : IDisposable
     }
 
     [Fact]
+    public async Task A_request_in_the_background_names_the_old_silos_and_succeeds_after_their_upgrade()
+    {
+        (_roster.Silos, _roster.Level) = ([new(OldSilo, IsJoining: false)], FormatLevels.Commands);
+        ServiceProvider silo = await StartAsync();
+        ClusterFormat format = silo.GetRequiredService<ClusterFormat>();
+        Assert.Null(await RaiseAsync(silo));
+        Assert.NotNull(await RaiseAsync(silo, FormatLevels.Extended));
+        Assert.EndsWith("version 0.3.0 or later: 10.0.0.9:11111", format.RaiseInBackground(FormatLevels.Extended), StringComparison.Ordinal);
+        Assert.Equal((2, 0), (Stored.FormatLevel, Stored.PendingFormatLevel));
+
+        TaskCompletionSource started = new();
+        (_roster.Level, _roster.OnRead) = (FormatLevels.Extended, () => started.TrySetResult());
+        _time.Advance(TimeSpan.FromSeconds(1));
+        format.RaiseInBackground(FormatLevels.Extended);
+        await started.Task.WaitAsync(TimeSpan.FromMinutes(1), Token);
+        Assert.Null(await RaiseAsync(silo, FormatLevels.Extended));
+        Assert.Null(await RaiseAsync(silo));
+        Assert.Equal((3, 3, 3), (Stored.FormatLevel, format.AnnouncedLevel, FormatFence.Decode(await File.ReadAllBytesAsync(Fence, Token))));
+        Assert.Equal("c (format level 3: this silo is too old; upgrade it to Grid 0.3.0 or later)", Stored.ClusterId);
+    }
+
+    [Fact]
     public async Task A_higher_level_refuses_this_version()
     {
-        Stored.FormatLevel = 3;
-        Assert.Contains("has format level 3", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync())).Message);
+        Stored.FormatLevel = 4;
+        Assert.Contains("has format level 4", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync())).Message);
         Directory.CreateDirectory(Path.GetDirectoryName(Fence)!);
-        await File.WriteAllBytesAsync(Fence, FormatFence.Encode(3), Token);
-        Assert.Contains("has format level 3", Assert.Throws<OrleansConfigurationException>(() => new SiloFormat(Path.GetDirectoryName(Fence))).Message);
+        await File.WriteAllBytesAsync(Fence, FormatFence.Encode(4), Token);
+        Assert.Contains("has format level 4", Assert.Throws<OrleansConfigurationException>(() => new SiloFormat(Path.GetDirectoryName(Fence))).Message);
     }
 
     private static SiloFormat FormatOf(ServiceProvider silo) => silo.GetRequiredService<ClusterBootstrap>().Store.Format;
 
-    private static Task<FormatLevelRefusal?> RaiseAsync(ServiceProvider silo) => silo.GetRequiredService<ClusterFormat>().RaiseAsync();
+    private static Task<FormatLevelRefusal?> RaiseAsync(ServiceProvider silo, int level = FormatLevels.Commands) =>
+        silo.GetRequiredService<ClusterFormat>().RaiseAsync(level);
 
     private async Task<ServiceProvider> StartAsync(bool hasDisk = true)
     {

@@ -58,7 +58,7 @@ public sealed class RoutingChangesTests : IRoutingParticipants, IDisposable
     {
         _entries["a"] = 3;
         Assert.Contains("has 3 entries", (await _changes.SetAsync(["a"], isSingleShard: true))!.Reason);
-        _levelRefusal = FormatLevelRefusal.Outdated(["old:1"]);
+        _levelRefusal = FormatLevelRefusal.Outdated(FormatLevels.Commands, ["old:1"]);
         Assert.EndsWith("old:1", (await _changes.SetAsync(["b"], isSingleShard: true))!.Reason, StringComparison.Ordinal);
         Assert.Null(_storage.Value);
     }

@@ -147,7 +147,7 @@ internal sealed partial class BatchExecutor
     private PrimaryKeyspace? ExecuteOperation(ref BatchRun run, in Operation operation)
     {
         PrimaryKeyspace? keyspace = Keyspaces.Find(operation.Keyspace);
-        run.IsAboveFormatLevel |= operation.IsCommand && !Commands.Host.AllowsCommands();
+        run.IsAboveFormatLevel |= operation.IsCommand && Commands.Host.FormatLevel() < FormatLevels.Commands;
         if (run.Reply.Length > ReplyBytesMax)
         {
             run.Answer(OperationStatus.Overloaded);

@@ -83,7 +83,8 @@ internal sealed class RespData : IRespData, IAsyncDisposable
     public void Send(ShardCall call, in Operation operation)
     {
         RespOperation pending = new(call);
-        pending.Begin(_dispatcher.Calls, call.Keyspace, operation.Kind, _call, null, CancellationToken.None);
+        CallSettings settings = _call with { FormatLevel = call.FormatLevel };
+        pending.Begin(_dispatcher.Calls, call.Keyspace, operation.Kind, settings, null, CancellationToken.None);
         try
         {
             if (call.IsForShard)

@@ -28,6 +28,9 @@ internal sealed class ShardCall(RespSession session, string keyspace, int shard,
     /// <summary>Whether it is a script or a transaction, which may touch any key of its shard and follows all earlier writes.</summary>
     public bool IsBarrier { get; init; }
 
+    /// <summary>The format level that the cluster must have before it is sent, or 0 if it needs no more than any command.</summary>
+    public int FormatLevel { get; init; }
+
     /// <summary>Whether it touches keys other than its routing key.</summary>
     public bool IsWide => IsBarrier || _otherKeys is not null;
 

@@ -106,6 +106,7 @@ internal static class ShardCommands
         ShardCall call = new(session, keyspace, shard, key, command.Spec!.CanWrite)
         {
             Command = command.Name,
+            FormatLevel = command.Spec.FormatLevel,
             IsBarrier = command.Has(CommandTraits.Barrier),
         };
         if (keys.Length > 1)
