@@ -79,6 +79,14 @@ internal sealed class ConsumerGroup
         Items.Put(key, state.Write(stackalloc byte[ConsumerState.Size]));
     }
 
+    /// <summary>Records a delivery from an append-only log, whose time is the only one that a log has for a consumer.</summary>
+    public void TouchAsLogged(ReadOnlySpan<byte> consumer, long deliveredMs)
+    {
+        bool isKnown = Items.TryGet(StreamLayout.ConsumerKey(Name, consumer), out ReadOnlySpan<byte> value);
+        if (!isKnown || ConsumerState.Read(value).ActiveMs < deliveredMs)
+            Touch(consumer, deliveredMs, isActive: true);
+    }
+
     /// <summary>Removes a consumer with its pending entries, and returns their number.</summary>
     public long RemoveConsumer(ReadOnlySpan<byte> consumer)
     {

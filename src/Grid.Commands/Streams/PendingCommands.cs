@@ -70,8 +70,11 @@ internal static class PendingCommands
         while (end < arguments.Count && StreamId.TryParse(arguments[end], defaultSequence: 0, out _))
             end++;
         ClaimOptions options = ParseClaimOptions(arguments, end, context.NowMs);
+
+        // Redis 7.0 logs a read of a new entry only as a claim that moves the group to the entry.
+        bool isReplay = context.Transaction.IsReplay, isLoggedRead = isReplay && end == 6 && arguments.Id(5) == options.LastId;
         if (options.LastId > group.State.LastId)
-            group.State = group.State with { LastId = options.LastId };
+            group.State = isLoggedRead ? ProgressOf(group.Stream).Advance(group.State, options.LastId) : group.State with { LastId = options.LastId };
 
         byte[] consumer = arguments[3].ToArray();
         (int array, long claimed) = (context.Reply.BeginAggregate(), 0);
@@ -93,7 +96,10 @@ internal static class PendingCommands
         }
 
         context.Reply.EndArray(array, claimed);
-        group.Touch(consumer, context.NowMs, isActive: claimed > 0);
+        if (isReplay && claimed > 0)
+            group.TouchAsLogged(consumer, options.TimeMs);
+        else
+            group.Touch(consumer, context.NowMs, isActive: claimed > 0);
     }
 
     public static void AutoClaim(CommandContext context, CommandArguments arguments)
@@ -162,6 +168,8 @@ internal static class PendingCommands
 
         reply.EndArray(array, owners);
     }
+
+    private static StreamProgress ProgressOf(StreamView stream) => new(stream.Header, stream.Length, stream.FirstId);
 
     private static bool IsIdle(Delivery delivery, long minIdleMs, long nowMs) => minIdleMs <= 0 || nowMs - delivery.TimeMs >= minIdleMs;
 

@@ -27,6 +27,7 @@ internal static class DumpCommands
 
         PooledBuffer payload = context.Transaction.Scratch.Buffer();
         RdbWriter rdb = new(payload);
+        RdbCollectionWriter collections = new(rdb, ListpackDialect.Revised);
         rdb.WriteByte(RdbCollectionWriter.TypeOf(type));
         if (type == EntryType.String)
         {
@@ -35,10 +36,10 @@ internal static class DumpCommands
         }
         else
         {
-            WriteCollection(new RdbCollectionWriter(rdb), type, entry.Find(type)!);
+            WriteCollection(collections, type, entry.Find(type)!);
         }
 
-        DumpPayload.Seal(payload);
+        DumpPayload.Seal(payload, collections.DependsOnDialect);
         context.Reply.Bulk(payload.Span);
     }
 

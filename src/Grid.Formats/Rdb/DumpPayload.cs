@@ -13,10 +13,15 @@ internal static class DumpPayload
     /// <summary>The oldest versions that have the types that Grid writes. A server rejects a version above its own.</summary>
     private const ushort Version = 9, StreamVersion = 10;
 
+    /// <summary>The version of Redis 8.8. Every server of the original listpack dialect rejects it, and so does not crash.</summary>
+    private const ushort RevisedDialectVersion = 14;
+
     /// <summary>Appends the footer to a buffer that contains a type and a value.</summary>
-    public static void Seal(PooledBuffer payload)
+    /// <param name="payload">The buffer.</param>
+    /// <param name="needsRevisedDialect">Whether the value can be read only in <see cref="ListpackDialect.Revised"/>.</param>
+    public static void Seal(PooledBuffer payload, bool needsRevisedDialect)
     {
-        ushort version = payload.Span[0] == RdbFormat.StreamType ? StreamVersion : Version;
+        ushort version = needsRevisedDialect ? RevisedDialectVersion : payload.Span[0] == RdbFormat.StreamType ? StreamVersion : Version;
         BinaryPrimitives.WriteUInt16LittleEndian(payload.GetSpan(sizeof(ushort)), version);
         payload.Advance(sizeof(ushort));
         RdbWriter.WriteChecksum(payload, Crc64Jones.Append(0, payload.Span));

@@ -4,8 +4,21 @@ using System.Runtime.InteropServices;
 
 namespace Grid.Formats.Rdb;
 
+/// <summary>
+/// The two encodings of a listpack value of exactly 16,378 or 2,097,146 bytes. They differ in the length of its size suffix, and a server
+/// crashes when it reads the one that it does not write.
+/// </summary>
+internal enum ListpackDialect
+{
+    /// <summary>The encoding of Redis before 8.8 and Valkey before 9.1, whose suffix starts with an extra zero.</summary>
+    Original,
+
+    /// <summary>The encoding of Redis 8.8 and Valkey 9.1.</summary>
+    Revised,
+}
+
 /// <summary>Builds one listpack at a time. Not thread-safe.</summary>
-internal sealed class ListpackWriter
+internal sealed class ListpackWriter(ListpackDialect dialect)
 {
     private const int HeaderBytes = sizeof(uint) + sizeof(ushort);
 
@@ -13,6 +26,9 @@ internal sealed class ListpackWriter
     private int _count;
 
     public int Length => _bytes.WrittenCount;
+
+    /// <summary>Whether any listpack so far has a value that the dialects encode differently.</summary>
+    public bool DependsOnDialect { get; private set; }
 
     public void Begin()
     {
@@ -64,9 +80,15 @@ internal sealed class ListpackWriter
         _bytes.Write(text);
         _count++;
 
-        // Current servers require the fewest groups. Redis 7.0 expects one more if the size has all bits of its groups set, from 16,383 on.
+        // The size follows in groups of 7 bits.
         int size = head.Length + text.Length;
         int groups = size switch { < 1 << 7 => 1, < 1 << 14 => 2, < 1 << 21 => 3, _ => 4 };
+        if (size is (1 << 14) - 1 or (1 << 21) - 1)
+        {
+            DependsOnDialect = true;
+            groups += dialect == ListpackDialect.Original ? 1 : 0;
+        }
+
         Span<byte> tail = _bytes.GetSpan(groups);
         for (int i = 0; i < groups; i++)
             tail[i] = (byte)(((size >> (7 * (groups - 1 - i))) & 0x7F) | (i == 0 ? 0 : 0x80));

@@ -3,10 +3,13 @@ using Grid.Formats.Collections;
 namespace Grid.Formats.Rdb;
 
 /// <summary>Writes collections as RDB values, one item at a time, in encodings that need no buffering. Not thread-safe.</summary>
-internal sealed class RdbCollectionWriter(RdbWriter rdb)
+internal sealed class RdbCollectionWriter(RdbWriter rdb, ListpackDialect dialect = ListpackDialect.Original)
 {
     private RdbStreamWriter? _stream;
     private EntryType _type;
+
+    /// <summary>Whether only the servers of the dialect can read the last value.</summary>
+    public bool DependsOnDialect => _stream?.DependsOnDialect == true;
 
     public static byte TypeOf(EntryType type) => type switch
     {
@@ -21,7 +24,11 @@ internal sealed class RdbCollectionWriter(RdbWriter rdb)
     /// <summary>Writes the next piece of an entry, with its key if it is the first.</summary>
     public void Write(in CollectionPiece piece)
     {
-        if (piece.IsFirst)
+        if (piece.IsFirst && piece.Type == EntryType.Stream)
+        {
+            _stream = new RdbStreamWriter(rdb, piece.TotalItems, dialect, (piece.Key.ToArray(), piece.ExpiryUnixMs));
+        }
+        else if (piece.IsFirst)
         {
             rdb.WriteKey(TypeOf(piece.Type), piece.Key, piece.ExpiryUnixMs);
             Begin(piece.Type, piece.TotalItems);
@@ -37,7 +44,7 @@ internal sealed class RdbCollectionWriter(RdbWriter rdb)
     public void Begin(EntryType type, long totalItems)
     {
         _type = type;
-        _stream = type == EntryType.Stream ? new RdbStreamWriter(rdb, totalItems) : null;
+        _stream = type == EntryType.Stream ? new RdbStreamWriter(rdb, totalItems, dialect, key: null) : null;
         if (_stream is null)
             rdb.WriteLength((ulong)(type == EntryType.SortedSet ? totalItems / 2 : totalItems));
     }

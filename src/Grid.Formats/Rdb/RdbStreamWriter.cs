@@ -7,7 +7,9 @@ namespace Grid.Formats.Rdb;
 /// <summary>Writes one stream as an RDB value. Its groups are stored first but written last, so they are held in memory.</summary>
 /// <param name="rdb">The destination.</param>
 /// <param name="totalItems">The number of items that will be added.</param>
-internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems)
+/// <param name="dialect">The encoding of the nodes.</param>
+/// <param name="key">The key and its expiry, which precede the value in a file, or null to write only the value.</param>
+internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems, ListpackDialect dialect, (byte[] Name, long ExpiryUnixMs)? key)
 {
     /// <summary>The default limits of a node in Redis. The number of nodes comes first, so the first entry determines their size.</summary>
     private const int MaxNodeEntries = 100, NodeBytes = 4096;
@@ -16,7 +18,7 @@ internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems)
     private const int MaxNodeBytes = 1 << 30;
 
     private readonly Dictionary<string, Group> _groups = new(StringComparer.Ordinal);
-    private readonly ListpackWriter _node = new();
+    private readonly ListpackWriter _node = new(dialect);
     private readonly List<byte[]> _nodeFields = [];
     private StreamHeader _header;
     private StreamId _firstId;
@@ -24,6 +26,9 @@ internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems)
     private long _length = totalItems;
     private long _written;
     private int _entriesPerNode;
+
+    /// <inheritdoc cref="ListpackWriter.DependsOnDialect"/>
+    public bool DependsOnDialect => _node.DependsOnDialect;
 
     /// <exception cref="NotSupportedException">The entries of one node are too large.</exception>
     public void Add(Item item)
@@ -36,21 +41,21 @@ internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems)
         }
 
         _length--;
-        SpanReader key = new(item.Key[1..]);
+        SpanReader names = new(item.Key[1..]);
         if (section == StreamSection.Header)
             _header = StreamHeader.Read(item.Value);
         else if (section == StreamSection.Group)
             _groups[Name(item.Key[1..])] = new Group(GroupState.Read(item.Value));
         else if (section == StreamSection.Consumer)
-            _groups[Name(StreamLayout.ReadName(ref key))].Consumers[Name(key.Read(key.Remaining))] = new(ConsumerState.Read(item.Value).SeenMs);
+            _groups[Name(StreamLayout.ReadName(ref names))].Consumers[Name(names.Read(names.Remaining))] = new(ConsumerState.Read(item.Value));
         else if (section == StreamSection.Pending)
-            _groups[Name(StreamLayout.ReadName(ref key))].AddPending(StreamLayout.IdOf(item.Key), Delivery.Read(item.Value));
+            _groups[Name(StreamLayout.ReadName(ref names))].AddPending(StreamLayout.IdOf(item.Key), Delivery.Read(item.Value));
     }
 
     public void End()
     {
         if (_length == 0)
-            rdb.WriteLength(0);
+            BeginValue(nodes: 0);
         rdb.WriteLength((ulong)_length);
         WriteAsLengths(_header.LastId);
         WriteAsLengths(_firstId);
@@ -63,12 +68,24 @@ internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems)
 
     private static string Name(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
 
+    /// <summary>Starts writing, once all groups are known.</summary>
+    private void BeginValue(long nodes)
+    {
+        if (key is (byte[] name, long expiryUnixMs))
+        {
+            StreamActiveTimes.Write(rdb, [.. _groups.Values.SelectMany(static group => group.Consumers.Values, static (_, one) => one.State)]);
+            rdb.WriteKey(RdbFormat.StreamType, name, expiryUnixMs);
+        }
+
+        rdb.WriteLength((ulong)nodes);
+    }
+
     private void AddEntry(StreamId id, ReadOnlySpan<byte> fields)
     {
         if (_written == 0)
         {
             (_firstId, _entriesPerNode) = (id, Math.Clamp(NodeBytes / fields.Length, 1, MaxNodeEntries));
-            rdb.WriteLength((ulong)((_length + _entriesPerNode - 1) / _entriesPerNode));
+            BeginValue((_length + _entriesPerNode - 1) / _entriesPerNode);
         }
 
         if (_written % _entriesPerNode == 0)
@@ -137,7 +154,7 @@ internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems)
         foreach ((string consumerName, Consumer consumer) in group.Consumers)
         {
             rdb.WriteString(Encoding.Latin1.GetBytes(consumerName));
-            rdb.WriteInt64(consumer.SeenMs);
+            rdb.WriteInt64(consumer.State.SeenMs);
             rdb.WriteLength((ulong)consumer.Owned.Count);
             foreach (StreamId id in consumer.Owned)
                 WriteAsBytes(id);
@@ -157,7 +174,7 @@ internal sealed class RdbStreamWriter(RdbWriter rdb, long totalItems)
         rdb.WriteRaw(bytes);
     }
 
-    private sealed record Consumer(long SeenMs)
+    private sealed record Consumer(ConsumerState State)
     {
         public List<StreamId> Owned { get; } = [];
     }

@@ -1,7 +1,9 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
+using Grid.Silo.Keyspaces;
 using Grid.Silo.Services;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Grains;
 
@@ -39,7 +41,13 @@ internal sealed partial class OperatorGrain
     public async Task<KeyspacePage> GetKeyspacesAsync(string? name)
     {
         (string Silo, IReadOnlyList<KeyspaceReport>? Answer)[] answers = await AskEachAsync(silo => silo.GetKeyspacesAsync(name));
-        return new KeyspacePage { Keyspaces = KeyspaceCensus.Merge(answers.SelectMany(static answer => answer.Answer ?? [])), Silent = Silent(answers) };
+        KeyspacesState stored = ServiceProvider.GetRequiredService<ClusterKeyspaces>().State;
+        return new KeyspacePage
+        {
+            Keyspaces = KeyspaceCensus.Merge(answers.SelectMany(static answer => answer.Answer ?? [])),
+            Silent = Silent(answers),
+            Defined = [.. stored.Keyspaces.Keys.Union((stored.Routing ?? new()).SingleShard.Keys).Union((stored.Indexes ?? []).Keys)],
+        };
     }
 
     /// <summary>Returns the key for deduplication. Every silo records the same membership events.</summary>

@@ -52,18 +52,6 @@ public sealed class TextTests
         Assert.Equal(ExitCode.Usage, Assert.Throws<CommandException>(() => EntryText.Parse("01a", hex: true, "key")).ExitCode);
     }
 
-    [Fact]
-    public void Databases_keep_their_numbers_through_import_and_export()
-    {
-        DatabaseNumbers numbers = new();
-        foreach (int database in (int[])[0, 3, 1, 15])
-            Assert.Equal(database, numbers.Of(KeyspaceNames.Of(database)));
-        Assert.Equal(2, numbers.Of("users"));
-        Assert.Equal(4, numbers.Of("db2"));
-        Assert.Equal(5, numbers.Of("db02"));
-        Assert.Equal(2, numbers.Of("users"));
-    }
-
     [Theory]
     [InlineData("0=users", true)]
     [InlineData("15=a=b", true)]

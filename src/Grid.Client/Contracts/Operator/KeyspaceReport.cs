@@ -66,4 +66,7 @@ public sealed record KeyspacePage
 
     /// <summary>The silos that did not respond in time. Their data is not counted.</summary>
     [Id(1)] public required IReadOnlyList<string> Silent { get; init; }
+
+    /// <summary>The keyspaces with stored settings, routing or indexes, even empty ones. Null if the silo is too old to list them.</summary>
+    [Id(2)] internal string[]? Defined { get; init; }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Grid.Formats.Mutations;
+using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -20,6 +21,10 @@ internal sealed record BackupManifest
     public required DateTimeOffset Began { get; init; }
 
     public required DateTimeOffset Ended { get; init; }
+
+    /// <summary>The keyspaces that have a definition. Null if they could not be read, or if a release before 0.3.0 wrote the manifest.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<KeyspaceDefinition>? Keyspaces { get; init; }
 
     /// <summary>All shards, ordered by number.</summary>
     public required IReadOnlyList<ShardBackup> Shards { get; init; }

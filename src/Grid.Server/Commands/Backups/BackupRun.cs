@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Snapshots;
+using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -9,6 +10,9 @@ internal sealed record BackupSettings
 {
     /// <summary>The cluster ID. A directory holds the backups of only one cluster.</summary>
     public required string Cluster { get; init; }
+
+    /// <summary>The definitions of the cluster's keyspaces, or null if they are unknown.</summary>
+    public IReadOnlyList<KeyspaceDefinition>? Keyspaces { get; init; }
 
     /// <summary>The number of backups to retain, including the new one.</summary>
     public int Keep { get; init; } = 3;
@@ -95,7 +99,15 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
                 directory.Clean(int.MaxValue);
         }
 
-        BackupManifest manifest = new() { Number = number, Cluster = settings.Cluster, Began = began, Ended = time.GetUtcNow(), Shards = [.. shards.Select(static one => one.Shard)] };
+        BackupManifest manifest = new()
+        {
+            Number = number,
+            Cluster = settings.Cluster,
+            Began = began,
+            Ended = time.GetUtcNow(),
+            Keyspaces = settings.Keyspaces,
+            Shards = [.. shards.Select(static one => one.Shard)],
+        };
         directory.Save(manifest);
         IReadOnlyList<BackupManifest> kept = directory.Clean(settings.Keep, settings.AcceptShrink);
         return new BackupReport

@@ -55,6 +55,7 @@ internal static class BackupVerb
             BackupSettings settings = new()
             {
                 Cluster = cluster.Plan.ClusterId,
+                Keyspaces = await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation),
                 Keep = parsed.GetValue(keep),
                 AcceptShrink = parsed.GetValue(acceptShrink),
                 Codec = parsed.GetValue(compression).ToCodec(),
@@ -122,7 +123,7 @@ internal static class BackupVerb
                 $"If the cluster has lost data, run 'grid restore --backup {larger.Number}'. Otherwise, add --accept-shrink to let --keep delete it.");
         if (json)
         {
-            Terminal.WriteJson(new { Directory = path, made.Number, Entries = made.Entries(), Bytes = made.Bytes(), report.BytesWritten, Shards = made.Shards.Count, Unchanged = unchanged, Changes = changes, Whole = whole, FromReplicas = made.Shards.Count - primaries, FromPrimaries = primaries, report.Kept, Protected = report.Protected.Select(static one => one.Number), report.Problems, Seconds = Math.Round(took.TotalSeconds, 3) });
+            Terminal.WriteJson(new { Directory = path, made.Number, Entries = made.Entries(), Bytes = made.Bytes(), report.BytesWritten, Shards = made.Shards.Count, Unchanged = unchanged, Changes = changes, Whole = whole, FromReplicas = made.Shards.Count - primaries, FromPrimaries = primaries, report.Kept, Protected = report.Protected.Select(static one => one.Number), report.Problems, HasDefinitions = made.Keyspaces is not null, Seconds = Math.Round(took.TotalSeconds, 3) });
             return;
         }
 

@@ -8,19 +8,22 @@ internal sealed record RestoreReport(string Folder, BackupManifest Backup, bool 
 {
     public void PrintChecked(IReadOnlyDictionary<string, long> keyspaces)
     {
+        WarnIfNoDefinitions();
         if (Json)
-            Terminal.WriteJson(new { Directory = Folder, Backup.Number, Backup.Cluster, Backup.Began, Backup.Ended, Entries = Backup.Entries(), Bytes = Backup.Bytes(), Shards = Backup.Shards.Count, Keyspaces = keyspaces });
+            Terminal.WriteJson(new { Directory = Folder, Backup.Number, Backup.Cluster, Backup.Began, Backup.Ended, Entries = Backup.Entries(), Bytes = Backup.Bytes(), Shards = Backup.Shards.Count, Keyspaces = keyspaces, HasDefinitions });
         else
             Console.WriteLine(
                 $"Backup {Backup.Number} is intact: {Amounts.Count(Backup.Entries())} entries of cluster '{Backup.Cluster}' as of " +
                 $"{Moment}{List(keyspaces)}, {Backup.Shards.Count} shards in {Amounts.Bytes(Backup.Bytes())}.");
     }
 
-    public void Tell(ImportReport report, TimeSpan took)
+    public void Tell(ImportReport report, DefinitionRestorer definitions, TimeSpan took)
     {
+        WarnIfNoDefinitions();
         if (Json)
         {
-            Terminal.WriteJson(new { Directory = Folder, Backup.Number, Backup.Cluster, Backup.Began, report.Written, report.Expired, report.Repeated, report.Bytes, Keyspaces = report.ByKeyspace, Seconds = Math.Round(took.TotalSeconds, 3) });
+            Terminal.WriteJson(new { Directory = Folder, Backup.Number, Backup.Cluster, Backup.Began, report.Written, report.Expired, report.Repeated, report.Bytes, Keyspaces = report.ByKeyspace, HasDefinitions, definitions.Restored, definitions.NotRestored, Seconds = Math.Round(took.TotalSeconds, 3) });
+            definitions.Print(output: null);
             return;
         }
 
@@ -29,9 +32,21 @@ internal sealed record RestoreReport(string Folder, BackupManifest Backup, bool 
             Console.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped.");
         if (report.Repeated > 0)
             Terminal.Note($"{Amounts.Count(report.Repeated)} writes were retried because the cluster was changing.");
+        definitions.Print(Console.Out);
+        Console.WriteLine("A backup does not contain users or the silos' configuration; those of this cluster are unchanged.");
     }
 
+    private bool HasDefinitions => Backup.Keyspaces is not null;
+
     private string Moment => $"{Backup.Began:yyyy-MM-dd HH:mm:ss} UTC";
+
+    private void WarnIfNoDefinitions()
+    {
+        if (!HasDefinitions)
+            Terminal.Note(
+                $"warning: backup {Backup.Number} has only entries, without indexes, limits and single-shard settings. Create those with " +
+                "'grid index create' and 'grid keyspace set'; --single-shard works only on an empty keyspace, before the restore.");
+    }
 
     private static string List(IReadOnlyDictionary<string, long> keyspaces) =>
         keyspaces.Count == 0 ? "" : $" ({string.Join(", ", keyspaces.Select(static keyspace => $"{Amounts.Count(keyspace.Value)} in '{keyspace.Key}'"))})";

@@ -76,13 +76,31 @@ internal static class RestoreVerb
             IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, ExitCode.Failed, cancellation);
             ReportMissingKeyspaces(run, report, settings, parsed.GetValue(overwrite));
             await EnsureKeyspacesEmptyAsync(cluster.Grid, entries, parsed.GetValue(overwrite), cancellation);
+            DefinitionRestorer definitions = new(cluster.Grid);
+            foreach (KeyspaceDefinition definition in SelectDefinitions(report.Backup, settings, entries.Keys, writing.IsEntriesOnly(parsed)))
+                await definitions.PrepareAsync(definition, cancellation);
             long began = Stopwatch.GetTimestamp();
             Durability? durability = writing.Durability(parsed);
-            await WriteAsync(run, report, () => new GridTarget(cluster.Grid, durability), cancellation);
-            report.Tell(run.Report, Stopwatch.GetElapsedTime(began));
+            await WriteAsync(run, report, () => new GridTarget(cluster.Grid, durability, definitions), cancellation);
+            TimeSpan took = Stopwatch.GetElapsedTime(began);
+            await definitions.CompleteAsync(cancellation);
+            report.Tell(run.Report, definitions, took);
             return ExitCode.Done;
         });
         return restore;
+    }
+
+    /// <summary>Returns the definitions to apply under their target names, and an empty one for each other keyspace that is written.</summary>
+    private static IEnumerable<KeyspaceDefinition> SelectDefinitions(
+        BackupManifest backup, RestoreSettings settings, IEnumerable<string> written, bool isEntriesOnly)
+    {
+        KeyspaceDefinition[] selected =
+        [
+            .. (isEntriesOnly ? [] : backup.Keyspaces ?? [])
+                .Select(one => settings.NameOf(one.Name) is { } target ? one with { Name = target } : null)
+                .OfType<KeyspaceDefinition>(),
+        ];
+        return selected.Concat(written.Except(selected.Select(static one => one.Name)).Select(static name => new KeyspaceDefinition { Name = name }));
     }
 
     private static FileFolder Open(string path)

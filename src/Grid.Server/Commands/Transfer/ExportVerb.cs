@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Terminals;
+using Grid.Silo;
 
 namespace Grid.Server.Commands.Transfer;
 
@@ -29,12 +31,17 @@ internal static class ExportVerb
             Description = "Export only this keyspace. Can be repeated. Default: all.",
             HelpName = "NAME",
         };
+        Option<bool> newListpacks = new("--new-listpacks")
+        {
+            Description = "Write streams for Redis 8.8, Valkey 9.1 and later. This matters only for a few sizes of values, and a warning " +
+                "is printed if the file has one.",
+        };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         ConnectOptions connect = new();
         Command export = new("export",
             "Export keyspaces to an RDB file, reading from in-sync replicas where possible. Each shard is captured at a single point in " +
             "time, but that time differs between shards.")
-        { file, compression, keyspace, json };
+        { file, compression, keyspace, newListpacks, json };
         connect.AddTo(export);
         export.SetAction(async (parsed, cancellation) =>
         {
@@ -42,24 +49,52 @@ internal static class ExportVerb
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
             string[] chosen = parsed.GetValue(keyspace) ?? [];
-            if (chosen.Length > 0)
-                await ExpectKnownAsync(cluster.Operator, chosen);
-            RdbExport run = new(cluster.Operator, status.Shards.Count, parsed.GetValue(compression).ToCodec(), chosen.ToHashSet(StringComparer.Ordinal), TimeProvider.System);
+            KeyspacePage known = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
+            ExpectKnown(known, chosen);
+            ExportSettings settings = new(
+                parsed.GetValue(compression).ToCodec(),
+                parsed.GetValue(newListpacks) ? ListpackDialect.Revised : ListpackDialect.Original,
+                chosen.ToHashSet(StringComparer.Ordinal),
+                new DatabaseNumbers(
+                    chosen.Length > 0 ? chosen : known.Keyspaces.Select(static one => one.Name),
+                    await ReadRespDatabasesAsync(cluster.Operator, cancellation)),
+                await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? []);
+            RdbExport run = new(cluster.Operator, status.Shards.Count, settings, TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
             ExportReport report = await WriteAsync(run, target, status.Shards.Count, cancellation);
             Tell(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
+            Warn(report, settings);
             return ExitCode.Done;
         });
         return export;
     }
 
     /// <summary>Rejects unknown keyspaces. A mistyped name would otherwise produce an empty file that looks like a valid export.</summary>
-    private static async Task ExpectKnownAsync(IGridOperatorGrain grid, string[] chosen)
+    private static void ExpectKnown(KeyspacePage page, string[] chosen)
     {
-        KeyspacePage page = await grid.GetKeyspacesAsync(null);
         string[] known = [.. page.Keyspaces.Select(static one => one.Name)];
         if (page.Silent.Count == 0 && chosen.FirstOrDefault(name => !known.Contains(name, StringComparer.Ordinal)) is { } missing)
             throw new CommandException(ExitCode.No, $"there is no keyspace '{missing}'; nothing was written. The keyspaces are: {(known.Length == 0 ? "none yet" : string.Join(", ", known))}.");
+    }
+
+    /// <summary>Returns the silos' <c>Grid:RespDatabases</c>. Silos without a Redis port may leave it empty.</summary>
+    private static async Task<string> ReadRespDatabasesAsync(IGridOperatorGrain grid, CancellationToken cancellation) =>
+        (await grid.ExamineAsync().WaitAsync(cancellation))
+            .Select(static silo => silo.Settings.GetValueOrDefault(nameof(GridOptions.RespDatabases)))
+            .FirstOrDefault(static listed => !string.IsNullOrEmpty(listed)) ?? "";
+
+    private static void Warn(ExportReport report, ExportSettings settings)
+    {
+        foreach (string keyspace in settings.Databases.Renumbered)
+            Terminal.Note($"warning: keyspace '{keyspace}' was not listed when the export began, and its database number was taken. It " +
+                $"is database {report.Databases[keyspace]} in the file. Export again to keep its number.");
+        if (report.DialectDependentKey is { } key)
+        {
+            Terminal.Note($"warning: stream {key} has a value of a size that servers encode differently. " +
+                (settings.Dialect == ListpackDialect.Original
+                    ? "Redis 8.8, Valkey 9.1 and later crash when they read it from this file; for those, export with --new-listpacks."
+                    : "Servers before Redis 8.8 and Valkey 9.1 crash when they read it from this file; for those, omit --new-listpacks."));
+        }
     }
 
     private static async Task<ExportReport> WriteAsync(RdbExport run, ExportTarget target, int shards, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Formats.Collections;
 using Grid.Server.Commands.Entries;
 
 namespace Grid.Server.Commands.Transfer;
@@ -31,16 +32,29 @@ internal interface IImportTarget
 }
 
 /// <summary>Writes imported entries to a cluster.</summary>
-internal sealed class GridTarget(IGrid grid, Durability? durability) : IImportTarget
+/// <param name="grid">The cluster.</param>
+/// <param name="durability">The durability of the writes, or null for the client's default.</param>
+/// <param name="definitions">Knows the keyspaces whose default time to live must be removed from entries that had no expiry.</param>
+internal sealed class GridTarget(IGrid grid, Durability? durability, DefinitionRestorer? definitions = null) : IImportTarget
 {
     private readonly Dictionary<string, IKeyspace> _keyspaces = new(StringComparer.Ordinal);
     private readonly CallOptions _options = new() { Durability = durability };
 
-    public ValueTask SetAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, CancellationToken cancellation) =>
-        Done(Keyspace(keyspace).SetAsync(key, value, expiry is { } at ? SetOptions.ExpireAt(at) : default, _options, cancellation));
+    public ValueTask SetAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, CancellationToken cancellation)
+    {
+        IKeyspace target = Keyspace(keyspace);
+        ValueTask write = Done(target.SetAsync(key, value, expiry is { } at ? SetOptions.ExpireAt(at) : default, _options, cancellation));
+        return expiry is null && HasDefaultTimeToLive(keyspace) ? PersistAfterAsync(write, target, key.ToArray(), cancellation) : write;
+    }
 
-    public ValueTask LoadAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation) =>
-        Done(Keyspace(keyspace).LoadPieceAsync(key, piece, _options, cancellation));
+    public ValueTask LoadAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation)
+    {
+        IKeyspace target = Keyspace(keyspace);
+        ValueTask write = Done(target.LoadPieceAsync(key, piece, _options, cancellation));
+        return HasDefaultTimeToLive(keyspace) && CollectionPiece.Read(piece) is { IsLast: true, ExpiryUnixMs: 0 }
+            ? PersistAfterAsync(write, target, key.ToArray(), cancellation)
+            : write;
+    }
 
     public ValueTask<byte[]?> ReadPieceAsync(string keyspace, ReadOnlySpan<byte> key, long rank, CancellationToken cancellation) =>
         Keyspace(keyspace).ReadPieceAsync(key, rank, cancellation);
@@ -58,6 +72,14 @@ internal sealed class GridTarget(IGrid grid, Durability? durability) : IImportTa
     }
 
     private static async ValueTask Done<T>(ValueTask<T> call) => await call;
+
+    private bool HasDefaultTimeToLive(string keyspace) => definitions?.HasDefaultTimeToLive(keyspace) == true;
+
+    private async ValueTask PersistAfterAsync(ValueTask write, IKeyspace keyspace, byte[] key, CancellationToken cancellation)
+    {
+        await write;
+        await keyspace.PersistAsync(key, _options, cancellation);
+    }
 
     private IKeyspace Keyspace(string name)
     {

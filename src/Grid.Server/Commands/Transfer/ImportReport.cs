@@ -116,4 +116,7 @@ internal sealed record ImportSettings
 
     /// <summary>Receives the skipped keys, or null if they are only counted.</summary>
     public SkippedKeys? Skipped { get; init; }
+
+    /// <summary>Receives each keyspace definition in a file, with the target's name, before the keyspace's entries are written.</summary>
+    public Func<KeyspaceDefinition, Task>? OnDefinition { get; init; }
 }

@@ -32,6 +32,10 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
     private int _database;
     private Destination _collectionDestination;
     private bool _hasFieldExpiry;
+    private StreamActiveTimes? _activeTimes;
+
+    /// <summary>The name that the file gives to the current keyspace, or null.</summary>
+    private string? _keyspaceInFile;
 
     /// <summary>Whether the steps so far have written part of a collection. A round would then write it or interrupt its pieces.</summary>
     private bool _isInsideCollection;
@@ -112,8 +116,22 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
 
     void IRdbHandler.OnAux(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        if (name.SequenceEqual(KeyspaceNames.Field) && !_settings.Keyspaces.ContainsKey(_database))
-            _keyspace = Encoding.UTF8.GetString(value);
+        if (name.SequenceEqual(KeyspaceNames.Field))
+        {
+            _keyspaceInFile = Encoding.UTF8.GetString(value);
+            _keyspace = _settings.Keyspaces.GetValueOrDefault(_database) ?? _keyspaceInFile;
+        }
+        else if (name.SequenceEqual(StreamActiveTimes.FieldName))
+        {
+            _activeTimes = new StreamActiveTimes(value.ToArray());
+        }
+        else if (name.SequenceEqual(KeyspaceDefinition.FieldName) && _settings.OnDefinition is { } onDefinition)
+        {
+            KeyspaceDefinition definition = KeyspaceDefinition.TryParse(value)
+                ?? throw new RdbFormatException(RdbError.Corrupt, "a keyspace definition is invalid", Report.FileBytes);
+            string target = definition.Name == _keyspaceInFile ? _keyspace : definition.Name;
+            _steps.Enqueue(() => new ValueTask(onDefinition(definition with { Name = target })));
+        }
     }
 
     void IRdbHandler.OnSkipped(string typeName, ReadOnlySpan<byte> key) => Skip(typeName, key);
@@ -143,9 +161,10 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
             return;
         }
 
-        Report.CountEntry(_keyspace);
-        _writer.Set(_keyspace, key, value, expiryUnixMs);
-        _store?.Note(_database, key, EntryType.String);
+        if (_steps.Count == 0)
+            WriteString(_keyspace, _database, key, value, expiryUnixMs);
+        else
+            QueueWrite(key.ToArray(), value.ToArray(), expiryUnixMs);
     }
 
     void IRdbCollectionHandler.OnCollection(ReadOnlySpan<byte> key, EntryType type, long? expiryUnixMs)
@@ -160,11 +179,12 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
         if (_collectionDestination == Destination.Nowhere || (expiryUnixMs != 0 && expiryUnixMs <= NowMs && _replayer is null))
             return;
         _hasFieldExpiry |= expiryUnixMs != 0;
-        _pieces.Add(item);
+        _pieces.Add(_activeTimes is null ? item : _activeTimes.Apply(item));
     }
 
     void IRdbCollectionHandler.OnCollectionEnd(ulong oversizedBytes)
     {
+        _activeTimes = null;
         if (_collectionDestination != Destination.Nowhere && oversizedBytes > 0)
         {
             DropIncompleteCollection();
@@ -192,6 +212,23 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
             Report.Expired++;
         _settings.Skipped?.Add(_keyspace, key.IsEmpty ? SkippedKeys.EmptyKey : SkippedKeys.Expired, key);
         return Destination.Nowhere;
+    }
+
+    private void WriteString(string keyspace, int database, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
+    {
+        Report.CountEntry(keyspace);
+        _writer.Set(keyspace, key, value, expiryUnixMs);
+        _store?.Note(database, key, EntryType.String);
+    }
+
+    private void QueueWrite(byte[] key, byte[] value, long? expiryUnixMs)
+    {
+        (string keyspace, int database) = (_keyspace, _database);
+        _steps.Enqueue(() =>
+        {
+            WriteString(keyspace, database, key, value, expiryUnixMs);
+            return default;
+        });
     }
 
     private void QueueString(byte[] key, byte[] value, long expiryUnixMs)

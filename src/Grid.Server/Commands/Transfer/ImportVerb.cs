@@ -70,13 +70,21 @@ internal static class ImportVerb
             bool isDryRun = parsed.GetValue(dryRun);
             await using ClusterConnection? cluster = isDryRun ? null : await connect.OpenAsync(parsed, cancellation);
             using DryRunTarget nowhere = new();
-            using ImportRun run = new(cluster is null ? nowhere : new GridTarget(cluster.Grid, settings.Durability), settings, TimeProvider.System);
+            DefinitionRestorer? definitions = cluster is null || writing.IsEntriesOnly(parsed) ? null : new(cluster.Grid);
+            using ImportRun run = new(
+                cluster is null ? nowhere : new GridTarget(cluster.Grid, settings.Durability, definitions),
+                settings with { OnDefinition = definitions is null ? null : definition => definitions.PrepareAsync(definition, cancellation) },
+                TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
             await RunAsync(run, source, isDryRun, cancellation);
-            if (parsed.GetValue(json))
-                WriteJson(run.Report, Stopwatch.GetElapsedTime(began), isDryRun);
+            TimeSpan took = Stopwatch.GetElapsedTime(began);
+            await (definitions?.CompleteAsync(cancellation) ?? Task.CompletedTask);
+            TextWriter? output = parsed.GetValue(json) ? null : settings.Skipped is null ? Console.Out : Console.Error;
+            if (output is null)
+                WriteJson(run.Report, definitions, took, isDryRun);
             else
-                Tell(run.Report, Stopwatch.GetElapsedTime(began), isDryRun, settings.Skipped is null ? Console.Out : Console.Error);
+                Tell(run.Report, took, isDryRun, output);
+            definitions?.Print(output);
             return ExitCode.Done;
         });
         return import;
@@ -174,7 +182,7 @@ internal static class ImportVerb
         _ => "The file is corrupt. Copy it again, or examine it with redis-check-rdb or redis-check-aof.",
     };
 
-    private static void WriteJson(ImportReport report, TimeSpan took, bool isDryRun) => Terminal.WriteJson(new
+    private static void WriteJson(ImportReport report, DefinitionRestorer? definitions, TimeSpan took, bool isDryRun) => Terminal.WriteJson(new
     {
         report.Written,
         report.Expired,
@@ -190,6 +198,8 @@ internal static class ImportVerb
         report.SkippedCommands,
         report.UnappliedCommands,
         Keyspaces = report.ByKeyspace,
+        Restored = definitions?.Restored ?? [],
+        NotRestored = definitions?.NotRestored ?? [],
         Seconds = Math.Round(took.TotalSeconds, 3),
         DryRun = isDryRun,
     });

@@ -6,6 +6,7 @@ using Grid.Formats.Collections;
 using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Formats.Snapshots;
+using Grid.Server.Commands.Entries;
 
 namespace Grid.Server.Commands.Transfer;
 
@@ -35,13 +36,32 @@ internal sealed record ExportReport
 
     /// <summary>The database numbers, by keyspace.</summary>
     public IReadOnlyDictionary<string, int> Databases { get; set; } = new Dictionary<string, int>();
+
+    /// <summary>The first stream that only the servers of the chosen listpack dialect can read, or null.</summary>
+    public string? DialectDependentKey { get; set; }
+}
+
+/// <summary>The settings of an export.</summary>
+/// <param name="Codec">The compression.</param>
+/// <param name="Dialect">The encoding of streams.</param>
+/// <param name="Keyspaces">The keyspaces to export. If empty, all are exported.</param>
+/// <param name="Databases">Assigns the database numbers.</param>
+/// <param name="Definitions">The definitions of the cluster's keyspaces.</param>
+internal sealed record ExportSettings(
+    SnapshotCodec Codec,
+    ListpackDialect Dialect,
+    IReadOnlySet<string> Keyspaces,
+    DatabaseNumbers Databases,
+    IReadOnlyList<KeyspaceDefinition> Definitions)
+{
+    public bool Includes(string keyspace) => Keyspaces.Count == 0 || Keyspaces.Contains(keyspace);
 }
 
 /// <summary>
 /// Writes all shards to one RDB file. Each shard is read page by page at a fixed offset, a few shards at a time. Pages of different shards
 /// are interleaved, each preceded by its keyspace's number and name when the keyspace changes. The pages of one collection are consecutive.
 /// </summary>
-internal sealed class RdbExport(IGridOperatorGrain grid, int shards, SnapshotCodec codec, IReadOnlySet<string> keyspaces, TimeProvider time)
+internal sealed class RdbExport(IGridOperatorGrain grid, int shards, ExportSettings settings, TimeProvider time)
 {
     private const int ShardsAtATime = 2;
     private const int PagesAhead = 4;
@@ -50,7 +70,10 @@ internal sealed class RdbExport(IGridOperatorGrain grid, int shards, SnapshotCod
     /// <summary>A silo ends an idle export after a minute, so a shard that waits for another's collection fetches a page this often.</summary>
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
 
-    private readonly DatabaseNumbers _databases = new();
+    /// <summary>The definitions that have not been written yet, by keyspace.</summary>
+    private readonly Dictionary<string, KeyspaceDefinition> _definitions =
+        settings.Definitions.Where(one => settings.Includes(one.Name)).ToDictionary(static one => one.Name, StringComparer.Ordinal);
+
     private readonly ExportReport _report = new();
     private int _shardsDone;
     private bool _isCollectionExpired;
@@ -71,7 +94,7 @@ internal sealed class RdbExport(IGridOperatorGrain grid, int shards, SnapshotCod
             await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        _report.Databases = _databases.All;
+        _report.Databases = settings.Databases.All;
         return _report;
     }
 
@@ -131,22 +154,24 @@ internal sealed class RdbExport(IGridOperatorGrain grid, int shards, SnapshotCod
 
     private async Task WriteAsync(Stream file, ChannelReader<ExportPage> pages, Action<double> progress, CancellationToken cancellation)
     {
-        using SnapshotPayloadEncoder encoder = new(codec);
+        using SnapshotPayloadEncoder encoder = new(settings.Codec);
         PooledBuffer plain = PooledBuffer.Rent(2 << 20);
         RdbWriter rdb = new(plain);
-        RdbCollectionWriter collections = new(rdb);
+        RdbCollectionWriter collections = new(rdb, settings.Dialect);
         rdb.WriteExportHeader();
         rdb.WriteAux("grid-export", time.GetUtcNow().ToString("O", CultureInfo.InvariantCulture));
         string? keyspace = null;
         await foreach (ExportPage page in pages.ReadAllAsync(cancellation))
         {
-            if (keyspaces.Count == 0 || keyspaces.Contains(page.Keyspace))
+            if (settings.Includes(page.Keyspace))
                 WritePage(rdb, collections, page, ref keyspace);
             page.Entries!.ReleaseReceived();
             await EncodeAsync(encoder, plain, file, cancellation);
             progress(Volatile.Read(ref _shardsDone));
         }
 
+        foreach (KeyspaceDefinition empty in _definitions.Values)
+            rdb.WriteAux(KeyspaceDefinition.FieldName, empty.ToJson());
         rdb.WriteEnd();
         encoder.Write(plain.Span);
         plain.Release();
@@ -161,8 +186,10 @@ internal sealed class RdbExport(IGridOperatorGrain grid, int shards, SnapshotCod
         if (page.Keyspace != keyspace)
         {
             keyspace = page.Keyspace;
-            rdb.WriteSelectDb(_databases.Of(keyspace));
+            rdb.WriteSelectDb(settings.Databases.Of(keyspace));
             rdb.WriteAux(System.Text.Encoding.UTF8.GetString(KeyspaceNames.Field), keyspace);
+            if (_definitions.Remove(keyspace, out KeyspaceDefinition? definition))
+                rdb.WriteAux(KeyspaceDefinition.FieldName, definition.ToJson());
         }
 
         long now = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -179,6 +206,8 @@ internal sealed class RdbExport(IGridOperatorGrain grid, int shards, SnapshotCod
                     collections.Write(piece);
                 if (!piece.IsLast)
                     continue;
+                if (!isExpired && collections.DependsOnDialect)
+                    _report.DialectDependentKey ??= $"'{EntryText.Line(piece.Key)}' in keyspace '{keyspace}'";
             }
             else if (!isExpired)
             {

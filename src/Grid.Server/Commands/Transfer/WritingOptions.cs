@@ -17,6 +17,10 @@ internal sealed class WritingOptions
         Description = "The durability of the writes: Replicated (default), Persisted or Primary.",
         HelpName = "DURABILITY",
     };
+    private readonly Option<bool> _entriesOnly = new("--entries-only")
+    {
+        Description = "Write only the entries, without the keyspaces' indexes, limits and single-shard settings.",
+    };
 
     public WritingOptions() => _concurrency.Validators.Add(result =>
     {
@@ -28,7 +32,10 @@ internal sealed class WritingOptions
     {
         command.Add(_concurrency);
         command.Add(_durability);
+        command.Add(_entriesOnly);
     }
+
+    public bool IsEntriesOnly(ParseResult parsed) => parsed.GetValue(_entriesOnly);
 
     public int Concurrency(ParseResult parsed) => parsed.GetValue(_concurrency);
 

@@ -35,9 +35,9 @@ internal sealed class MemoryTarget : IImportTarget
     public Func<string, string> RunIn(string keyspace) => command => Run(keyspace, command.Split(' ')).ToPlainText();
 
     /// <summary>Writes all entries, each in the database that an import would map to its keyspace.</summary>
-    public void WriteTo(RdbWriter rdb)
+    public void WriteTo(RdbWriter rdb, ListpackDialect dialect)
     {
-        RdbCollectionWriter collections = new(rdb);
+        RdbCollectionWriter collections = new(rdb, dialect);
         foreach (string name in _entries.Keys.Concat(_collections))
         {
             (string keyspace, string key) = Split(name);

@@ -62,12 +62,12 @@ public sealed class RedisCollectionsTests
     }
 
     /// <summary>Writes an RDB file with the imported entries, as an export does.</summary>
-    internal static byte[] Export(MemoryTarget target)
+    internal static byte[] Export(MemoryTarget target, ListpackDialect dialect = ListpackDialect.Original)
     {
         ArrayBufferWriter<byte> file = new();
         RdbWriter rdb = new(file);
         rdb.WriteExportHeader();
-        target.WriteTo(rdb);
+        target.WriteTo(rdb, dialect);
         rdb.WriteEnd();
         RdbWriter.WriteChecksum(file, Crc64Jones.Append(0, file.WrittenSpan));
         return file.WrittenSpan.ToArray();
@@ -79,7 +79,7 @@ public sealed class RedisCollectionsTests
             redis.Do([.. command.Select(static word => word as byte[] ?? Encoding.UTF8.GetBytes(Convert.ToString(word, CultureInfo.InvariantCulture)!))]);
     }
 
-    private static RespConnection Connect(RedisServer redis) => new(new System.Net.Sockets.UnixDomainSocketEndPoint(redis.SocketPath), isResp3: false);
+    internal static RespConnection Connect(RedisServer redis) => new(new System.Net.Sockets.UnixDomainSocketEndPoint(redis.SocketPath), isResp3: false);
 
     private static async Task<RedisServer> StartFilledAsync()
     {

@@ -1,0 +1,156 @@
+using System.Collections.Concurrent;
+using Grid.Client;
+using Grid.Client.Queries;
+using Grid.Formats.Binary;
+using Grid.Formats.Queries;
+using Grid.Server.Commands.Operations;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Transfer;
+
+/// <summary>Applies keyspace definitions around the writing of their entries. It adds what the target lacks and replaces nothing.</summary>
+/// <remarks>
+/// The routing comes first, because it can change only while a keyspace is empty. Limits come after the entries, which they would reject or
+/// evict in a cluster with other shards. Indexes are built last. Every step is safe to repeat.
+/// </remarks>
+internal sealed class DefinitionRestorer(IGrid grid)
+{
+    private readonly List<KeyspaceDefinition> _prepared = [];
+    private readonly ConcurrentDictionary<string, bool> _hasDefaultTimeToLive = new(StringComparer.Ordinal);
+
+    /// <summary>Descriptions of the settings and indexes that are now in effect.</summary>
+    public List<string> Restored { get; } = [];
+
+    /// <summary>Descriptions of the others, each with its reason.</summary>
+    public List<string> NotRestored { get; } = [];
+
+    /// <summary>Returns whether a prepared keyspace would give an expiry to an entry that has none. Thread-safe.</summary>
+    public bool HasDefaultTimeToLive(string keyspace) => _hasDefaultTimeToLive.GetValueOrDefault(keyspace);
+
+    /// <summary>Prepares the keyspace that the definition names, before its first entry is written.</summary>
+    /// <exception cref="CommandException">An empty keyspace cannot be moved to one shard. Writing its entries would prevent that for good.</exception>
+    public async Task PrepareAsync(KeyspaceDefinition definition, CancellationToken cancellation)
+    {
+        _prepared.Add(definition);
+        try
+        {
+            KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(definition.Name, cancellation);
+            _hasDefaultTimeToLive[definition.Name] = current.TimeToLive is not null;
+            if (definition.SingleShard)
+                await RestoreRoutingAsync(definition.Name, current, cancellation);
+        }
+        catch (GridAccessDeniedException) when (!definition.SingleShard)
+        {
+            // A user who may only write can still restore the entries.
+        }
+        catch (GridException failure)
+        {
+            throw new CommandException(ExitCode.Failed,
+                $"keyspace '{definition.Name}' could not be prepared, and none of its entries were written: {failure.Message} Run the " +
+                "command again, or add --entries-only to leave out indexes, limits and single-shard settings.", failure);
+        }
+    }
+
+    /// <summary>Applies the limits and builds the indexes of the prepared keyspaces, after all entries are written.</summary>
+    /// <exception cref="CommandException">The cluster failed, and repeating the command can succeed.</exception>
+    public async Task CompleteAsync(CancellationToken cancellation)
+    {
+        foreach (KeyspaceDefinition definition in _prepared)
+        {
+            string name = definition.Name;
+            if (definition.Limits is { } limits)
+                await TryAsync($"the limits of '{name}' ({KeyspaceVerb.Describe(limits)})", () => RestoreLimitsAsync(name, limits, cancellation));
+            foreach (byte[] encoded in definition.Indexes)
+            {
+                if (TryDecode(encoded) is { } index)
+                    await TryAsync($"index '{index.Name}' of '{name}'", () => RestoreIndexAsync(name, index, cancellation));
+                else
+                    NotRestored.Add($"an index of '{name}': it needs a newer version of grid");
+            }
+        }
+    }
+
+    /// <summary>Prints the outcome. Warnings go to standard error.</summary>
+    /// <param name="output">The writer for what was restored, or null to print only the warnings.</param>
+    public void Print(TextWriter? output)
+    {
+        foreach (string restored in Restored)
+            output?.WriteLine($"Restored {restored}.");
+        foreach (string missing in NotRestored)
+            Terminal.Note($"warning: did not restore {missing}.");
+    }
+
+    private static IndexDefinition? TryDecode(byte[] encoded)
+    {
+        try
+        {
+            return IndexDefinition.Decode(encoded);
+        }
+        catch (MalformedException)
+        {
+            return null;
+        }
+    }
+
+    private async Task RestoreRoutingAsync(string keyspace, KeyspaceSettings current, CancellationToken cancellation)
+    {
+        string setting = $"the single-shard setting of '{keyspace}'";
+        if (current.SingleShard is not true)
+        {
+            if ((await grid.GetKeyspace(keyspace).GetStatisticsAsync(cancellationToken: cancellation)).Entries > 0)
+            {
+                NotRestored.Add($"{setting}: the keyspace already has entries on all shards. Clear it, and run the command again");
+                return;
+            }
+
+            await grid.ConfigureKeyspaceAsync(keyspace, current with { SingleShard = true }, cancellation);
+        }
+
+        Restored.Add(setting);
+    }
+
+    /// <returns>The reason why the limits were not applied, or null.</returns>
+    private async Task<string?> RestoreLimitsAsync(string keyspace, KeyspaceSettings limits, CancellationToken cancellation)
+    {
+        KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
+        if (KeyspaceDefinition.LimitsOf(current) is { } own)
+            return own == limits ? null : $"the keyspace keeps its own ({KeyspaceVerb.Describe(own)}). Change them with 'grid keyspace set'";
+        await grid.ConfigureKeyspaceAsync(keyspace, limits with { Version = current.Version }, cancellation);
+        return null;
+    }
+
+    /// <returns>The reason why the index was not created, or null.</returns>
+    private async Task<string?> RestoreIndexAsync(string keyspace, IndexDefinition index, CancellationToken cancellation)
+    {
+        KeyspaceDefinition current = await KeyspaceDefinition.ReadAsync(grid, keyspace, cancellation);
+        if (current.Indexes.Select(TryDecode).Any(own => own?.Name == index.Name && !own.Equals(index)))
+            return "the keyspace keeps a different index with this name. Drop it with 'grid index drop', and run the command again";
+        await new KeyspaceIndexes(grid.GetKeyspace(keyspace)).CreateAsync(index, cancellation);
+        return null;
+    }
+
+    /// <summary>Runs a step and records its outcome. A refusal is reported, and any other failure ends the command.</summary>
+    private async Task TryAsync(string subject, Func<Task<string?>> step)
+    {
+        string? reason;
+        try
+        {
+            reason = await step();
+        }
+        catch (GridException refused) when (refused is GridAccessDeniedException || refused.GetType() == typeof(GridException))
+        {
+            reason = refused.Message.TrimEnd('.');
+        }
+        catch (GridException failure)
+        {
+            throw new CommandException(ExitCode.Failed,
+                $"all entries were written, but restoring {subject} failed: {failure.Message} To finish, run the command again; " +
+                "'grid restore' then needs --overwrite.", failure);
+        }
+
+        if (reason is null)
+            Restored.Add(subject);
+        else
+            NotRestored.Add($"{subject}: {reason}");
+    }
+}

@@ -1,0 +1,54 @@
+using System.Text.Json;
+using Grid.Client;
+using Grid.Server.Commands.Transfer;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Server;
+
+/// <summary>Tests that backups and exports carry the routing, limits and indexes of keyspaces.</summary>
+[Collection(FewProcesses.Name)]
+public sealed class DefinitionTransferTests(OneSilo shared)
+{
+    private static readonly KeyspaceSettings Limits = new() { EntriesMax = 1000, TimeToLive = TimeSpan.FromHours(1) };
+
+    [Fact]
+    public async Task A_restore_and_an_import_bring_back_the_definitions_and_keep_those_of_the_target()
+    {
+        using TemporaryDirectory home = new();
+        GridProcesses cluster = await shared.StartedAsync();
+        IGrid grid = cluster.Grid;
+        await grid.ConfigureKeyspaceAsync("defined", Limits with { SingleShard = true });
+        IKeyspace<string, Order> orders = grid.GetKeyspace<string, Order>("defined");
+        await orders.SetAsync("kept", new Order("ada"));
+        await orders.Bytes.GetList<int>("list").PushAsync(1);
+        Assert.True(await orders.PersistAsync("kept") && await orders.PersistAsync("list"));
+        await orders.CreateIndexAsync(order => order.Customer);
+        await grid.GetKeyspace<string, Order>("defined-empty").CreateIndexAsync(order => order.Customer);
+        await grid.ConfigureKeyspaceAsync("defined-other", new KeyspaceSettings { TimeToLive = TimeSpan.FromDays(1) });
+        await grid.GetKeyspace("defined-other").SetAsync("own"u8, "1"u8);
+        (string folder, string file) = (home.Sub("backups"), Path.Combine(home.Sub("exports"), "dump.rdb"));
+        (await cluster.RunAsync("backup", folder)).Expect(0);
+        (await cluster.RunAsync("export", file, "-k", "defined")).Expect(0);
+
+        string[] maps = ["-k", "defined", "-m", "defined=defined-restored", "-k", "defined-empty", "-m", "defined-empty=defined-empty-restored"];
+        (await cluster.RunAsync(["restore", folder, .. maps])).Expect(0);
+        (await cluster.RunAsync("import", file, "-m", "1=defined-imported")).Expect(0);
+        JsonElement conflict = (await cluster.RunAsync("restore", folder, "-k", "defined", "-m", "defined=defined-other", "--overwrite", "--json"))
+            .Expect(0).Json;
+
+        KeyspaceDefinition original = await KeyspaceDefinition.ReadAsync(grid, "defined", default);
+        Assert.Equal((true, Limits, 1), (original.SingleShard, original.Limits, original.Indexes.Count));
+        foreach (string name in new[] { "defined-restored", "defined-imported" })
+            Assert.Equal((original with { Name = name }).ToJson(), (await KeyspaceDefinition.ReadAsync(grid, name, default)).ToJson());
+        Assert.Single((await KeyspaceDefinition.ReadAsync(grid, "defined-empty-restored", default)).Indexes);
+        Assert.Equal((1, 2), (conflict.GetProperty("restored").GetArrayLength(), conflict.GetProperty("notRestored").GetArrayLength()));
+        Assert.Equal(TimeSpan.FromDays(1), (await grid.GetKeyspaceSettingsAsync("defined-other")).TimeToLive);
+        foreach (string name in new[] { "defined-restored", "defined-imported", "defined-other" })
+        {
+            Assert.Equal(new GridExpiry(true, null, null), await grid.GetKeyspace(name).GetExpiryAsync("kept"u8));
+            Assert.Equal(new GridExpiry(true, null, null), await grid.GetKeyspace(name).GetList<int>("list").GetExpiryAsync());
+        }
+    }
+
+    public sealed record Order(string Customer);
+}
