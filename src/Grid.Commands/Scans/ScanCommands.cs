@@ -43,7 +43,7 @@ internal static class ScanCommands
         if (items is not null)
         {
             first = ScanCursor.Resume(context.Transaction, entry, items, length, (long)cursor);
-            end = EndOfPage(items, first, length, length <= MaxSinglePage ? length : count);
+            end = EndOfPage(items, first, length, length <= MaxSinglePage ? length : ScanCursor.Align(first + count) - first);
             next = end < length ? ScanCursor.Save(context.Transaction, entry, items, end) : 0;
         }
 

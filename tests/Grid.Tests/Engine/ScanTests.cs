@@ -1,5 +1,7 @@
 using System.Text;
+using Grid.Commands.Scans;
 using Grid.Commands.Transactions;
+using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Xunit;
 
@@ -63,6 +65,42 @@ public sealed class ScanTests : IDisposable
         });
         Assert.Equal(names, returned.Distinct());
         Assert.Equal(ranksShift ? Size + 49 : Size, returned.Count);
+    }
+
+    [Fact]
+    public void The_cursors_of_a_huge_collection_fit_in_a_double_and_outlast_their_bookmarks()
+    {
+        const int Members = 2_150_000, PerCall = 215_000;
+        for (int first = 0; first < Members; first += PerCall)
+            _rig.Run(context => Fill(context.Open("c"u8).FindOrCreate(EntryType.Set), first, PerCall));
+        (long cursor, int pages) = (0, 0);
+        do
+        {
+            // The pattern keeps the replies small. A scan that started again would need more pages.
+            cursor = long.Parse(Reply.Parse(_rig.Run("SSCAN", "c", $"{cursor}", "COUNT", "99999", "MATCH", "")).Items![0].Text!);
+            Assert.InRange(cursor, 0, (1L << 53) - 1);
+            Assert.InRange(++pages, 1, 22);
+            _rig.Run(context => Flood(context.Transaction.Bookmarks));
+        }
+        while (cursor != 0);
+        Assert.Equal(22, pages);
+
+        // A page that its size ends can end at any rank. Only its bookmark continues it.
+        Assert.Equal($":{Members - 1}\r\n:0\r\n", _rig.Run(context =>
+        {
+            Entry entry = context.Open("c"u8);
+            Collection items = entry.Find(EntryType.Set)!;
+            cursor = ScanCursor.Save(context.Transaction, entry, items, Members - 1);
+            context.Reply.Integer(ScanCursor.Resume(context.Transaction, entry, items, Members, cursor));
+            context.Reply.Integer(ScanCursor.Resume(context.Transaction, entry, items, Members, cursor));
+        }));
+        Assert.InRange(cursor, 1, (1L << 53) - 1);
+
+        static void Fill(Collection items, int first, int count)
+        {
+            for (int i = first; i < first + count; i++)
+                items.Insert(i, [(byte)(i >> 16), (byte)(i >> 8), (byte)i], []);
+        }
     }
 
     [Fact]
