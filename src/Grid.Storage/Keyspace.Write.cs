@@ -50,6 +50,7 @@ public sealed partial class Keyspace
             _store.KeepForSnapshots(this, contents, hash, place.Address);
         if (contents.TryGetTree(place.Address, out Tree tree))
             ReleaseTree(contents, tree, version);
+        _store.AbsentKeys?.BeforeDelete(this, key, hash);
         RemovedAt = version;
         contents.Delete(hash, place);
         _indexes?.AfterChange(key, hash);
@@ -87,6 +88,7 @@ public sealed partial class Keyspace
     /// </summary>
     public void Clear(ulong version)
     {
+        _store.AbsentKeys?.BeforeClear(this);
         _store.NoteVersion(version);
         RemovedAt = version;
         Detach();

@@ -58,6 +58,9 @@ internal sealed class Entry(Transaction transaction)
         _ => 0,
     };
 
+    /// <summary>Whether a command has written the entry, even if there is no net <see cref="Change"/>.</summary>
+    internal bool IsWritten => _change is not null;
+
     internal Entry? NextWithSameHash { get; set; }
 
     /// <summary>Gets the string value, which is valid until the next write to this entry.</summary>

@@ -59,6 +59,12 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     /// <summary>The positions of unfinished scans. They outlive the call.</summary>
     public ScanBookmarks Bookmarks => field ??= new ScanBookmarks();
 
+    /// <summary>The epoch of the primary that runs the commands.</summary>
+    public long Epoch { get; init; }
+
+    /// <summary>The watched keys that do not exist. They outlive the call.</summary>
+    public AbsentKeys AbsentKeys => store.AbsentKeysOf(Epoch);
+
     /// <summary>A working copy for reading the collections that a scan finds.</summary>
     public OpenCollection ScannedCollection => field ??= store.CreateOpenCollection();
 
@@ -147,6 +153,9 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
         EndEvaluation();
         foreach (Entry entry in Entries)
         {
+            // The store never sees a key that one call creates and deletes.
+            if (entry.IsWritten && entry.StoredState != EntryState.Live)
+                store.AbsentKeys?.Forget(entry.Keyspace, entry.Hash);
             entry.Close(isReused: _pool.Count < MaxPooledEntries);
             if (_pool.Count < MaxPooledEntries)
                 _pool.Push(entry);

@@ -63,7 +63,7 @@ public sealed class RespCommandTests : IDisposable
     public void A_transaction_does_not_run_after_a_failed_watch()
     {
         _client.Send("WATCH a");
-        _rig.Run("GRID.VERSION a", "-TRYAGAIN\r\n");
+        _rig.Run("GRID.WATCH a", "-TRYAGAIN\r\n");
         Assert.StartsWith("-TRYAGAIN +OK +QUEUED -EXECABORT", _client.Call("MULTI", "SET a 1", "EXEC"), StringComparison.Ordinal);
     }
 

@@ -30,7 +30,7 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
 
     public void Execute(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
-        CommandContext context = _context ??= new CommandContext(new Transaction(term.Copy.Store, this));
+        CommandContext context = _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch });
         Transaction transaction = context.Transaction;
         transaction.Begin(run.Now.UnixMs, run.Now.WallAheadMs, isReadOnly: operation.Kind == OperationKind.ReadCommand);
         try

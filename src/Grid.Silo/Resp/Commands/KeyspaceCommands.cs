@@ -24,12 +24,11 @@ internal static class KeyspaceCommands
 
     public static RespCommand[] All =>
     [
-        new("SCAN", -2) { AsyncHandler = ScanAsync, Traits = CommandTraits.AllShards },
-        new("KEYS", 2) { AsyncHandler = ListAsync, Traits = CommandTraits.AllShards },
-        new("RANDOMKEY", 1) { AsyncHandler = PickAsync, Traits = CommandTraits.AllShards },
+        new("SCAN", -2) { AsyncHandler = ScanAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
+        new("KEYS", 2) { AsyncHandler = ListAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
+        new("RANDOMKEY", 1) { AsyncHandler = PickAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
         new("DBSIZE", 1) { AsyncHandler = CountAsync, Traits = CommandTraits.AllShards },
-        new("FLUSHDB", -1) { AsyncHandler = static (s, r, reply) => ClearAsync(s, r, reply, [s.State.Keyspace]), Traits = CommandTraits.AllShards },
-        new("FLUSHALL", -1) { AsyncHandler = static (s, r, reply) => ClearAsync(s, r, reply, s.Server.Databases), Traits = CommandTraits.AllShards },
+        .. FlushCommands.All,
     ];
 
     /// <summary>Replaces the database number of MOVE with its keyspace.</summary>
@@ -52,6 +51,9 @@ internal static class KeyspaceCommands
 
     private static string Destination(RespSession session, RespRequest request, int index) =>
         session.Server.Databases[ConnectionCommands.ParseDatabase(session.Server, request.Arguments, index)];
+
+    private static void CheckScan(RespSession session, string keyspace, CommandArguments arguments) =>
+        session.Server.Demand(session.State, GridRights.Scan, session.Server.Commands.Resolve(arguments).Name, keyspace);
 
     private static async Task ScanAsync(RespSession session, RespRequest request, RespWriter reply)
     {
@@ -160,18 +162,6 @@ internal static class KeyspaceCommands
 
     private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply) =>
         reply.Integer((await session.Server.Data.GetKeyspace(session.State.Keyspace).GetStatisticsAsync().ConfigureAwait(false)).Entries);
-
-    private static async Task ClearAsync(RespSession session, RespRequest request, RespWriter reply, IReadOnlyList<string> keyspaces)
-    {
-        CommandArguments arguments = request.Arguments;
-        if (arguments.Count > 2 || (arguments.Count == 2 && !arguments.Is(1, "SYNC"u8) && !arguments.Is(1, "ASYNC"u8)))
-            throw CommandException.Syntax();
-        string name = session.Server.Commands.Resolve(arguments).Name;
-        foreach (string keyspace in keyspaces)
-            session.Server.Demand(session.State, GridRights.Delete, name, keyspace);
-        await Task.WhenAll(keyspaces.Select(keyspace => session.Server.Data.GetKeyspace(keyspace).ClearAsync().AsTask())).ConfigureAwait(false);
-        reply.Ok();
-    }
 
     private sealed record Query(long Count, byte[] Pattern, byte[] Type);
 }

@@ -12,8 +12,8 @@ internal static class PubSubCommands
 {
     public static RespCommand[] All =>
     [
-        new("PUBLISH", 3) { AsyncHandler = PublishAsync, Scheduling = Scheduling.AfterWrites },
-        new("SPUBLISH", 3) { AsyncHandler = PublishAsync, Scheduling = Scheduling.AfterWrites },
+        new("PUBLISH", 3) { AsyncHandler = PublishAsync, Guard = CheckPublish, Scheduling = Scheduling.AfterWrites },
+        new("SPUBLISH", 3) { AsyncHandler = PublishAsync, Guard = CheckPublish, Scheduling = Scheduling.AfterWrites },
         .. Family("", SubscriptionKind.Channel),
         .. Family("P", SubscriptionKind.Pattern),
         .. Family("S", SubscriptionKind.Shard),
@@ -54,13 +54,19 @@ internal static class PubSubCommands
 
     private static async Task PublishAsync(RespSession session, RespRequest request, RespWriter reply)
     {
+        CheckPublish(session, session.State.Keyspace, request.Arguments);
         (byte[] channel, byte[] payload) = (request.Arguments[1].ToArray(), request.Arguments[2].ToArray());
-        if (channel.Length > TopicLimits.MaxNameBytes || payload.Length > TopicLimits.MaxPayloadBytes)
+        reply.Integer(await session.Server.Topics.PublishAsync(channel, payload).ConfigureAwait(false));
+    }
+
+    private static void CheckPublish(RespSession session, string keyspace, CommandArguments arguments)
+    {
+        ReadOnlySpan<byte> channel = arguments[1];
+        if (channel.Length > TopicLimits.MaxNameBytes || arguments[2].Length > TopicLimits.MaxPayloadBytes)
             throw CommandException.Limit($"a channel name can have at most 64 KiB, and a message {TopicLimits.MaxPayloadBytes >> 20} MiB");
         RespServer server = session.Server;
         if (server.Users is { HasUsers: true } users && users.Find(session.State.User)?.OnTopic(channel).HasFlag(GridRights.Write) != true)
             throw server.Deny(session.State, "PUBLISH", GridRights.Write, $"topic '{CommandException.Quote(channel)}'");
-        reply.Integer(await server.Topics.PublishAsync(channel, payload).ConfigureAwait(false));
     }
 
     /// <summary>The confirmations have their position among the replies already, so they precede the first message.</summary>

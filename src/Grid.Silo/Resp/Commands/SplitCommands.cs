@@ -36,14 +36,24 @@ internal static class SplitCommands
         int[][] parts = [.. ShardCommands.FindKeys(spec, request.Arguments).ToArray()
             .GroupBy(index => session.Server.Data.ShardOf(session.State.Keyspace, request.Arguments[index]))
             .Select(static part => part.ToArray())];
-        Task<byte[]>[] calls = [.. parts.Select(keys => ShardCommands.CallAsync(session, RespRequest.Build(command =>
+        RespRequest[] requests = [.. parts.Select(keys => RespRequest.Build(command =>
         {
             command.Add(spec.Name);
             foreach (int index in keys.SelectMany(key => Enumerable.Range(key, step)))
                 command.Add(request.Arguments[index]);
-        })))];
-        return [.. parts.Zip((await Task.WhenAll(calls).ConfigureAwait(false)).Select(RespErrors.ThrowIfError))];
+        }))];
+
+        // No part is sent unless all can be.
+        Array.ForEach(requests, static part => ShardCommands.CheckSize(part.Encoded));
+        byte[][] replies = await Task.WhenAll(requests.Select(part => ShardCommands.CallAsync(session, part))).ConfigureAwait(false);
+        if (replies.Select(RespErrors.ErrorOf).FirstOrDefault(static error => error is not null) is { } first)
+            throw spec.CanWrite && replies.Any(MayHaveChanged) ? RespErrors.PartlyApplied(spec.Name, first) : new CommandException(first);
+        return [.. parts.Zip(replies)];
     }
+
+    /// <summary>Returns whether the reply to a part of a write leaves it possible that a key has changed.</summary>
+    private static bool MayHaveChanged(byte[] reply) =>
+        reply[0] == (byte)RespType.Error ? reply.AsSpan().StartsWith("-INDETERMINATE"u8) : !reply.AsSpan().SequenceEqual(":0\r\n"u8);
 
     private static async Task GetValuesAsync(RespSession session, RespRequest request, RespWriter reply)
     {

@@ -6,7 +6,7 @@ using Grid.Silo.Resp.Sessions;
 
 namespace Grid.Silo.Resp.Commands;
 
-/// <summary>MULTI, EXEC and WATCH. The shard keeps no state for them: EXEC is one batch, conditional on the watched keys' versions.</summary>
+/// <summary>MULTI, EXEC and WATCH. EXEC is one batch, conditional on the watched keys' versions.</summary>
 internal static class TransactionCommands
 {
     public static RespCommand[] All =>
@@ -20,7 +20,7 @@ internal static class TransactionCommands
 
     private static void Begin(RespSession session, CommandArguments arguments, RespWriter reply)
     {
-        session.State.Transaction = new QueuedTransaction();
+        session.State.Transaction = new QueuedTransaction(session.State.Keyspace);
         reply.Ok();
     }
 
@@ -76,10 +76,18 @@ internal static class TransactionCommands
 
     private static async Task<byte[]> ReadVersionAsync(RespSession session, byte[] key)
     {
+        byte[] version = await CallAsync(session, "GRID.WATCH", key).ConfigureAwait(false);
+
+        // A primary of version 0.2 can report only that a key is missing, and not whether it has stayed so.
+        if (version.AsSpan().StartsWith("-ERR unknown command"u8))
+            version = await CallAsync(session, "GRID.VERSION", key).ConfigureAwait(false);
+        return new RespReader(RespErrors.ThrowIfError(version)).Read().Text.ToArray();
+    }
+
+    private static Task<byte[]> CallAsync(RespSession session, string name, byte[] key)
+    {
         string keyspace = session.State.Keyspace;
         ShardCall call = new(session, keyspace, session.Server.Data.ShardOf(keyspace, key), key, isWrite: false);
-        RespRequest query = RespRequest.Build(command => command.Add("GRID.VERSION").Add(key));
-        byte[] version = await ShardCommands.CallAsync(session, call, key, query).ConfigureAwait(false);
-        return new RespReader(RespErrors.ThrowIfError(version)).Read().Text.ToArray();
+        return ShardCommands.CallAsync(session, call, key, RespRequest.Build(command => command.Add(name).Add(key)));
     }
 }

@@ -18,15 +18,15 @@ internal sealed class TransactionRun
     private readonly WatchedKeys? _watched;
     private (string Keyspace, byte[] Key, int Shard)? _route;
 
-    /// <exception cref="CommandException">The keys are on several shards, or the commands cannot run in their order.</exception>
+    /// <exception cref="CommandException">A command is refused or cannot run in its order, or the keys are on several shards.</exception>
     public TransactionRun(RespSession session, QueuedTransaction transaction, WatchedKeys? watched)
     {
         (_session, _watched) = (session, watched);
-        string keyspace = session.State.Keyspace;
         RespCommand? wide = null;
-        foreach ((RespCommand command, RespRequest request) in transaction.Commands)
+        foreach ((RespCommand command, RespRequest request, string keyspace) in transaction.Commands)
         {
-            Step step = Plan(command, request, ref keyspace);
+            Readmit(command, request, keyspace);
+            Step step = Plan(command, request, keyspace);
             _steps.Add(step);
             wide ??= command.Has(CommandTraits.AllShards) ? command : null;
             if (!step.IsAtShard)
@@ -75,16 +75,24 @@ internal sealed class TransactionRun
         return value.Length;
     }
 
-    private Step Plan(RespCommand command, RespRequest request, ref string keyspace)
+    /// <summary>Checks a command again, because the user's permissions may have changed since it was queued.</summary>
+    private void Readmit(RespCommand command, RespRequest request, string keyspace)
     {
         try
         {
-            if (command.Name == "SELECT")
-                keyspace = _session.Server.Databases[ConnectionCommands.ParseDatabase(_session.Server, request.Arguments, 1)];
-            Step step = new(command, command.Translator?.Invoke(_session, request) ?? request, keyspace);
-            if (step.IsAtShard)
-                ShardCommands.ShardOf(_session, keyspace, step.Request.Arguments, ShardCommands.FindKeys(command.Spec!, step.Request.Arguments));
-            return step;
+            TransactionAdmission.Check(_session, command, keyspace, request.Arguments);
+        }
+        catch (CommandException refusal)
+        {
+            throw new CommandException($"EXECABORT Transaction discarded because of: {refusal.Message}");
+        }
+    }
+
+    private Step Plan(RespCommand command, RespRequest request, string keyspace)
+    {
+        try
+        {
+            return new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace);
         }
         catch (CommandException error)
         {
@@ -104,7 +112,9 @@ internal sealed class TransactionRun
     {
         (string keyspace, byte[] key, int shard) = _route!.Value;
         bool isWrite = _steps.Exists(static step => step.IsAtShard && step.Command.Spec!.CanWrite);
-        return ShardCommands.CallAsync(_session, new ShardCall(_session, keyspace, shard, key, isWrite) { IsBarrier = true }, key, RespRequest.Build(Encode));
+        int level = _steps.Select(static step => step.IsAtShard ? step.Command.Spec!.FormatLevel : 0).DefaultIfEmpty().Max();
+        ShardCall call = new(_session, keyspace, shard, key, isWrite) { IsBarrier = true, FormatLevel = level };
+        return ShardCommands.CallAsync(_session, call, key, RespRequest.Build(Encode));
     }
 
     private void Encode(CommandWriter batch)

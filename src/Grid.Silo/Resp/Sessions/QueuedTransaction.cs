@@ -1,28 +1,36 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
 using Grid.Silo.Resp.Protocol;
 
 namespace Grid.Silo.Resp.Sessions;
 
 /// <summary>The commands between MULTI and EXEC. Not thread-safe.</summary>
-internal sealed class QueuedTransaction
+/// <param name="keyspace">The keyspace at the time of MULTI.</param>
+internal sealed class QueuedTransaction(string keyspace)
 {
     public const int MaxCommands = 100_000;
     public const int MaxBytes = 60 << 20;
 
+    private string _keyspace = keyspace;
     private long _bytes;
 
-    public List<(RespCommand Command, RespRequest Request)> Commands { get; } = [];
+    /// <summary>The commands, each with the keyspace that the SELECT commands before it have chosen.</summary>
+    public List<(RespCommand Command, RespRequest Request, string Keyspace)> Commands { get; } = [];
 
     /// <summary>Whether a command was rejected, so that EXEC must not run any.</summary>
     public bool HasFailed { get; set; }
 
-    /// <exception cref="CommandException">The transaction is too large.</exception>
-    public void Add(RespCommand command, ReadOnlySpan<byte> encoded)
+    /// <exception cref="CommandException">The command is refused, or the transaction is too large.</exception>
+    public void Add(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
+        TransactionAdmission.Check(session, command, _keyspace, arguments);
         if (Commands.Count == MaxCommands || _bytes + encoded.Length > MaxBytes)
             throw CommandException.Limit($"a transaction can have at most {MaxCommands} commands and {MaxBytes >> 20} MiB");
         _bytes += encoded.Length;
-        Commands.Add((command, new RespRequest(encoded)));
+        Commands.Add((command, new RespRequest(encoded), _keyspace));
+        IReadOnlyList<string> databases = session.Server.Databases;
+        if (command.Name == "SELECT" && NumberText.TryParse(arguments[1], out long database) && database >= 0 && database < databases.Count)
+            _keyspace = databases[(int)database];
     }
 }
 

@@ -14,6 +14,9 @@ internal delegate Task AsyncRespHandler(RespSession session, RespRequest request
 /// <summary>Starts a command by one call of <see cref="RespSession.Forward"/> or <see cref="RespSession.Defer"/>, or throws.</summary>
 internal delegate void RespRouter(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded);
 
+/// <summary>Throws <c>CommandException</c> if a command on a keyspace would be refused for a permission or a limit.</summary>
+internal delegate void RespGuard(RespSession session, string keyspace, CommandArguments arguments);
+
 /// <summary>How an <see cref="AsyncRespHandler"/> is ordered with the connection's other commands.</summary>
 internal enum Scheduling
 {
@@ -84,6 +87,9 @@ internal sealed record RespCommand(string Name, int Arity)
 
     /// <summary>The permissions on the cluster that the command needs.</summary>
     public GridRights Rights { get; init; }
+
+    /// <summary>Makes the handler's own checks in advance, for a transaction that the command must not fail in the middle of.</summary>
+    public RespGuard? Guard { get; init; }
 
     /// <summary>The subcommands, if the command is only their common first word.</summary>
     public IReadOnlyList<RespCommand> Subcommands { get; init; } = [];

@@ -25,8 +25,16 @@ internal static class RespErrors
         _ => null,
     };
 
+    /// <summary>Creates the error for a write to several shards that failed on one and may have taken effect on another.</summary>
+    /// <param name="command">The command's name.</param>
+    /// <param name="error">The error of a part, whose prefix alone would promise that nothing was changed.</param>
+    public static CommandException PartlyApplied(string command, string error) =>
+        new($"INDETERMINATE {command} may have taken effect on only some shards. Check the keys or repeat it. One shard replied: {error}");
+
+    /// <summary>Returns the message of an error reply, or null for any other reply.</summary>
+    public static string? ErrorOf(byte[] reply) => reply[0] == (byte)RespType.Error ? Encoding.UTF8.GetString(reply.AsSpan()[1..^2]) : null;
+
     /// <summary>Returns a reply unless it is an error.</summary>
     /// <exception cref="CommandException">The reply is an error.</exception>
-    public static byte[] ThrowIfError(byte[] reply) =>
-        reply[0] == (byte)RespType.Error ? throw new CommandException(Encoding.UTF8.GetString(reply.AsSpan()[1..^2])) : reply;
+    public static byte[] ThrowIfError(byte[] reply) => ErrorOf(reply) is { } error ? throw new CommandException(error) : reply;
 }

@@ -107,7 +107,7 @@ internal sealed partial class RespServer(
             Admit(state, command);
             if (failing is not null && !command.Has(CommandTraits.NotQueued))
             {
-                failing.Add(command, encoded);
+                failing.Add(session, command, arguments, encoded);
                 session.Reply(static (_, _, reply) => reply.Status("QUEUED"u8), default);
                 return;
             }

@@ -94,6 +94,11 @@ internal static class ShardCommands
         ? key
         : throw new CommandException($"ERR a key must have 1 to {GridLimits.KeyBytesMax} bytes");
 
+    /// <exception cref="CommandException">The encoded command is too long.</exception>
+    public static ReadOnlySpan<byte> CheckSize(ReadOnlySpan<byte> encoded) => encoded.Length <= GridLimits.ValueBytesMax
+        ? encoded
+        : throw CommandException.Limit($"a command can have at most {GridLimits.ValueBytesMax >> 20} MiB");
+
     /// <returns>Null if the keys are on several shards.</returns>
     private static ShardCall? Prepare(RespSession session, RespCommand command, CommandArguments arguments, out ReadOnlySpan<byte> key)
     {
@@ -120,8 +125,6 @@ internal static class ShardCommands
         Flags = call.IsResp3 ? OperationFlags.None : OperationFlags.Resp2,
         Principal = session.Server.Users.PrincipalOf(session.State.User),
         Key = key,
-        Value = encoded.Length <= GridLimits.ValueBytesMax
-            ? encoded
-            : throw CommandException.Limit($"a command can have at most {GridLimits.ValueBytesMax >> 20} MiB"),
+        Value = CheckSize(encoded),
     };
 }
