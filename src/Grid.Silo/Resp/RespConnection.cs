@@ -1,7 +1,8 @@
+using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
+using Grid.Formats.Buffers;
 using Grid.Silo.Resp.Sessions;
-using Grid.Silo.Security;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 
@@ -10,8 +11,7 @@ namespace Grid.Silo.Resp;
 /// <summary>Moves bytes between a connection and its <see cref="RespSession"/>.</summary>
 internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposable
 {
-    /// <summary>Larger output is written in parts, to distinguish a slow reader from one that has stopped.</summary>
-    private const int MaxWriteBytes = 1 << 20;
+    private static readonly TimeSpan StallCheckPeriod = TimeSpan.FromSeconds(1);
 
     private readonly ConnectionContext _context;
     private readonly IDuplexPipe _transport;
@@ -88,20 +88,17 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
     {
         try
         {
-            while (_session.Replies.Take() is { } output)
+            PooledBuffer? output = _session.Replies.Take();
+            while (output is not null)
             {
-                for (ReadOnlyMemory<byte> rest = output.Memory; !rest.IsEmpty; rest = rest[Math.Min(rest.Length, MaxWriteBytes)..])
-                {
-                    ValueTask<FlushResult> writing = _transport.Output.WriteAsync(rest[..Math.Min(rest.Length, MaxWriteBytes)]);
-                    FlushResult result = writing.IsCompleted ? writing.Result : await WaitForReaderAsync(writing.AsTask()).ConfigureAwait(false);
-                    if (result.IsCompleted)
-                        Close(null);
-                }
-
+                ValueTask<FlushResult> writing = _transport.Output.WriteAsync(output.Memory);
+                FlushResult result = writing.IsCompleted ? writing.Result : await WaitForReaderAsync(writing.AsTask()).ConfigureAwait(false);
+                if (result.IsCompleted)
+                    Close(null);
                 output.Release();
+                output = _session.Replies.Take();
+                _session.OnWritten();
             }
-
-            _session.OnWritten();
         }
         catch (Exception fault) when (fault is IOException or InvalidOperationException or OperationCanceledException)
         {
@@ -112,9 +109,14 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
 
     private async Task<FlushResult> WaitForReaderAsync(Task<FlushResult> writing)
     {
-        await ((Task)writing.WaitAsync(BackpressurePipe.StallTimeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!writing.IsCompleted)
-            Close($"the client has not read its replies for {BackpressurePipe.StallTimeout.TotalSeconds} s");
+        long startedAt = Stopwatch.GetTimestamp();
+        while (!writing.IsCompleted)
+        {
+            await ((Task)writing.WaitAsync(StallCheckPeriod)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!writing.IsCompleted)
+                _session.OnStalled(Stopwatch.GetElapsedTime(startedAt));
+        }
+
         return await writing.ConfigureAwait(false);
     }
 }

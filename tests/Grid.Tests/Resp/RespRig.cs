@@ -34,7 +34,7 @@ internal sealed class RespRig : IRespData, IDisposable
     private readonly Callers _callers = new();
     private readonly TopicHub _topics;
 
-    public RespRig(GridOptions? options = null)
+    public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30)
     {
         AuditLog audit = new(NullLoggerFactory.Instance);
         ScriptCommands scripts = new(NullLogger<ScriptCommands>.Instance);
@@ -45,7 +45,10 @@ internal sealed class RespRig : IRespData, IDisposable
         _topics = new TopicHub(network: null, Time);
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
         Server = new RespServer(
-            RespCommands.Create(commands.Table, scripts), this, _topics, settings, _callers, audit, Time, NullLogger<RespServer>.Instance);
+            RespCommands.Create(commands.Table, scripts), this, _topics, settings, _callers, audit, Time, NullLogger<RespServer>.Instance)
+        {
+            Buffers = new RespBuffers(maxBufferBytes),
+        };
     }
 
     public VirtualTime Time { get; } = new();

@@ -16,17 +16,17 @@ internal class PendingReply
 }
 
 /// <summary>Puts a connection's replies into the order of their commands, and buffers them until they are written.</summary>
-/// <remarks>Thread-safe. It takes no other lock and calls <paramref name="onOutput"/> outside its own.</remarks>
+/// <remarks>Thread-safe. It takes no lock of a session, and calls <paramref name="onOutput"/> outside its own.</remarks>
 /// <param name="onOutput">Called when output becomes available and no earlier call is still unanswered by <see cref="Take"/>.</param>
-internal sealed class ReplyQueue(Action onOutput)
+/// <param name="account">Counts the memory.</param>
+internal sealed class ReplyQueue(Action onOutput, RespBuffers.Account account)
 {
-    private const int MinOutputBytes = 1024;
     private const int MaxRetainedReplies = 64;
 
     private readonly Lock _lock = new();
     private readonly Queue<PendingReply> _pending = new();
+    private readonly ChunkQueue _output = new();
     private PendingReply? _last;
-    private PooledBuffer? _output;
     private bool _isWriting;
     private long _bytes;
     private int _writtenBytes;
@@ -62,10 +62,10 @@ internal sealed class ReplyQueue(Action onOutput)
         bool isDue;
         lock (_lock)
         {
-            _bytes += bytes.Length;
+            account.SetOutput(_bytes += bytes.Length);
             if (!_pending.TryPeek(out PendingReply? first) || (isMessage && first.IsBlocking && _pending.Count == 1))
             {
-                Output.Write(bytes);
+                _output.Write(bytes);
             }
             else
             {
@@ -88,7 +88,7 @@ internal sealed class ReplyQueue(Action onOutput)
         bytes = reply.IsMuted ? default : bytes;
         lock (_lock)
         {
-            _bytes += bytes.Length;
+            account.SetOutput(_bytes += bytes.Length);
             if (_pending.Peek() != reply)
             {
                 (reply.Bytes = PooledBuffer.Rent(bytes.Length)).Write(bytes);
@@ -96,11 +96,11 @@ internal sealed class ReplyQueue(Action onOutput)
             }
 
             _pending.Dequeue();
-            Output.Write(bytes);
+            _output.Write(bytes);
             while (_pending.TryPeek(out PendingReply? next) && next.Bytes is { } complete)
             {
                 _pending.Dequeue();
-                Output.Write(complete.Span);
+                _output.Write(complete.Span);
                 complete.Release();
             }
 
@@ -113,13 +113,13 @@ internal sealed class ReplyQueue(Action onOutput)
             onOutput();
     }
 
-    /// <summary>Takes the output, which the caller releases. Call this again after writing it, until it returns null.</summary>
+    /// <summary>Takes the next chunk of output, which the caller releases. Call this again after writing it, until it returns null.</summary>
     public PooledBuffer? Take()
     {
         lock (_lock)
         {
-            (PooledBuffer? taken, _output) = (_output, null);
-            _bytes -= _writtenBytes;
+            PooledBuffer? taken = _output.Take();
+            account.SetOutput(_bytes -= _writtenBytes);
             _writtenBytes = taken?.Length ?? 0;
             _isWriting = taken is not null;
             if (_pending.Count == 0 && _pending.Capacity > 4 * MaxRetainedReplies)
@@ -128,7 +128,5 @@ internal sealed class ReplyQueue(Action onOutput)
         }
     }
 
-    private PooledBuffer Output => _output ??= PooledBuffer.Rent(MinOutputBytes);
-
-    private bool BeginWriting() => _output is not null && !_isWriting && (_isWriting = true);
+    private bool BeginWriting() => !_output.IsEmpty && !_isWriting && (_isWriting = true);
 }

@@ -54,6 +54,8 @@ internal sealed partial class RespServer(
 
     public RespClients Clients { get; } = new();
 
+    public RespBuffers Buffers { get; init; } = new(RespBuffers.DefaultMaxBytes);
+
     public LoadedScripts Scripts { get; } = new();
 
     public SlowLog SlowLog { get; } = new(time);

@@ -12,14 +12,20 @@ namespace Grid.Silo.Resp.Sessions;
 /// <remarks>Thread-safe. Commands start under its lock, so a handler must not take the lock of another session.</remarks>
 internal sealed class RespSession : IDisposable
 {
-    /// <summary>The unprocessed input from which the connection is no longer read.</summary>
+    /// <summary>The unprocessed input from which the connection is no longer read, unless its client is not reading.</summary>
     public const int MaxBacklogBytes = 1 << 20;
 
-    /// <summary>The unwritten output from which no further command starts.</summary>
-    public const long PauseOutputBytes = 64 << 20;
+    /// <summary>The same for a client that is not reading. Many clients send a whole pipeline before they read its first reply.</summary>
+    public const long MaxReadAheadBytes = 512 << 20;
 
     /// <summary>The unwritten output from which the connection is closed. Only commands in flight can add that much.</summary>
     public const long MaxOutputBytes = 512 << 20;
+
+    /// <summary>How long a client can go without reading while it cannot send either, or while it holds scarce memory.</summary>
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long commands wait for their client to read. A client that never reads must learn that they do not run.</summary>
+    public static readonly TimeSpan ReadAheadTimeout = TimeSpan.FromMinutes(5);
 
     private readonly Lock _lock = new();
     private readonly RequestParser _parser = new();
@@ -27,8 +33,9 @@ internal sealed class RespSession : IDisposable
     private readonly Queue<(Func<bool> IsReady, Action Start)> _held = new();
     private readonly ReusableBuffer _reply = new();
     private readonly CancellationTokenSource _disconnected = new();
-    private PooledBuffer? _backlog;
-    private int _backlogStart;
+    private readonly RespBuffers.Account _account;
+    private readonly InputBacklog _backlog;
+    private TimeSpan? _abandonedAfter;
     private TaskCompletionSource? _readable;
     private bool _isAdvancing;
     private bool _isExclusive;
@@ -39,7 +46,9 @@ internal sealed class RespSession : IDisposable
     {
         (Server, Peer) = (server, peer);
         State = new ClientState(server.Clients.NextId(), server.Databases[0], server.Time.GetTimestamp());
-        Replies = new ReplyQueue(peer.OnOutput);
+        _account = new RespBuffers.Account(server.Buffers, peer);
+        _backlog = new InputBacklog(_account);
+        Replies = new ReplyQueue(peer.OnOutput, _account);
         Disconnected = _disconnected.Token;
     }
 
@@ -54,7 +63,10 @@ internal sealed class RespSession : IDisposable
     /// <summary>Canceled when the client has stopped sending.</summary>
     public CancellationToken Disconnected { get; }
 
-    private int BacklogBytes => _backlog is null ? 0 : _backlog.Length - _backlogStart;
+    private bool IsOutputFull => Replies.Bytes >= Server.Buffers.PauseOutputBytes;
+
+    private bool AcceptsInput => _backlog.Bytes < MaxBacklogBytes
+        || (IsOutputFull && _backlog.Bytes < MaxReadAheadBytes && !Server.Buffers.IsScarce && Server.IsAuthenticated(State));
 
     /// <summary>Processes input. Call it again only after the returned task has completed.</summary>
     public Task ReceiveAsync(ReadOnlySpan<byte> input)
@@ -62,12 +74,12 @@ internal sealed class RespSession : IDisposable
         lock (_lock)
         {
             State.ActiveAt = Server.Time.GetTimestamp();
-            if (_backlog is null)
+            if (_backlog.Bytes == 0)
                 Run(ref input);
             if (!input.IsEmpty && !_isEnding)
-                (_backlog ??= PooledBuffer.Rent(input.Length)).Write(input);
+                _backlog.Write(input);
             Advance();
-            return BacklogBytes < MaxBacklogBytes ? Task.CompletedTask : (_readable = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            return AcceptsInput ? Task.CompletedTask : (_readable = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
 
@@ -95,8 +107,29 @@ internal sealed class RespSession : IDisposable
     /// <summary>Reports that <see cref="ReplyQueue.Take"/> has been called after a write.</summary>
     public void OnWritten()
     {
+        State.Subscriptions?.CheckOutput();
         lock (_lock)
             Advance();
+    }
+
+    /// <summary>Reports periodically that a write is waiting for the client to read.</summary>
+    /// <param name="stalled">How long it has waited.</param>
+    public void OnStalled(TimeSpan stalled)
+    {
+        State.Subscriptions?.CheckOutput();
+        lock (_lock)
+        {
+            // Other connections may have freed memory.
+            Advance();
+            if (stalled < StallTimeout)
+                return;
+            if (_backlog.Bytes > 0 && IsOutputFull && (!AcceptsInput || stalled >= ReadAheadTimeout))
+                AbandonBacklog(stalled);
+            else if (stalled - _abandonedAfter >= StallTimeout)
+                Peer.Close(null);
+            else if (_abandonedAfter is null && Server.Buffers.IsScarce && IsOutputFull)
+                Peer.Close($"the client has not read for {StallTimeout.TotalSeconds} s, and the RESP port is short of memory");
+        }
     }
 
     /// <summary>Ends the session after its connection has closed. Calls in flight complete without a reader.</summary>
@@ -105,6 +138,7 @@ internal sealed class RespSession : IDisposable
         EndInput();
         End();
         State.Subscriptions?.Dispose();
+        _account.Dispose();
     }
 
     /// <summary>Runs a command at the port and queues its reply.</summary>
@@ -216,40 +250,44 @@ internal sealed class RespSession : IDisposable
     {
         if (_isAdvancing)
             return;
-        if (_backlog is not null || _held.Count > 0)
-        {
-            ReadOnlySpan<byte> input = _backlog is null ? default : _backlog.Span[_backlogStart..];
-            Run(ref input);
-            KeepBacklog(_isEnding ? 0 : input.Length);
-        }
-
+        if (_backlog.Bytes > 0 || _held.Count > 0)
+            RunBacklog();
         if (Replies.Bytes > MaxOutputBytes)
             Peer.Close($"more than {MaxOutputBytes >> 20} MiB of replies were waiting for the client");
-        else if ((_isEnding || (_isInputOver && _backlog is null)) && Replies.IsDrained)
+        else if ((_isEnding || (_isInputOver && _backlog.Bytes == 0)) && Replies.IsDrained)
             Peer.Close(null);
     }
 
-    private void KeepBacklog(int remaining)
+    private void RunBacklog()
     {
-        if (_backlog is null)
-            return;
-        _backlogStart = _backlog.Length - remaining;
-        if (remaining == 0)
+        ReadOnlySpan<byte> input;
+        do
         {
-            _backlog.Release();
-            (_backlog, _backlogStart) = (null, 0);
+            input = _backlog.Peek();
+            int length = input.Length;
+            Run(ref input);
+            _backlog.Consume(length - input.Length);
         }
-        else if (_backlogStart >= MaxBacklogBytes)
-        {
-            _backlog.Span[_backlogStart..].CopyTo(_backlog.WritableSpan);
-            _backlog.Truncate(remaining);
-            _backlogStart = 0;
-        }
-
-        if (remaining >= MaxBacklogBytes)
+        while (input.IsEmpty && _backlog.Bytes > 0);
+        if (_isEnding)
+            _backlog.Clear();
+        if (_readable is null || !AcceptsInput)
             return;
-        _readable?.SetResult();
+        _readable.SetResult();
         _readable = null;
+    }
+
+    /// <summary>
+    /// Ends a pipeline whose client does not read. The rest of its input is discarded, so that the client finishes sending and then reads
+    /// which commands have run.
+    /// </summary>
+    private void AbandonBacklog(TimeSpan stalled)
+    {
+        (_isEnding, _abandonedAfter, State.IsMuted) = (true, stalled, false);
+        Server.Audit.Refused(State.User, Peer.RemoteEndPoint, "the client sent more commands than the port can hold without reading replies");
+        Reply(static (_, _, reply) => reply.Error("LIMIT this command and all later ones were not run, because too many replies were " +
+            "unread. Send shorter pipelines, or read replies while sending"), default);
+        Advance();
     }
 
     /// <summary>Starts the held steps, and then the commands in <paramref name="input"/>, until one of them has to wait.</summary>
@@ -286,5 +324,5 @@ internal sealed class RespSession : IDisposable
     }
 
     private bool HasCapacity() =>
-        !_isEnding && !_isExclusive && Replies.Bytes < PauseOutputBytes && Server.HasCapacity(Replies.Count, _order.Bytes);
+        !_isEnding && !_isExclusive && !IsOutputFull && Server.HasCapacity(Replies.Count, _order.Bytes);
 }

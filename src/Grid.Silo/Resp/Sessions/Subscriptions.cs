@@ -29,6 +29,11 @@ internal sealed class Subscriptions : IDisposable
     /// <summary>The unwritten output from which a message closes the connection instead.</summary>
     public const long MaxOutputBytes = 32 << 20;
 
+    /// <summary>The unwritten output above which a subscriber can stay for only <see cref="SoftLimitTime"/>.</summary>
+    public const long SoftOutputBytes = 8 << 20;
+
+    public static readonly TimeSpan SoftLimitTime = TimeSpan.FromSeconds(60);
+
     [ThreadStatic]
     private static ReusableBuffer? _message;
 
@@ -37,6 +42,7 @@ internal sealed class Subscriptions : IDisposable
     private readonly Group[] _groups;
     private (UserTable Users, string User) _authorized;
     private long _nameBytes;
+    private long? _behindSince;
 
     public Subscriptions(RespSession session)
     {
@@ -101,6 +107,18 @@ internal sealed class Subscriptions : IDisposable
 
         _ = _session.Server.Topics.UnsubscribeAsync(filter, group);
         Array.ForEach(sources.Databases, database => database.Unsubscribe(filter, group));
+    }
+
+    /// <summary>Applies the soft limit. Call this after each write, and periodically while one waits.</summary>
+    public void CheckOutput()
+    {
+        TimeProvider time = _session.Server.Time;
+        lock (_lock)
+        {
+            _behindSince = _session.Replies.Bytes > SoftOutputBytes && !IsEmpty ? _behindSince ?? time.GetTimestamp() : null;
+            if (_behindSince is { } since && time.GetElapsedTime(since) >= SoftLimitTime)
+                _session.Peer.Close($"the subscriber has been more than {SoftOutputBytes >> 20} MiB behind for {SoftLimitTime.TotalSeconds} s");
+        }
     }
 
     public void Dispose()
