@@ -6,6 +6,7 @@ using Grid.Server.Health;
 using Grid.Server.Telemetry;
 using Grid.Server.Web.Admin;
 using Grid.Silo;
+using Grid.Silo.Requests;
 using Grid.Silo.Security;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -13,6 +14,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -65,6 +67,8 @@ internal sealed partial class WebHost(ServerSettings settings, IServiceProvider 
             foreach (IPEndPoint endpoint in endpoints)
                 kestrel.Listen(endpoint, Listen);
         });
+        builder.Services.AddSingleton(services.GetRequiredService<PortGuards>());
+        builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory, GuardedSockets>());
         WebApplication web = builder.Build();
         web.UseRouting();
         HealthPages.Map(web, services.GetRequiredService<GridHealth>());

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Networking.Shared;
 
 namespace Grid.Silo.Requests;
@@ -13,7 +14,7 @@ namespace Grid.Silo.Requests;
 /// code that handles a message. They also receive a snapshot in far fewer system calls than Orleans' sockets, which read 4 KiB at a time.
 /// </summary>
 /// <remarks>Only Orleans' default socket transport is replaced. Any other transport that the application has registered stays.</remarks>
-internal sealed partial class DirectSockets(SocketConnectionOptions options, SocketLoops loops)
+internal sealed partial class DirectSockets(SocketConnectionOptions options, SocketLoops loops, PortGuards guards, EndpointOptions ports)
     : IConnectionListenerFactory, IConnectionFactory
 {
     private SocketSettings Settings => new(
@@ -22,6 +23,7 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
     /// <summary>Wraps the listener and connection factories that Orleans has registered.</summary>
     public static void AddTo(IServiceCollection services)
     {
+        services.AddSingleton<PortGuards>();
         services.AddSingleton(static provider =>
         {
             ILogger logger = provider.GetRequiredService<ILogger<DirectSockets>>();
@@ -40,8 +42,12 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
         }
     }
 
-    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        new(SocketListener.Bind((IPEndPoint)endpoint, Settings, loops));
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        IPEndPoint address = (IPEndPoint)endpoint;
+        bool isForSilos = address.Port == (ports.SiloListeningEndpoint?.Port ?? ports.SiloPort);
+        return new(SocketListener.Bind(address, Settings, isForSilos ? guards.ForSilos(address) : guards.ForClients(address), loops));
+    }
 
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
         await SocketConnection.ConnectAsync((IPEndPoint)endpoint, Settings, cancellationToken).ConfigureAwait(false);
@@ -53,7 +59,10 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
     private static object Replace(object factory, IServiceProvider provider) =>
         factory.GetType().Assembly == typeof(SocketConnectionOptions).Assembly
             ? new DirectSockets(
-                provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value, provider.GetRequiredService<SocketLoops>())
+                provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value,
+                provider.GetRequiredService<SocketLoops>(),
+                provider.GetRequiredService<PortGuards>(),
+                provider.GetRequiredService<IOptions<EndpointOptions>>().Value)
             : factory;
 
     [LoggerMessage(EventId = 2604, Level = LogLevel.Error, Message = "An internal error occurred while sending replies or replication items")]

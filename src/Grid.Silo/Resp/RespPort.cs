@@ -6,6 +6,7 @@ using Grid.Client;
 using Grid.Client.Security;
 using Grid.Commands.Transactions;
 using Grid.Silo.Commands;
+using Grid.Silo.Requests;
 using Grid.Silo.Resp.Commands;
 using Grid.Silo.Resp.Data;
 using Grid.Silo.Resp.Sessions;
@@ -76,12 +77,15 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
     private Task Start()
     {
         IPEndPoint address = settings.Current.RespEndpoint!;
+        byte[] refusal = "-ERR max number of clients reached: the silo is near its limit on open files (ulimit -n)\r\n"u8.ToArray();
+        bool isEncrypted = services.GetRequiredService<ClusterSecurity>().IsOn;
+        AcceptGuard guard = services.GetRequiredService<PortGuards>().ForClients(address, isEncrypted ? null : refusal);
         try
         {
             // The listener reuses addresses, so on Linux it would share the port with another silo.
             using (TcpListener probe = new(address))
                 probe.Start();
-            _listener = SocketListener.Bind(address, Sockets, services.GetRequiredService<SocketLoops>());
+            _listener = SocketListener.Bind(address, Sockets, guard, services.GetRequiredService<SocketLoops>());
         }
         catch (Exception fault) when (fault is AddressInUseException or SocketException)
         {

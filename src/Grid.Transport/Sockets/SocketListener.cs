@@ -11,11 +11,12 @@ internal sealed class SocketListener : IConnectionListener
 
     private readonly Socket _socket;
     private readonly SocketSettings _settings;
+    private readonly AcceptGuard _guard;
     private readonly SocketLoops? _loops;
 
-    private SocketListener(Socket socket, SocketSettings settings, SocketLoops? loops)
+    private SocketListener(Socket socket, SocketSettings settings, AcceptGuard guard, SocketLoops? loops)
     {
-        (_socket, _settings, _loops) = (socket, settings, loops);
+        (_socket, _settings, _guard, _loops) = (socket, settings, guard, loops);
         EndPoint = socket.LocalEndPoint!;
     }
 
@@ -24,9 +25,10 @@ internal sealed class SocketListener : IConnectionListener
     /// <summary>Starts listening. The port can be bound again immediately after a restart.</summary>
     /// <param name="address">The address to listen on.</param>
     /// <param name="settings">The TCP options of accepted connections.</param>
+    /// <param name="guard">Decides which connections the process can afford.</param>
     /// <param name="loops">The loops that watch accepted connections, or null to use the asynchronous I/O of .NET.</param>
     /// <exception cref="AddressInUseException">Another process is listening on the port.</exception>
-    public static SocketListener Bind(IPEndPoint address, SocketSettings settings, SocketLoops? loops = null)
+    public static SocketListener Bind(IPEndPoint address, SocketSettings settings, AcceptGuard guard, SocketLoops? loops = null)
     {
         Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
         try
@@ -36,7 +38,7 @@ internal sealed class SocketListener : IConnectionListener
                 socket.DualMode = true;
             socket.Bind(address);
             socket.Listen(Backlog);
-            return new SocketListener(socket, settings, loops);
+            return new SocketListener(socket, settings, guard, loops);
         }
         catch (SocketException fault)
         {
@@ -50,25 +52,21 @@ internal sealed class SocketListener : IConnectionListener
     /// <returns>The next connection, or null after <see cref="UnbindAsync"/>.</returns>
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
-        while (true)
+        while (await _guard.AcceptAsync(_socket.AcceptAsync, cancellationToken).ConfigureAwait(false) is { } accepted)
         {
-            Socket? accepted = null;
             try
             {
-                accepted = await _socket.AcceptAsync(cancellationToken).ConfigureAwait(false);
                 _settings.Apply(accepted);
                 return new SocketConnection(accepted, _loops);
             }
-            catch (Exception fault) when (fault is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
-            {
-                return null;
-            }
             catch (Exception fault) when (fault is SocketException or IOException)
             {
-                // The peer reset the connection before it was accepted.
-                accepted?.Dispose();
+                // The peer has already reset the connection.
+                accepted.Dispose();
             }
         }
+
+        return null;
     }
 
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => DisposeAsync();

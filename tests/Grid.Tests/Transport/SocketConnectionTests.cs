@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using System.Net;
 using System.Net.Sockets;
 using Grid.Transport.Sockets;
 using Xunit;
@@ -13,7 +12,7 @@ public sealed class SocketConnectionTests
     public async Task A_connection_that_the_peer_closed_is_detected_while_its_data_is_still_buffered()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        await using SocketListener listener = SocketListener.Bind(new IPEndPoint(IPAddress.Loopback, 0), SocketSettings.Default);
+        await using SocketListener listener = AcceptGuardTests.Listen();
         using Socket peer = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await peer.ConnectAsync(listener.EndPoint, cancellation);
         await peer.SendAsync(new byte[] { 1 }, cancellation);

@@ -20,7 +20,7 @@ public sealed class SocketLoopTests : IAsyncLifetime
     public SocketLoopTests()
     {
         _loops = new SocketLoops(maxLoops: 1, fault => _faults.Writer.TryWrite(fault));
-        _listener = SocketListener.Bind(new IPEndPoint(IPAddress.Loopback, 0), SocketSettings.Default, _loops);
+        _listener = AcceptGuardTests.Listen(_loops);
     }
 
     public ValueTask InitializeAsync()

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Net;
 using System.Net.Sockets;
 using CsCheck;
 using Grid.Transport.Sockets;
@@ -128,7 +127,7 @@ public sealed class SocketReaderTests : IAsyncLifetime
 
     private async Task<PipeReader> ConnectAsync(bool hasLoop)
     {
-        await using SocketListener listener = SocketListener.Bind(new IPEndPoint(IPAddress.Loopback, 0), SocketSettings.Default, hasLoop ? _loops : null);
+        await using SocketListener listener = AcceptGuardTests.Listen(hasLoop ? _loops : null);
         await _peer.ConnectAsync(listener.EndPoint, _deadline.Token);
         _connection = Assert.IsType<SocketConnection>(await listener.AcceptAsync(_deadline.Token));
         return _connection.Transport.Input;
