@@ -39,6 +39,19 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
     }
 
     [Fact]
+    public async Task A_pipeline_that_is_written_before_it_is_read_completes()
+    {
+        // More than the port's output and all socket buffers hold together.
+        const int Count = 110;
+        using RespClient client = await RespClient.ConnectAsync(silo.Port);
+        string text = new('x', 1 << 20);
+        for (int i = 0; i < Count; i++)
+            await client.SendAsync($"*2\r\n$4\r\nECHO\r\n${text.Length}\r\n{text}");
+        for (int i = 0; i < Count; i++)
+            Assert.Equal(text.Length, (await client.ReadAsync())?.Length);
+    }
+
+    [Fact]
     public async Task A_long_pipeline_and_a_large_value_arrive_intact()
     {
         using RespClient client = await RespClient.ConnectAsync(silo.Port);
