@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Grid.Client.Hosting;
 using Grid.Client.Local;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Client.Security;
 using Grid.Client.Serialization;
 using Grid.Client.Telemetry;
@@ -97,6 +98,7 @@ public static class GridClientExtensions
             services.AddOptions<GridSecurityOptions>().Configure<IServiceProvider>(static (security, provider) => ReadSecurity(security, provider.GetService<IConfiguration>()));
             services.AddSingleton<ClusterSecurity>();
             ClientMiddleware.AddTo(services);
+            GatewayWatch.AddTo(services);
         }
 
         DiagnosingRetryFilter.AddTo(services);
@@ -166,14 +168,18 @@ public static class GridClientExtensions
         TimeProvider time = provider.GetService<TimeProvider>() ?? TimeProvider.System;
         ThreadPoolWorkQueue work = new();
         OwnClient? own = ClientStart.NeedsOwnClient(provider) ? provider.GetRequiredService<OwnClient>() : null;
-        IGridTransport transport = provider.GetService<IGridTransport>() ?? Through(provider, own, options.BundlesInFlightMax, work, time);
+        IServiceProvider orleans = own?.Services ?? provider;
+        IGridTransport? local = provider.GetService<IGridTransport>();
+        GatewayWatch? watch = local is null ? orleans.GetRequiredService<GatewayWatch>() : null;
+        IGridTransport transport = local ?? Through(provider, own, options.BundlesInFlightMax, work, time);
         OperationDispatcher dispatcher = new(
             options, transport, transport, time, work, new Random(), localCopies: provider.GetService<ILocalCopies>(), meter: new ClientMeter(provider.GetService<IMeterFactory>()));
-        Serializer serializer = provider.GetService<Serializer>() ?? (own?.Services ?? provider).GetRequiredService<Serializer>();
-        return new GridClient(dispatcher, options.Serializer ?? new OrleansGridSerializer(() => serializer), transport, new KeyspaceSettingsCalls(own?.Services ?? provider, own, options.Timeout))
+        Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
+        KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch);
+        return new GridClient(dispatcher, options.Serializer ?? new OrleansGridSerializer(() => serializer), transport, settings)
         {
             Topics = provider.GetService<ITopicBus>()
-                ?? new RemoteTopicBus(new TopicSessions(own?.Services ?? provider, own).CreateAsync, options.Timeout, time),
+                ?? new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time),
         };
     }
 
@@ -186,7 +192,8 @@ public static class GridClientExtensions
             work,
             time,
             provider.GetRequiredService<GatewayLossSignal>(),
-            new GatewayConnector(orleans, work, time));
+            new GatewayConnector(orleans, work, time),
+            orleans.GetRequiredService<GatewayWatch>());
         return own is null ? fronts : new OwnTransport(own, fronts);
     }
 }

@@ -12,7 +12,9 @@ namespace Grid.Client.Feeds;
 /// </remarks>
 internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int shardCount, ulong client) : IThreadPoolWorkItem
 {
-    private const int WaitMs = 2000;
+    /// <summary>How long a shard holds a poll that finds no changes.</summary>
+    public const int WaitMs = 2000;
+
     private const int LateMs = 1000;
 
     /// <summary>After this many consecutive failures the outage is longer than a takeover, so polling slows to the idle rate.</summary>

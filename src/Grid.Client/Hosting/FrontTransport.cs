@@ -45,7 +45,13 @@ internal sealed class FrontTransport : IGridTransport
     private bool _used;
 
     public FrontTransport(
-        IGrainFactory grains, int maxBundles, IWorkQueue work, TimeProvider time, GatewayLossSignal? alarm = null, IConnector? connector = null)
+        IGrainFactory grains,
+        int maxBundles,
+        IWorkQueue work,
+        TimeProvider time,
+        GatewayLossSignal? alarm = null,
+        IConnector? connector = null,
+        GatewayWatch? watch = null)
     {
         _alarm = alarm ?? new GatewayLossSignal();
         _connector = connector;
@@ -53,7 +59,7 @@ internal sealed class FrontTransport : IGridTransport
         _maxBundles = maxBundles;
         _work = work;
         _clock = new MonotonicClock(time);
-        _plain = new UnbundledTransport(grains);
+        _plain = new UnbundledTransport(grains, watch);
         _routing = new RoutingTransport(_plain, throughOtherSilos: true);
     }
 

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Routes;
 using Grid.Formats.Queries;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -8,14 +9,16 @@ namespace Grid.Client.Hosting;
 /// <param name="services">Provides the Orleans grain factory.</param>
 /// <param name="own">Grid's own Orleans client, which must be connected first, or null if the application provides one.</param>
 /// <param name="timeout">The timeout of each call.</param>
-internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient? own, TimeSpan timeout) : IKeyspaceSettingsStore
+/// <param name="watch">Ends the calls to a silo that is lost.</param>
+internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient? own, TimeSpan timeout, GatewayWatch? watch = null)
+    : IKeyspaceSettingsStore
 {
     public async ValueTask<KeyspaceSettings> GetAsync(string keyspace, CancellationToken cancellation)
     {
         IKeyspaceSettingsGrain grain = await FindAsync<IKeyspaceSettingsGrain>().ConfigureAwait(false);
         try
         {
-            return await grain.GetKeyspaceSettingsAsync(keyspace).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            return await ReadAsync(() => grain.GetKeyspaceSettingsAsync(keyspace)).WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
         catch (Exception silence) when (silence is TimeoutException or OrleansException)
         {
@@ -29,7 +32,8 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         KeyspaceAnswer answer;
         try
         {
-            answer = await grain.SetKeyspaceSettingsAsync(keyspace, settings).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            answer = await grain.SetKeyspaceSettingsAsync(keyspace, settings)
+                .WatchedBy(watch).WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
         catch (Exception silence) when (silence is TimeoutException or OrleansException)
         {
@@ -53,7 +57,8 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         IIndexGrain grain = await FindAsync<IIndexGrain>().ConfigureAwait(false);
         try
         {
-            byte[][] definitions = await grain.GetIndexesAsync(keyspace).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            byte[][] definitions = await ReadAsync(() => grain.GetIndexesAsync(keyspace))
+                .WaitAsync(timeout, cancellation).ConfigureAwait(false);
             return [.. definitions.Select(static definition => IndexDefinition.Decode(definition))];
         }
         catch (Exception silence) when (silence is TimeoutException or OrleansException)
@@ -67,7 +72,8 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         IIndexGrain grain = await FindAsync<IIndexGrain>().ConfigureAwait(false);
         try
         {
-            return await grain.SetIndexAsync(keyspace, name, definition?.Encode()).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            return await grain.SetIndexAsync(keyspace, name, definition?.Encode())
+                .WatchedBy(watch).WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
         catch (Exception silence) when (silence is TimeoutException or OrleansException)
         {
@@ -82,6 +88,19 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
     {
         string message = $"The settings of keyspace '{keyspace}' were not changed: {problem}.";
         return isConflict ? new GridConflictException(message) { Keyspace = keyspace } : new GridException(message) { Keyspace = keyspace };
+    }
+
+    /// <summary>Repeats a read once if its silo was lost. Orleans then chooses another one.</summary>
+    private async Task<T> ReadAsync<T>(Func<Task<T>> read)
+    {
+        try
+        {
+            return await read().WatchedBy(watch).ConfigureAwait(false);
+        }
+        catch (SiloUnavailableException)
+        {
+            return await read().WatchedBy(watch).ConfigureAwait(false);
+        }
     }
 
     private async ValueTask<TGrain> FindAsync<TGrain>()

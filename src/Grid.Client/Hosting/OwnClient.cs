@@ -1,3 +1,4 @@
+using Grid.Client.Routes;
 using Grid.Client.Security;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -52,6 +53,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
         foreach (ServiceDescriptor setting in application.Where(IsOrleansSetting))
             services.Add(setting);
         ClientMiddleware.AddTo(services);
+        GatewayWatch.AddTo(services);
         services.AddSingleton<IClientConnectionRetryFilter>(this);
         services.AddOrleansClient(configuration, client => client.Configure<ClusterOptions>(cluster => Name(cluster, target)));
         _where = "the gateways from the application's clustering provider";

@@ -1,5 +1,7 @@
 using Grid.Client.Contracts;
+using Grid.Client.Feeds;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 
 namespace Grid.Client.Hosting;
@@ -8,8 +10,11 @@ namespace Grid.Client.Hosting;
 /// Sends an unbundled batch to its shard grain. If the cluster has users, clients cannot call that grain, so the batch goes through a front
 /// as a bundle of one.
 /// </summary>
-internal sealed class UnbundledTransport(IGrainFactory grains) : IShardTransport, IClusterInfoSource
+internal sealed class UnbundledTransport(IGrainFactory grains, GatewayWatch? watch) : IShardTransport, IClusterInfoSource
 {
+    /// <summary>A batch can be a poll for changes.</summary>
+    private static readonly TimeSpan HoldTime = TimeSpan.FromMilliseconds(ShardFeed.WaitMs);
+
     private readonly OrleansTransport _direct = new(grains);
     private volatile bool _hasUsers;
 
@@ -19,13 +24,19 @@ internal sealed class UnbundledTransport(IGrainFactory grains) : IShardTransport
         set => _hasUsers = value;
     }
 
-    public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request) => _hasUsers ? ThroughFrontAsync(grains.GetGrain<IFrontGrain>(shard), request) : _direct.ExecuteAsync(shard, request);
+    public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
+    {
+        ValueTask<PooledBuffer> call = _hasUsers
+            ? ThroughFrontAsync(grains.GetGrain<IFrontGrain>(shard), request)
+            : _direct.ExecuteAsync(shard, request);
+        return new(call.AsTask().WatchedBy(watch, HoldTime));
+    }
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _direct.RaiseFormatLevelAsync(level);
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _direct.RaiseFormatLevelAsync(level).WatchedBy(watch);
 
     public async ValueTask<ClusterInfo> GetAsync()
     {
-        ClusterInfo info = await _direct.GetAsync().ConfigureAwait(false);
+        ClusterInfo info = await _direct.GetAsync().AsTask().WatchedBy(watch).ConfigureAwait(false);
         _hasUsers = info.HasUsers;
         return info;
     }

@@ -10,18 +10,23 @@ internal static class OperatorCalls
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Returns the cluster status, retrying transient failures.</summary>
+    /// <exception cref="CommandException">The cluster did not respond in time.</exception>
+    public static Task<ClusterStatus> AskStatusAsync(this IGridOperatorGrain grid, CancellationToken cancellation = default) =>
+        ReadAsync(grid.GetStatusAsync, cancellation);
+
     /// <summary>
-    /// Returns the cluster status, retrying transient failures. Until failed silos are declared dead, Orleans may route the call to them
+    /// Reads the cluster's state, retrying transient failures. Until failed silos are declared dead, Orleans may route the call to them
     /// and reject it, which is just when operators need the status. A gateway may also be temporarily unable to identify the client's user.
     /// </summary>
     /// <exception cref="CommandException">The cluster did not respond in time.</exception>
-    public static async Task<ClusterStatus> AskStatusAsync(this IGridOperatorGrain grid, CancellationToken cancellation = default)
+    public static async Task<T> ReadAsync<T>(Func<Task<T>> read, CancellationToken cancellation)
     {
         for (long began = Stopwatch.GetTimestamp(); ;)
         {
             try
             {
-                return await grid.GetStatusAsync().WaitAsync(cancellation);
+                return await read().WaitAsync(cancellation);
             }
             catch (Exception silence) when (silence is OrleansException or TimeoutException or GridUnavailableException)
             {

@@ -99,6 +99,7 @@ internal sealed class ClusterConnection : IAsyncDisposable
             client.Services.AddSingleton(plan);
             client.Services.AddSingleton(Options.Create(plan.Security));
             client.UseConnectionRetryFilter<GatewayRetryFilter>();
+            client.AddOutgoingGrainCallFilter<GatewayWatchFilter>();
             client.AddGridClient(options => options.Timeout = plan.Timeout);
         });
         return builder.Build();

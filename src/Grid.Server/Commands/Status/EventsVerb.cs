@@ -73,7 +73,8 @@ internal static class EventsVerb
         while (await StatusVerb.TickAsync(timer, cancellation))
         {
             DateTimeOffset from = newest == default ? began : newest - Overlap;
-            DateTimeOffset last = printer.Print(await grid.GetEventsAsync(query with { After = from > began ? from : began == DateTimeOffset.MinValue ? null : began, Most = MostMax }));
+            EventQuery next = query with { After = from > began ? from : began == DateTimeOffset.MinValue ? null : began, Most = MostMax };
+            DateTimeOffset last = printer.Print(await OperatorCalls.ReadAsync(() => grid.GetEventsAsync(next), cancellation));
             newest = last > newest ? last : newest;
         }
     }

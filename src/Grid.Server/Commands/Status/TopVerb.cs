@@ -55,7 +55,7 @@ internal static class TopVerb
         {
             do
             {
-                TopSnapshot now = await LookAsync(grid);
+                TopSnapshot now = await OperatorCalls.ReadAsync(() => LookAsync(grid), cancellation);
                 view.Observe(now);
                 live.UpdateTarget(view.Render(now, Math.Clamp(Terminal.Out.Profile.Height - now.Status.Silos.Count - 14, 3, 30)));
             }

@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+
+namespace Grid.Client.Routes;
+
+/// <summary>Tracks an Orleans client's connections to gateways, as connection middleware. Thread-safe.</summary>
+internal sealed class GatewayConnections
+{
+    private readonly ConcurrentDictionary<GatewayConnection, bool> _open = new();
+    private int _losses;
+
+    /// <summary>The number of connections that have ended. Failed attempts to connect do not count, because they carried no call.</summary>
+    public int Losses => Volatile.Read(ref _losses);
+
+    /// <summary>Returns the connections on which the gateway has responded.</summary>
+    public GatewayConnection[] GetEstablished() => [.. _open.Keys.Where(static connection => connection.Reads > 0)];
+
+    /// <summary>Tracks a connection while <paramref name="next"/> uses it.</summary>
+    public async Task RunAsync(ConnectionContext context, ConnectionDelegate next)
+    {
+        GatewayConnection connection = new(context);
+        context.Transport = connection;
+        _open[connection] = true;
+        try
+        {
+            await next(context).ConfigureAwait(false);
+        }
+        finally
+        {
+            Remove(connection);
+        }
+    }
+
+    /// <summary>Closes a connection, so that Orleans sends later calls through other gateways.</summary>
+    public void Close(GatewayConnection connection)
+    {
+        if (Remove(connection))
+            connection.Abort();
+    }
+
+    private bool Remove(GatewayConnection connection)
+    {
+        bool wasOpen = _open.TryRemove(connection, out _);
+        if (wasOpen && connection.Reads > 0)
+            Interlocked.Increment(ref _losses);
+        return wasOpen;
+    }
+}
+
+/// <summary>The transport of one connection to a gateway, which counts the reads that returned data.</summary>
+internal sealed class GatewayConnection(ConnectionContext context) : PipeReader, IDuplexPipe
+{
+    private readonly IDuplexPipe _transport = context.Transport;
+    private int _reads;
+
+    public int Reads => Volatile.Read(ref _reads);
+
+    public PipeReader Input => this;
+
+    public PipeWriter Output => _transport.Output;
+
+    public void Abort() => context.Abort(new ConnectionAbortedException("The gateway stopped responding."));
+
+    public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+        _transport.Input.ReadAsync(cancellationToken);
+
+    public override bool TryRead(out ReadResult result) => _transport.Input.TryRead(out result);
+
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        // The count stays positive when it wraps.
+        Volatile.Write(ref _reads, (_reads % int.MaxValue) + 1);
+        _transport.Input.AdvanceTo(consumed, examined);
+    }
+
+    public override void CancelPendingRead() => _transport.Input.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => _transport.Input.Complete(exception);
+
+    public override ValueTask CompleteAsync(Exception? exception = null) => _transport.Input.CompleteAsync(exception);
+}
