@@ -170,7 +170,8 @@ public sealed partial class Keyspace
         }
         else
         {
-            bytes = bytes[(start + (int)((address & PagePool.UnitMask) << PagePool.UnitLog2))..];
+            // A slab is slightly smaller than its range of addresses.
+            bytes = bytes[Math.Min(start + (int)((address & PagePool.UnitMask) << PagePool.UnitLog2), bytes.Length)..];
         }
 
         // Read each field once, so that a concurrent write cannot change a value after it is checked.
@@ -193,6 +194,8 @@ public sealed partial class Keyspace
         if (!TrySlab(slabs, page >> PagesLog2, out ReadOnlySpan<byte> bytes, out int start))
             return false;
         int offset = start + ((int)(page & ((1u << PagesLog2) - 1)) << Segment.PageLog2);
+        if (offset > bytes.Length - Segment.PageBytes)
+            return false;
         words = MemoryMarshal.Cast<byte, ulong>(bytes.Slice(offset, Segment.PageBytes));
         return true;
     }

@@ -51,7 +51,7 @@ public sealed unsafe partial class PagePool
                 used = (_slabs[number].Data!, pages.HugeBytes = pages.TouchedBytes);
             }
 
-            HugePages.Collapse(used.Data, used.Length);
+            SystemPages.Collapse(used.Data, used.Length);
         }
 
         return bytes;
@@ -67,7 +67,7 @@ public sealed unsafe partial class PagePool
             if (pages.IsThinned && pages.Free * IdlePart < pages.Pages)
             {
                 pages.IsThinned = false;
-                HugePages.Allow(slab.Data!, allowed: true);
+                SystemPages.Allow(slab.Data!, allowed: true);
             }
 
             return 0;
@@ -76,7 +76,7 @@ public sealed unsafe partial class PagePool
         if (!pages.IsThinned)
         {
             pages.IsThinned = true;
-            HugePages.Allow(slab.Data!, allowed: false);
+            SystemPages.Allow(slab.Data!, allowed: false);
         }
 
         // OS pages are not aligned with pool pages, so adjacent pages are released together.
@@ -87,7 +87,7 @@ public sealed unsafe partial class PagePool
             int first = i++;
             while (i < inOrder.Length && inOrder[i] == inOrder[i - 1] + 1)
                 i++;
-            HugePages.Release((nint)slab.Base + (inOrder[first] << pages.PageLog2), (long)(i - first) << pages.PageLog2);
+            SystemPages.Release((nint)slab.Base + (inOrder[first] << pages.PageLog2), (long)(i - first) << pages.PageLog2);
         }
 
         pages.Hollow = idle.Length;

@@ -71,6 +71,9 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>The maximum number of slabs, by default all that can be addressed. A lower value simulates memory exhaustion.</summary>
     internal int SlabsMost { get; init; } = SlabsMax - 1;
 
+    /// <summary>Commits and releases the physical memory of slabs.</summary>
+    internal HugePages SystemPages { get; init; } = HugePages.OfSystem;
+
     /// <summary>The total size of all slabs, including unused and recently freed ones, in bytes.</summary>
     public long SlabBytesHeld
     {
@@ -105,7 +108,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// thread after <see cref="RunsLow"/>.
     /// </summary>
     /// <remarks>
-    /// On Linux, the slab uses 2 MiB huge pages, each of which can take milliseconds to commit. Without preparation, writers commit 4 KiB
+    /// On Linux, the slab uses 2 MiB huge pages, each of which can take milliseconds to commit. Without preparation, writers commit small
     /// pages on demand, at a few microseconds each.
     /// </remarks>
     /// <returns>The number of slabs created. If memory runs out, the method stops early and <see cref="Memory"/> records it.</returns>
@@ -166,7 +169,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
 
         // The GC retains free memory for several collections, and an idle silo might never collect.
         foreach ((byte[] data, _) in gone)
-            HugePages.Release(data);
+            SystemPages.Release(data);
         return (long)gone.Count * SlabBytes;
     }
 
@@ -304,7 +307,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
 
         // Parts of a freed slab might have been released to the OS.
         byte[] data = freed ?? MakeSlab();
-        HugePages.Back(data);
+        SystemPages.Back(data);
         return data;
     }
 

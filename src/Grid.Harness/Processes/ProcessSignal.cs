@@ -7,8 +7,10 @@ internal static partial class ProcessSignal
 {
     public const int Kill = 9;
     public const int Terminate = 15;
-    public const int Continue = 18;
-    public const int Stop = 19;
+
+    // Linux numbers these two differently from macOS and the BSDs.
+    public static readonly int Continue = OperatingSystem.IsLinux() ? 18 : 19;
+    public static readonly int Stop = OperatingSystem.IsLinux() ? 19 : 17;
 
     /// <summary>Sends a signal to a process.</summary>
     /// <returns>False on failure. <see cref="Marshal.GetLastPInvokeError"/> returns the cause.</returns>

@@ -6,6 +6,11 @@ namespace Grid.Storage.Index;
 /// Striped sequence locks that let concurrent readers detect writes. A number is odd during a change and different after it. Segments map
 /// to the 64 stripes by page number.
 /// </summary>
+/// <remarks>
+/// The barriers cost nothing on x64 and are required on Arm64. That of <see cref="Enter"/> also publishes all earlier writes: a reader that
+/// sees any part of a change sees new segments complete, and sees the offsets and the revoked lease that were written before it. The
+/// barrier of <see cref="IsUnchanged"/> orders the reader's plain loads before its validation and before all of its later checks.
+/// </remarks>
 internal sealed class SequenceStripes
 {
     public const int Count = 64;

@@ -7,49 +7,60 @@ namespace Grid.Storage.Pages;
 /// Asks the OS to commit and release the memory of slabs. On Linux it requests 2 MiB transparent huge pages, which reduce TLB misses on
 /// random lookups. The requests are hints, and failures are ignored.
 /// </summary>
-internal static unsafe partial class HugePages
+/// <param name="systemPageBytes">The size of the OS's ordinary pages. The OS extends every range to whole pages of this size.</param>
+/// <param name="advise">Gives the OS an advice for an address and a length.</param>
+internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint, nint, PageAdvice> advise)
 {
     public const int PageBytes = 2 << 20;
 
-    private const int AdviseDontNeed = 4;
-    private const int AdviseHugePage = 14;
-    private const int AdviseNoHugePage = 15;
-    private const int AdviseCollapse = 25;
-    private const int SmallPageBytes = 4096;
+    public static HugePages OfSystem { get; } = new(Environment.SystemPageSize, static (address, length, advice) =>
+    {
+        if (OperatingSystem.IsLinux())
+            _ = Request(address, length, advice);
+    });
+
+    /// <summary>
+    /// Whether huge pages have <see cref="PageBytes"/>. A huge page replaces one page of 8-byte table entries, so with 16 or 64 KiB pages
+    /// it has 32 or 512 MiB, which is more than a slab.
+    /// </summary>
+    private bool AreUsable => systemPageBytes / sizeof(long) * systemPageBytes == PageBytes;
 
     /// <summary>Requests huge pages for a pinned array and commits it by touching each page.</summary>
-    public static void Back(byte[] pinned)
+    public void Back(byte[] pinned)
     {
         (nint first, nint end) = WholePages(StartOf(pinned), pinned.Length);
 
         // A huge page must lie entirely within the advised range, and the array is not aligned.
-        Advise(first & -PageBytes, (end + PageBytes - 1) & -PageBytes, AdviseHugePage);
-        for (nint page = first; page < end; page += SmallPageBytes)
+        if (AreUsable)
+            Advise(first & -PageBytes, (end + PageBytes - 1) & -PageBytes, PageAdvice.HugePage);
+        for (nint page = first; page < end; page += systemPageBytes)
             *(byte*)page = 0;
+        GC.KeepAlive(pinned);
     }
 
     /// <summary>Moves the start of a pinned array, which is in use, to huge pages. Requires Linux 6.1. Can take milliseconds.</summary>
-    public static void Collapse(byte[] pinned, int length)
+    public void Collapse(byte[] pinned, int length)
     {
         nint start = StartOf(pinned);
 
         // One at a time, because the system call stops at the first page that it cannot move.
-        for (nint page = start & -PageBytes; page < start + length; page += PageBytes)
-            Advise(page, page + PageBytes, AdviseCollapse);
+        for (nint page = start & -PageBytes; AreUsable && page < start + length; page += PageBytes)
+            Advise(page, page + PageBytes, PageAdvice.Collapse);
         GC.KeepAlive(pinned);
     }
 
     /// <summary>
     /// Enables or disables huge pages for a pinned array. Disable them after releasing part of it, or the OS recommits that part.
     /// </summary>
-    public static void Allow(byte[] pinned, bool allowed)
+    public void Allow(byte[] pinned, bool allowed)
     {
         (nint first, nint end) = WholePages(StartOf(pinned), pinned.Length);
-        Advise(first, end, allowed ? AdviseHugePage : AdviseNoHugePage);
+        if (AreUsable || !allowed)
+            Advise(first, end, allowed ? PageAdvice.HugePage : PageAdvice.NoHugePage);
     }
 
     /// <summary>Releases the physical memory of a pinned array and discards its contents.</summary>
-    public static void Release(byte[] pinned)
+    public void Release(byte[] pinned)
     {
         Release(StartOf(pinned), pinned.Length);
 
@@ -57,25 +68,34 @@ internal static unsafe partial class HugePages
         GC.KeepAlive(pinned);
     }
 
-    /// <summary>Releases the physical memory of part of a pinned array that is still in use.</summary>
-    public static void Release(nint start, long length)
+    /// <summary>Releases the OS pages that lie entirely within part of a pinned array. The rest of the array keeps its contents.</summary>
+    public void Release(nint start, long length)
     {
         (nint first, nint end) = WholePages(start, length);
-        Advise(first, end, AdviseDontNeed);
+        Advise(first, end, PageAdvice.DontNeed);
     }
 
     private static nint StartOf(byte[] pinned) => (nint)Unsafe.AsPointer(ref MemoryMarshal.GetArrayDataReference(pinned));
 
-    private static (nint First, nint End) WholePages(nint start, long length) =>
-        ((start + SmallPageBytes - 1) & -SmallPageBytes, (start + (nint)length) & -SmallPageBytes);
+    private (nint First, nint End) WholePages(nint start, long length) =>
+        ((start + systemPageBytes - 1) & -systemPageBytes, (start + (nint)length) & -systemPageBytes);
 
-    private static void Advise(nint first, nint end, int advice)
+    private void Advise(nint first, nint end, PageAdvice advice)
     {
-        if (OperatingSystem.IsLinux() && first < end)
-            _ = Request(first, (nuint)(end - first), advice);
+        if (first < end)
+            advise(first, end - first, advice);
     }
 
     // https://man7.org/linux/man-pages/man2/madvise.2.html
     [LibraryImport("libc", EntryPoint = "madvise")]
-    private static partial int Request(nint address, nuint length, int advice);
+    private static partial int Request(nint address, nint length, PageAdvice advice);
+}
+
+/// <summary>The advices of <c>madvise</c>, which have these values on all Linux architectures that .NET supports.</summary>
+internal enum PageAdvice
+{
+    DontNeed = 4,
+    HugePage = 14,
+    NoHugePage = 15,
+    Collapse = 25,
 }
