@@ -9,7 +9,7 @@ namespace Grid.Storage;
 public sealed partial class Keyspace
 {
     /// <summary>The number of entries in one sample.</summary>
-    private const int SampleEntries = 16;
+    internal const int SampleEntries = 16;
 
     /// <summary>The maximum number of samples taken while none contains a candidate.</summary>
     private const int SamplesMax = 16;
@@ -32,6 +32,9 @@ public sealed partial class Keyspace
     /// <summary>The memory used by the entries' slots, arrays and trees and by secondary indexes, without the hash index and free slots.</summary>
     public long EntryBytes => _contents is { } contents ? contents.Heap.UsedBytes + contents.Heap.LargeBytes + TreeBytes : 0;
 
+    /// <summary>The record of key use, or null if the keyspace does not evict.</summary>
+    internal KeyUsageTracker? Uses => _uses;
+
     /// <summary>Returns an entry's contribution to <see cref="EntryBytes"/>.</summary>
     /// <param name="keyLength">The key length, in bytes.</param>
     /// <param name="valueLength">The value length, in bytes.</param>
@@ -43,10 +46,10 @@ public sealed partial class Keyspace
     /// <summary>Starts or stops tracking key use, as <paramref name="policy"/> requires.</summary>
     public void TrackUses(EvictionPolicy policy)
     {
-        if (policy is not (EvictionPolicy.LeastRecentlyUsed or EvictionPolicy.LeastFrequentlyUsed))
+        if (policy == EvictionPolicy.None)
             _uses = null;
         else if (_uses?.Policy != policy)
-            _uses = new KeyUsageTracker(policy, Entries);
+            _uses = new KeyUsageTracker(policy, Entries, _store.Memory.UseClock);
     }
 
     /// <summary>Records a read. Does nothing if use is not tracked.</summary>
@@ -73,11 +76,12 @@ public sealed partial class Keyspace
     /// <param name="hash">The key's hash.</param>
     /// <returns>False if no candidate was found.</returns>
     public bool TryFindVictim(EvictionPolicy policy, ulong except, long nowMs, out ReadOnlySpan<byte> key, out ulong hash) =>
-        TryFindVictim(policy, except, isProtected: null, nowMs, out key, out hash);
+        TryFindVictim(policy, except, isProtected: null, nowMs, out key, out hash, out _);
 
     /// <summary>Finds a candidate whose hash is neither <paramref name="except"/> nor matched by <paramref name="isProtected"/>.</summary>
     internal bool TryFindVictim(
-        EvictionPolicy policy, ulong except, Predicate<ulong>? isProtected, long nowMs, out ReadOnlySpan<byte> key, out ulong hash)
+        EvictionPolicy policy, ulong except, Predicate<ulong>? isProtected, long nowMs,
+        out ReadOnlySpan<byte> key, out ulong hash, out VictimRank rank)
     {
         VictimSearch search = _search ??= new VictimSearch();
         search.Begin(policy, _uses, except, isProtected, nowMs);
@@ -87,7 +91,7 @@ public sealed partial class Keyspace
         for (int samples = 0; samples < samplesMax && (!search.Found || (samples < 2 && search.Seen < SampleEntries / 2)); samples++)
             _sampledTo = Scan(_sampledTo, SampleEntries, int.MaxValue, 0, search);
         key = search.Found ? search.Key : default;
-        hash = search.Found ? search.Hash : 0;
+        (hash, rank) = search.Found ? (search.Hash, search.Rank) : default;
         return search.Found;
     }
 
@@ -110,7 +114,7 @@ public sealed partial class Keyspace
     private void ForgetUses()
     {
         if (_uses is { } uses)
-            _uses = new KeyUsageTracker(uses.Policy, entries: 0);
+            _uses = new KeyUsageTracker(uses.Policy, entries: 0, _store.Memory.UseClock);
         if (_idle is { } idle)
             _idle = new IdleTracker(idle.IdleMs, entries: 0);
     }

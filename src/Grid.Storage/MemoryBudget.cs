@@ -1,3 +1,5 @@
+using Grid.Storage.Eviction;
+
 namespace Grid.Storage;
 
 /// <summary>How close a process is to its memory limit for data.</summary>
@@ -6,7 +8,7 @@ public enum MemoryPressure
     /// <summary>Usage is well below the limit, or there is no limit.</summary>
     None = 0,
 
-    /// <summary>Usage is above 63/64 of the limit. Keyspaces that allow eviction evict as much as is written.</summary>
+    /// <summary>Usage is above 63/64 of the limit. Keyspaces that allow eviction evict the excess.</summary>
     Crowded = 1,
 
     /// <summary>Usage is above 255/256 of the limit. The remainder covers a write's overhead, such as a new page or log block.</summary>
@@ -64,9 +66,15 @@ public sealed class MemoryBudget
             if (most == 0)
                 return MemoryPressure.None;
             long used = UsedBytes;
-            return IsFull(used, most) ? MemoryPressure.Full : used > most - (most / CrowdedFromLastPartOf) ? MemoryPressure.Crowded : MemoryPressure.None;
+            return IsFull(used, most) ? MemoryPressure.Full : ExcessBytes(used, most) > 0 ? MemoryPressure.Crowded : MemoryPressure.None;
         }
     }
+
+    /// <summary>Dates the uses of the entries that share this budget.</summary>
+    internal UseClock UseClock { get; } = new();
+
+    /// <summary>Returns how far usage is above the level of <see cref="MemoryPressure.Crowded"/>.</summary>
+    internal static long ExcessBytes(long usedBytes, long bytesMax) => usedBytes - bytesMax + (bytesMax / CrowdedFromLastPartOf);
 
     /// <summary>Returns whether usage is so high that writes are rejected unless entries can be evicted.</summary>
     public static bool IsFull(long usedBytes, long bytesMax) => usedBytes > bytesMax - (bytesMax / FullFromLastPartOf);

@@ -10,7 +10,7 @@ internal sealed class VictimSearch : IEntrySink
     private long _nowMs;
     private byte[] _key = new byte[64];
     private int _keyLength;
-    private (long Use, ulong Version) _least;
+    private ulong _version;
 
     /// <summary>The number of entries sampled.</summary>
     public int Seen { get; private set; }
@@ -20,6 +20,9 @@ internal sealed class VictimSearch : IEntrySink
 
     /// <summary>The hash of the candidate's key.</summary>
     public ulong Hash { get; private set; }
+
+    /// <summary>The candidate's rank.</summary>
+    public VictimRank Rank { get; private set; }
 
     /// <summary>The candidate's key, valid until the next search.</summary>
     public ReadOnlySpan<byte> Key => _key.AsSpan(0, _keyLength);
@@ -43,23 +46,24 @@ internal sealed class VictimSearch : IEntrySink
         ulong hash = KeyHash.Compute(key);
         if (hash == _except || _isProtected?.Invoke(hash) == true || (_policy == EvictionPolicy.SoonestToExpire && entry.ExpiryUnixMs == 0))
             return;
-        (long Use, ulong Version) use = (UseOf(hash, entry), entry.Version);
-        if (Found && use.CompareTo(_least) >= 0)
+        VictimRank rank = RankOf(hash, entry);
+        int order = Found ? VictimRank.Compare(rank, Rank) : -1;
+
+        // Ties go to the oldest write.
+        if (order > 0 || (order == 0 && entry.Version >= _version))
             return;
-        Found = true;
-        _least = use;
-        Hash = hash;
+        (Found, Rank, _version, Hash) = (true, rank, entry.Version, hash);
         _keyLength = key.Length;
         if (_key.Length < key.Length)
             _key = new byte[Math.Max(key.Length, _key.Length * 2)];
         key.CopyTo(_key);
     }
 
-    /// <summary>Ranks an entry. Expired entries are evicted first, and ties go to the oldest write.</summary>
-    private long UseOf(ulong hash, in EntryView entry)
+    private VictimRank RankOf(ulong hash, in EntryView entry)
     {
         if (entry.IsExpiredAt(_nowMs))
-            return -1;
-        return _policy == EvictionPolicy.SoonestToExpire ? entry.ExpiryUnixMs : _uses?.Of(hash) ?? 0;
+            return VictimRank.Expired;
+        long score = _policy == EvictionPolicy.SoonestToExpire ? entry.ExpiryUnixMs : _uses?.CountOf(hash) ?? 0;
+        return new VictimRank(score, _uses?.LastUseOf(hash) ?? 0);
     }
 }

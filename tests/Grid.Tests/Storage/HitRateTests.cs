@@ -63,6 +63,7 @@ public sealed class HitRateTests
 
             keyspace.Set(key, hash, key, 0, ++version);
             keyspace.TouchWritten(hash);
+            keyspace.Uses!.Decay(1.0 / keyspace.Entries);
             return false;
         });
     }

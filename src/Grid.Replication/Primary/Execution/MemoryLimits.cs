@@ -140,7 +140,7 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
         if (policy == EvictionPolicy.None)
             return false;
         Predicate<ulong>? isProtected = _protected is null ? null : _protected.HasOpened;
-        if (!keyspace.Data.TryFindVictim(policy, except, isProtected, now.UnixMs, out ReadOnlySpan<byte> key, out ulong hash))
+        if (!keyspace.Data.TryFindVictim(policy, except, isProtected, now.UnixMs, out ReadOnlySpan<byte> key, out ulong hash, out _))
             return false;
         if (entries.AppendDelete(keyspace, key, hash, why: EntryRemoval.Evicted) == PrimaryTerm.NoMemory)
             return false;
