@@ -30,18 +30,21 @@ internal sealed class ClientOrder(PrimaryOptions options)
 {
     private readonly Dictionary<ulong, Client> _clients = [];
     private int _clientsWithHole;
+    private long? _firstOfferAtMs;
 
     /// <summary>Classifies a batch. For <see cref="OrderVerdict.Keep"/>, retains the request until it is taken or rejected.</summary>
     public OrderVerdict Offer(in RequestHeader header, object token, PooledBuffer request, long nowMs)
     {
         if (!_clients.TryGetValue(header.Client, out Client? client))
         {
+            _firstOfferAtMs ??= nowMs;
             if (_clients.Count >= options.ClientsMax && !TryForgetIdlest(nowMs))
                 return OrderVerdict.Crowded;
             _clients.Add(header.Client, client = new Client { Next = 1 });
         }
 
         client.UsedAtMs = nowMs;
+        client.SettledBelow = Math.Max(client.SettledBelow, header.SettledBelow);
         client.Next = Math.Max(client.Next, header.AcknowledgedBelow);
         if (header.Number < client.Next)
             return OrderVerdict.Stale;
@@ -64,6 +67,11 @@ internal sealed class ClientOrder(PrimaryOptions options)
         client.Kept.Add(header.Number, new KeptBatch(token, request.Retain(), header));
         return OrderVerdict.Keep;
     }
+
+    /// <summary>Returns whether a client may still retry an operation: it has not settled it, and has not been idle for long.</summary>
+    public bool MayRetry(ulong client, long operation, long nowMs) => _clients.TryGetValue(client, out Client? known)
+        ? operation >= known.SettledBelow && nowMs - known.UsedAtMs < options.ClientIdleMs
+        : nowMs - (_firstOfferAtMs ?? nowMs) < options.ClientIdleMs;
 
     /// <summary>Returns the next batch number expected from a client.</summary>
     public long NextOf(ulong client) => _clients.TryGetValue(client, out Client? known) ? known.Next : 1;
@@ -151,6 +159,7 @@ internal sealed class ClientOrder(PrimaryOptions options)
     private sealed class Client
     {
         public long Next;
+        public long SettledBelow;
         public long UsedAtMs;
         public long HoleSinceMs;
         public readonly SortedDictionary<long, KeptBatch> Kept = [];

@@ -176,6 +176,15 @@ public sealed record PrimaryOptions
     /// <summary>The maximum number of operations in all sessions. Above it, sessions are evicted.</summary>
     public long SessionEntriesTotalMax { get; init; } = 262_144;
 
+    /// <summary>The size of a client's unsettled recorded replies above which only its oldest batch is accepted.</summary>
+    internal long MaxSessionReplyBytes { get; init; } = 8 << 20;
+
+    /// <summary>The size of all recorded replies above which the sessions that no client needs are evicted.</summary>
+    internal long ShardReplyBytesTarget { get; init; } = 32 << 20;
+
+    /// <summary>The size of all recorded replies above which commands with large replies are rejected.</summary>
+    internal long MaxShardReplyBytes { get; init; } = 256 << 20;
+
     /// <summary>The maximum number of waiting replies. Above it, requests are rejected.</summary>
     public int RepliesWaitingMax { get; init; } = 100_000;
 

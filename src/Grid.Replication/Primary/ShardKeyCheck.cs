@@ -48,9 +48,11 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
                 : OperationStatus.Ok;
         }
 
-        // A client is ahead if this silo missed a canceled change, or if the client has outlived another cluster.
+        // A client is ahead if this silo missed a canceled change, or if the client has outlived another cluster. Its clear is executed,
+        // because later writes to this shard's keys are.
         bool isMisrouted = clientVersion > routing.Version
-            ? operation.Kind is OperationKind.Scan or OperationKind.Changes || operation.Key.IsEmpty || !Owns(keyspace, operation.Key)
+            ? operation.Kind != OperationKind.Clear
+                && (operation.Kind is OperationKind.Scan or OperationKind.Changes || operation.Key.IsEmpty || !Owns(keyspace, operation.Key))
             : routing.IsFrozen(keyspace) || routing.HasChangedSince(clientVersion, keyspace);
         return isMisrouted ? OperationStatus.RoutingChanged : OperationStatus.Ok;
     }

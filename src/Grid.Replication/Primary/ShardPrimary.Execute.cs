@@ -77,6 +77,9 @@ public sealed partial class ShardPrimary
                 ExecuteBatch(token, request, header, operations, now);
             else if (header.Epoch != _epoch)
                 _output.Reply(token, ReplyHeader.Refusal(BatchStatus.EpochChanged, _epoch, $"Shard {_copy.Shard} is in epoch {_epoch}.", Record.Mark));
+            else if (_executor.RecordedReplies.MustWait(header))
+                _output.Reply(token, ReplyHeader.Refusal(
+                    BatchStatus.Overloaded, _epoch, $"Shard {_copy.Shard} is waiting for this client to receive its large replies. Retry later."));
             else
                 ExecuteInOrder(token, request, header, operations, now);
         }

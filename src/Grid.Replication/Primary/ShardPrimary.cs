@@ -67,7 +67,7 @@ public sealed partial class ShardPrimary
         _term = new PrimaryTerm(copy, _inSync, output) { Options = options };
         _replies = new WaitingReplies(_term);
         _sender = new LinkSender(_term, _links, _replies);
-        _executor = new BatchExecutor(_term, _links, _replies, this);
+        _executor = new BatchExecutor(_term, _links, _replies, _clients, this);
         _watchers = new Watchers(_term);
         _held = new HeldRequests(_term);
     }

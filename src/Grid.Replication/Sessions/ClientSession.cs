@@ -7,7 +7,7 @@ namespace Grid.Replication.Sessions;
 /// <summary>A client operation that took effect, with its result.</summary>
 /// <param name="Number">The client's operation number for this shard.</param>
 /// <param name="Version">The epoch and offset of the operation's mutation.</param>
-/// <param name="Result">The numeric result, or 0 if there was none.</param>
+/// <param name="Result">The numeric result, or 0 if there was none. For a command, a <see cref="ShortReply"/> or <see cref="OtherKeys"/>.</param>
 /// <param name="KeyHash">The low 32 bits of the key's hash. A collision only marks one more operation as overtaken.</param>
 /// <param name="Place">The keyspace id and a clear flag. See <see cref="PlaceOf"/>.</param>
 [StructLayout(LayoutKind.Auto)]
@@ -22,9 +22,10 @@ internal readonly record struct AppliedOperation(long Number, ulong Version, lon
     /// <summary>Returns whether this operation conflicts with one on the given keyspace and key.</summary>
     public bool Concerns(int place, uint keyHash)
     {
-        if (Place >> 1 != place >> 1)
-            return false;
-        return ((Place | place) & 1) != 0 || KeyHash == keyHash;
+        bool clears = (place & 1) != 0;
+        if (clears ? OtherKeys.IsFilter(Result) : OtherKeys.MayContain(Result, keyHash))
+            return true;
+        return Place >> 1 == place >> 1 && (clears || IsClear || KeyHash == keyHash);
     }
 }
 
@@ -111,7 +112,7 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         return found;
     }
 
-    /// <summary>Returns whether a later operation took effect on the same key or cleared its keyspace.</summary>
+    /// <summary>Returns whether a later operation that took effect used the same key or cleared its keyspace.</summary>
     public bool IsOvertaken(long number, int place, uint keyHash)
     {
         ReadOnlySpan<AppliedOperation> entries = Entries;

@@ -33,13 +33,13 @@ internal sealed class ReplyLog
         _replies.RemoveRange(0, count);
     }
 
-    /// <summary>Returns the floor that leaves at most <paramref name="maxBytes"/> of replies, or 0 if they already fit.</summary>
-    public long FloorFor(long maxBytes)
+    /// <summary>Returns the size of the replies from operation <paramref name="number"/> on.</summary>
+    public long BytesFrom(long number)
     {
-        long floor = 0, bytes = Bytes;
-        for (int i = 0; i < _replies.Count && bytes > maxBytes; i++)
-            (floor, bytes) = (_replies[i].Number + 1, bytes - _replies[i].Bytes.Length);
-        return floor;
+        long bytes = Bytes;
+        for (int i = 0; i < _replies.Count && _replies[i].Number < number; i++)
+            bytes -= _replies[i].Bytes.Length;
+        return bytes;
     }
 
     public RecordedReply[] Freeze() => [.. _replies];

@@ -124,15 +124,11 @@ public sealed class SessionTable
     }
 
     /// <summary>Returns the least recently used session other than <paramref name="except"/>, or null if there is none.</summary>
-    /// <param name="except">A session to skip.</param>
-    /// <param name="withReplies">Whether to skip sessions without recorded replies.</param>
-    internal ClientSession? Idlest(ClientSession? except, bool withReplies = false)
+    internal ClientSession? Idlest(ClientSession? except)
     {
         ClientSession? idlest = null;
         foreach (ClientSession? session in _byId)
         {
-            if (withReplies && session?.Replies is not { Bytes: > 0 })
-                continue;
             if (session is not null && session != except && (idlest is null || session.UsedAt < idlest.UsedAt))
                 idlest = session;
         }

@@ -29,21 +29,6 @@ public sealed class PrimaryCommandTests
     }
 
     [Fact]
-    public void Recorded_replies_are_bounded_and_a_dropped_one_is_reported_as_unknown()
-    {
-        PrimaryRig rig = new(Alone);
-        for (int number = 1; number <= 4; number++)
-        {
-            rig.Do(Write("RPUSH", "queue", new string('x', 3 << 20)));
-            Numbered(rig, number, Write("LPOP", "queue"));
-        }
-
-        Assert.InRange(rig.Copy.Sessions.ReplyBytes, 6 << 20, 8 << 20);
-        Assert.Equal(OperationStatus.SessionExpired, Numbered(rig, 2, Write("LPOP", "queue"), repeats: true).Status);
-        Assert.Equal(OperationStatus.Ok, Numbered(rig, 3, Write("LPOP", "queue"), repeats: true).Status);
-    }
-
-    [Fact]
     public void String_operations_reject_a_collection_except_those_that_apply_to_any_entry()
     {
         PrimaryRig rig = new(Alone);

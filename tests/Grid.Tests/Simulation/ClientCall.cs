@@ -12,6 +12,9 @@ internal sealed record SimOperation(
     /// <summary>Whether the result depends on the existing entry.</summary>
     public bool Looks => Kind != OperationKind.Set || Condition != WriteCondition.None || Flags != OperationFlags.None;
 
+    /// <summary>Whether the operation can use other keys of its keyspace than its own.</summary>
+    public bool HasOtherKeys => Kind == OperationKind.Clear || (IsCommand && Value.Split(' ')[0] is "TRANSFER" or "AUDIT" or "LMOVE");
+
     public bool IsCommand => Kind is OperationKind.ReadCommand or OperationKind.WriteCommand;
 
     /// <summary>Whether the result depends on every entry of the keyspace.</summary>
@@ -114,7 +117,7 @@ internal sealed class ClientCall(SimClient client, int shard, IReadOnlyList<SimO
 
     private static bool Meet(SimOperation one, SimOperation other) =>
         one.Keyspace == other.Keyspace
-        && (one.Key == other.Key || one.Kind == OperationKind.Clear || other.Kind == OperationKind.Clear)
+        && (one.Key == other.Key || one.HasOtherKeys || other.HasOtherKeys)
         && one.Kind is not (OperationKind.Scan or OperationKind.Statistics)
         && other.Kind is not (OperationKind.Scan or OperationKind.Statistics);
 

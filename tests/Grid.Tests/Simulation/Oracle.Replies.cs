@@ -75,7 +75,7 @@ internal sealed partial class Oracle
         Require(effect is not null || operation.Kind == OperationKind.Clear, $"10: result {i} of {call} is Ok, and it took no effect");
         Require(call.Durability == WriteDurability.Primary || effect is null || effect.At.Offset <= committed, $"9: result {i} of {call} tells of {effect?.At}, only {committed} is committed");
         Require(result.Version == 0 || result.Version == effect!.Version, $"10: result {i} of {call} shows version {result.Version:x}, its effect is {effect?.At}");
-        Require(result.Number == effect?.Result || effect is null, $"10: result {i} of {call} is {result.Number}, it was {effect?.Result} at first");
+        Require(result.Number == effect?.Result || effect is null or { Reply: not "" }, $"10: result {i} of {call} is {result.Number}, it was {effect?.Result} at first");
         Require(effect is not { Reply: not "" } || result.Value == effect.Reply, $"19: result {i} of {call} is not the element that it popped");
         return effect;
     }

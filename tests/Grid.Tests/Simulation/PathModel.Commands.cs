@@ -37,10 +37,10 @@ internal sealed partial class PathModel
         if (edit.Kind == ItemEditKind.Insert)
         {
             queue.Insert((int)edit.Rank, Encoding.UTF8.GetString(edit.Item.Value));
-            if (!_pushed.Add(queue[^1]))
+            if (!_pushed.Add(queue[^1]) && mutation.Reply != Bulk(queue[^1]))
                 return $"{queue[^1].TrimEnd('.')} is pushed twice, now at {mutation.At}";
         }
-        else if (edit is not { Rank: 0, Count: 1 } || mutation.Reply != $"${queue[0].Length}\r\n{queue[0]}\r\n")
+        else if (edit is not { Rank: 0, Count: 1 } || mutation.Reply != Bulk(queue[0]))
         {
             return $"the pop at {mutation.At} does not record the element that it removes";
         }
@@ -53,4 +53,6 @@ internal sealed partial class PathModel
             _entries[entry] = (string.Join(' ', queue), mutation.Version, 0);
         return null;
     }
+
+    private static string Bulk(string element) => $"${element.Length}\r\n{element}\r\n";
 }

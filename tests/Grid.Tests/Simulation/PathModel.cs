@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
+using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 
 namespace Grid.Tests.Simulation;
@@ -15,6 +16,19 @@ internal sealed record TrueMutation(LogPosition At, byte[] Bytes, MutationKind K
 
     /// <summary>The low bits of the hash of the operation's key, or 0 for a clear.</summary>
     public uint KeyHash { get; private init; }
+
+    /// <summary>Returns the keys that the mutation changes. The key of a clear is empty.</summary>
+    public List<(int Keyspace, string Key)> ChangedKeys()
+    {
+        List<(int, string)> keys = Kind == MutationKind.Compound ? [] : [(Keyspace, Key)];
+        for (SpanReader changes = new(Mutation.Read(Bytes).Changes); changes.Remaining > 0;)
+        {
+            KeyChange change = KeyChange.Read(ref changes);
+            keys.Add((change.Keyspace, Encoding.UTF8.GetString(change.Key)));
+        }
+
+        return keys;
+    }
 
     public static TrueMutation Of(long epoch, long offset, ReadOnlySpan<byte> bytes)
     {

@@ -83,14 +83,17 @@ internal sealed class SessionModel
     {
         bool clears = mutation.Kind == MutationKind.Clear;
         long number = mutation.Origin.Number;
-        (ulong, int, string) entry = (client, mutation.Keyspace, mutation.Key);
-        (long any, long clear) = _lastIn.GetValueOrDefault((client, mutation.Keyspace));
-        long last = clears ? any : Math.Max(clear, _lastOn.GetValueOrDefault(entry));
-        if (last > number)
-            return $"operation {number} of client {client} on {mutation.Key} takes effect behind its later operation {last}";
-        _lastIn[(client, mutation.Keyspace)] = (Math.Max(any, number), clears ? number : clear);
-        if (!clears)
-            _lastOn[entry] = number;
+        foreach ((int keyspace, string key) in mutation.ChangedKeys())
+        {
+            (long any, long clear) = _lastIn.GetValueOrDefault((client, keyspace));
+            long last = clears ? any : Math.Max(clear, _lastOn.GetValueOrDefault((client, keyspace, key)));
+            if (last > number)
+                return $"operation {number} of client {client} on {key} takes effect behind its later operation {last}";
+            _lastIn[(client, keyspace)] = (Math.Max(any, number), clears ? number : clear);
+            if (!clears)
+                _lastOn[(client, keyspace, key)] = number;
+        }
+
         return null;
     }
 

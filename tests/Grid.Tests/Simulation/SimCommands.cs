@@ -8,7 +8,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Tests.Simulation;
 
-/// <summary>The commands that simulated clients send: transfers between accounts that start at zero, and pushes and pops on queues.</summary>
+/// <summary>The commands that simulated clients send: transfers between accounts that start at zero, and changes to queues.</summary>
 internal static class SimCommands
 {
     public const string Bank = "bank";
@@ -31,14 +31,17 @@ internal static class SimCommands
     {
         // One queue is mostly empty, and the other grows into a tree.
         int from = random.Below(Accounts), to = (from + random.Between(1, Accounts - 1)) % Accounts;
-        return random.Below(10) switch
+        return random.Below(13) switch
         {
             < 2 => Command(OperationKind.WriteCommand, Bank, "TRANSFER", $"a{from}", $"a{to}"),
             < 3 => Command(OperationKind.ReadCommand, Bank, "AUDIT", $"a{from}"),
             < 4 => Command(OperationKind.WriteCommand, Queues, "RPUSH", "short", element),
             < 7 => Command(OperationKind.WriteCommand, Queues, "LPOP", "short"),
             < 9 => Command(OperationKind.WriteCommand, Queues, "RPUSH", "long", element),
-            _ => Command(OperationKind.WriteCommand, Queues, "LPOP", "long"),
+            < 10 => Command(OperationKind.WriteCommand, Queues, "LPOP", "long"),
+            < 12 => Command(OperationKind.WriteCommand, Queues, "LMOVE", "long", "short", "LEFT", "RIGHT"),
+            _ when random.Chance(0.05) => new SimOperation(OperationKind.Clear, Queues, "", "", default, default, 0, 0),
+            _ => Command(OperationKind.WriteCommand, Queues, "LMOVE", "short", "long", "LEFT", "RIGHT"),
         };
     }
 

@@ -87,6 +87,7 @@ internal static class Weather
         (["EvictsSilently", "IgnoresSessionFloor"], plan => Repeats(plan) with { Clients = 4, Primary = plan.Primary with { SessionsMax = 2 } }),
         (["RepeatsWithoutLookup", "RepeatsPlainSets", "RepeatsBehindLaterEffects", "TellsUncommittedResult", "ClientRepeatsAsNew"], Repeats),
         (["SplitsCompound", "RepeatsCommands", "ReportsUncommittedPop", "ReadsUncommittedTransfer"], plan => Repeats(plan) with { Commands = true }),
+        (["RecordsOnlyRoutingKey", "ChecksOnlyRoutingKey"], plan => Repeats(plan) with { Commands = true }),
         (["SnapshotsWithoutReplies"], plan => Gaps(ShortBacklog(plan)) with { Commands = true }),
         (["SurrendersEarly", "ExecutesSealed", "ReignsAfterSurrender"], HandOvers),
         (["ShrinksWithoutMajority", "CountsSilenceWhileCutOff"], Splits),

@@ -29,12 +29,13 @@ internal sealed partial class BatchExecutor
     /// <summary>The recent result size, used to size reply buffers so that they rarely have to grow.</summary>
     private int _resultBytes = ResultBytesMin;
 
-    public BatchExecutor(PrimaryTerm term, LinkTable links, WaitingReplies replies, IWriteAdmission admission)
+    public BatchExecutor(PrimaryTerm term, LinkTable links, WaitingReplies replies, ClientOrder clients, IWriteAdmission admission)
     {
         _term = term;
         _replies = replies;
         _admission = admission;
-        _sessions = new Deduplicator(term);
+        RecordedReplies = new ReplyBudget(term, clients);
+        _sessions = new Deduplicator(term, RecordedReplies);
         Keyspaces = new KeyspaceTable(term);
         Entries = new EntryWriter(term, _sessions);
         Limits = new MemoryLimits(term, links, Keyspaces, Entries, admission);
@@ -43,6 +44,8 @@ internal sealed partial class BatchExecutor
         Expiry = new ActiveExpiry(term, Keyspaces, Entries);
         Prefetcher = new RequestPrefetcher(Keyspaces);
     }
+
+    public ReplyBudget RecordedReplies { get; }
 
     public KeyspaceTable Keyspaces { get; }
 

@@ -41,6 +41,10 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
             if (!ObserveReads(ref run, transaction))
                 run.AnswerNoMemory();
+            else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation.Number, transaction))
+                run.Answer(OperationStatus.Overtaken);
+            else if (run.NeedsRoutingCheck && UsesOutdatedRouting(run.Header.RoutingVersion, operation, transaction))
+                run.Answer(OperationStatus.RoutingChanged);
             else if (transaction.HasChanges)
                 Commit(ref run, keyspace, operation, transaction);
             else
@@ -58,6 +62,31 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
     bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => KeyCheck?.Owns(keyspace, key) ?? true;
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => term.Options.Keyspaces.GetValueOrDefault(keyspace)?.TimeToLiveMs ?? 0;
+
+    /// <summary>Returns the filter of the keys that a command opened besides its routing key, or null if there are none.</summary>
+    private static long? OtherKeysOf(Transaction transaction, PrimaryKeyspace routing, ulong routingHash)
+    {
+        long filter = transaction.HasScanned ? OtherKeys.All : 0;
+        foreach (Entry entry in transaction.Entries)
+        {
+            if (entry.Hash != routingHash || entry.Keyspace != routing.Data.Name)
+                filter |= OtherKeys.Of((uint)entry.Hash);
+        }
+
+        return filter == 0 ? null : filter;
+    }
+
+    /// <summary>Returns whether a command opened a key on which the shard has rejected the client's earlier operations for their routing.</summary>
+    private bool UsesOutdatedRouting(long version, in Operation operation, Transaction transaction)
+    {
+        foreach (Entry entry in transaction.Entries)
+        {
+            if (KeyCheck!.Check(version, entry.Keyspace, operation with { Key = entry.Key }) == OperationStatus.RoutingChanged)
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>Records the offsets that the reply depends on, and deletes the expired entries that the command treated as missing.</summary>
     /// <returns>False if there was no memory for such a delete.</returns>
@@ -105,11 +134,12 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
         }
 
         ReadOnlySpan<byte> reply = _reply.Buffer.Span;
-        long result = ShortReply.Of(reply);
-        ReadOnlySpan<byte> recorded = result == ShortReply.None && operation.Number != 0 ? reply : [];
+        (PrimaryKeyspace routing, ulong hash) = (routed ?? _written[0], KeyHash.Compute(operation.Key));
+        long result = OtherKeysOf(transaction, routing, hash) ?? ShortReply.Of(reply);
+        ReadOnlySpan<byte> recorded = (result == ShortReply.None || OtherKeys.IsFilter(result)) && operation.Number != 0 ? reply : [];
         if (!sessions.TryRemember(ref run, operation.Number, recorded.Length, out MutationOrigin origin))
             return;
-        long offset = entries.AppendCompound(routed ?? _written[0], KeyHash.Compute(operation.Key), _changes.Buffer.Span, origin, result, recorded);
+        long offset = entries.AppendCompound(routing, hash, _changes.Buffer.Span, origin, result, recorded);
         if (run.IsRefused(offset))
             return;
         foreach (Entry entry in transaction.Entries)

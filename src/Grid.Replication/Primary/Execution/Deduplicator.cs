@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Commands.Transactions;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Sessions;
@@ -10,13 +11,9 @@ namespace Grid.Replication.Primary.Execution;
 /// Deduplicates client operations. Each mutation records the operation that caused it, and repeated operations are looked up. The primary
 /// decides which sessions to evict and logs that decision.
 /// </summary>
-internal sealed class Deduplicator(PrimaryTerm term)
+internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies)
 {
-    /// <summary>The size of recorded replies above which a session drops its oldest operations. The newest is always kept.</summary>
-    private const long MaxSessionReplyBytes = 8 << 20;
-
-    /// <summary>The size of the shard's recorded replies above which idle sessions are evicted.</summary>
-    private const long MaxShardReplyBytes = 32 << 20;
+    private const int NoKeyspace = -1;
 
     /// <summary>
     /// Answers a repeated operation from its session. Returns false if it was not applied before and can be executed now.
@@ -72,20 +69,33 @@ internal sealed class Deduplicator(PrimaryTerm term)
     /// <summary>Like <see cref="TryRemember(ref BatchRun, long, out MutationOrigin)"/>, and makes room for a reply of the given size.</summary>
     public bool TryRemember(ref BatchRun run, long number, int replyBytes, out MutationOrigin origin)
     {
-        if (!TryRemember(ref run, number, out origin))
+        origin = default;
+        while (replyBytes > 0 && replies.FindEvictable(run, replyBytes) is { } unneeded && term.TryReserve(Mutation.LengthMax(0, 0), out _))
+            Evict(unneeded);
+        if (replies.HasSpace(run, replyBytes))
+            return TryRemember(ref run, number, out origin);
+        string reason = $"the shard keeps {term.Copy.Sessions.ReplyBytes >> 20} MiB of replies that clients may still need for a retry: " +
+            "retry later, or request fewer elements at a time";
+        new OperationResult { Status = OperationStatus.Overloaded, HasValue = true, Value = Encoding.UTF8.GetBytes(reason) }.Write(run.Reply);
+        return false;
+    }
+
+    /// <summary>
+    /// Returns whether a repeated command is overtaken on any key that it has opened. Only its evaluation shows which keys those are.
+    /// </summary>
+    public bool IsOvertakenOnAnyKey(in BatchRun run, long number, Transaction transaction)
+    {
+        if (run.Session is not { Entries: [.., var latest] } session || latest.Number < number)
             return false;
-        if (origin.IsNone || replyBytes == 0)
+        if (transaction.HasScanned && transaction.HasChanges)
             return true;
-        long floor = run.Session!.Replies?.FloorFor(MaxSessionReplyBytes - replyBytes) ?? 0;
-        origin = origin with { Floor = Math.Min(Math.Max(origin.Floor, floor), number) };
-        while (term.Copy.Sessions.ReplyBytes + replyBytes > MaxShardReplyBytes
-            && term.Copy.Sessions.Idlest(run.Session, withReplies: true) is { } idlest
-            && term.TryReserve(Mutation.LengthMax(0, 0), out _))
+        foreach (Entry entry in transaction.Entries)
         {
-            Evict(idlest);
+            if (session.IsOvertaken(number, AppliedOperation.PlaceOf(IdOf(entry.Keyspace), clears: false), (uint)entry.Hash))
+                return true;
         }
 
-        return true;
+        return false;
     }
 
     /// <summary>Records in the session that an operation took effect.</summary>
@@ -116,14 +126,14 @@ internal sealed class Deduplicator(PrimaryTerm term)
     {
         if (run.Session is null)
             return false;
-
-        // A keyspace that was emptied and removed since can also have a later operation.
-        if ((keyspace?.Data.Id ?? term.Copy.Store.FormerIdOf(Encoding.UTF8.GetString(operation.Keyspace))) is not { } id)
-            return false;
+        int id = keyspace?.Data.Id ?? IdOf(Encoding.UTF8.GetString(operation.Keyspace));
         bool clears = operation.Kind == OperationKind.Clear;
         uint hash = clears ? 0 : (uint)KeyHash.Compute(operation.Key);
         return run.Session.IsOvertaken(operation.Number, AppliedOperation.PlaceOf(id, clears), hash);
     }
+
+    /// <summary>Returns a keyspace's id. One that was emptied and removed since can also have a later operation.</summary>
+    private int IdOf(string keyspace) => term.Copy.Store.Find(keyspace)?.Id ?? term.Copy.Store.FormerIdOf(keyspace) ?? NoKeyspace;
 
     /// <summary>
     /// Returns the origin for an operation's mutation. Call this before writing that mutation, because it may append others.
