@@ -116,11 +116,11 @@ public abstract class GridCollection
         Read(AddKeys(CommandBuilder.Start(name).Add(1 + others.Length), others).Add("LIMIT"u8).AddCount(limit), Replies.Integer, null, options, token);
 
     /// <summary>Returns the key of another collection that a command uses together with this one.</summary>
-    private protected byte[] KeyOf(GridCollection other)
+    private protected OtherKey KeyOf(GridCollection other)
     {
         ArgumentNullException.ThrowIfNull(other);
         return other.KeyspaceName == KeyspaceName
-            ? other._key
+            ? new OtherKey(other._key)
             : throw new ArgumentException(
                 $"The collections must be in one keyspace, but they are in '{KeyspaceName}' and '{other.KeyspaceName}'. " +
                 "To combine keyspaces, use a batch or a procedure.", nameof(other));

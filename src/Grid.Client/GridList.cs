@@ -133,7 +133,7 @@ public sealed class GridList<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         GridList<T>[] lists = [.. others];
-        return Channel.WaitAsync([Key.Bytes, .. lists.Select(KeyOf)], PopLine, PopAnyAsync, timeout, cancellationToken);
+        return Channel.WaitAsync([Key.Bytes, .. lists.Select(list => KeyOf(list).Bytes)], PopLine, PopAnyAsync, timeout, cancellationToken);
 
         ValueTask<GridValue<KeyValuePair<GridKey, T>>> PopAnyAsync()
         {

@@ -112,6 +112,7 @@ public static class GridProcedureExtensions
         ClusterChannel channel = ClusterChannel.Of(keyspace);
         GridProcedure.CheckName(name);
         CommandBuilder command = CommandBuilder.Start("GRID.CALL"u8).Add(name).Add(key.Bytes).AddValue(channel.FormOf<TArgument>(), argument);
+        command.Widen(Formats.Operations.OperationScope.Shard);
         return channel.SendAsync(
             CommandEffect.Write, key.Span, command, ValueReplies<TResult>.Required, channel.FormOf<TResult>(), options, cancellationToken);
     }

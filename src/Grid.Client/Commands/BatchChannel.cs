@@ -33,7 +33,7 @@ internal sealed class BatchChannel(BatchRecorder recorder, ClusterChannel origin
                     result.SetException(unreadable);
                 }
             })
-            { FormatLevel = command.FormatLevel };
+            { FormatLevel = command.FormatLevel, Scope = command.Scope };
             recorder.Commands.Add(_command);
             Recorded = result.Task;
             return result.Task;

@@ -9,6 +9,9 @@ internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effe
 {
     /// <inheritdoc cref="CommandBuilder.FormatLevel"/>
     public int FormatLevel { get; init; }
+
+    /// <inheritdoc cref="CommandBuilder.Scope"/>
+    public OperationScope Scope { get; init; }
 }
 
 /// <summary>Collects the conditions and commands of a batch, and sends them as one GRID.BATCH command. Not thread-safe.</summary>
@@ -52,7 +55,15 @@ internal sealed class BatchRecorder
         CommandEffect effect = Commands.Count == 0 ? CommandEffect.Read : Commands.Max(static command => command.Effect);
         if (effect != CommandEffect.Read)
             options = options with { Durability = options.Durability ?? StrongestDurability() };
-        return route.SendAsync(effect, key, Encode(), Outcome, this, options, token);
+        CommandBuilder batch = Encode();
+        foreach ((ClusterChannel origin, byte[] other, _, _) in _conditions)
+            batch.Widen(ScopeFor(origin, other));
+        foreach (RecordedCommand command in Commands)
+            batch.Widen(ScopeFor(command.Origin, command.Key)).Widen(command.Scope);
+        return route.SendAsync(effect, key, batch, Outcome, this, options, token);
+
+        OperationScope ScopeFor(ClusterChannel origin, byte[] other) =>
+            origin.Keyspace != route.Keyspace ? OperationScope.Shard : other.AsSpan().SequenceEqual(key) ? OperationScope.Key : OperationScope.Keyspace;
     }
 
     private CommandBuilder Encode()

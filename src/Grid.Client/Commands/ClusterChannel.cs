@@ -41,7 +41,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             if (effect == CommandEffect.Take && !token.IsCancellationRequested)
                 token = CancellationToken.None;
             OperationKind kind = effect == CommandEffect.Read ? OperationKind.ReadCommand : OperationKind.WriteCommand;
-            Operation operation = new() { Kind = kind, Value = command.Written };
+            Operation operation = new() { Kind = kind, Value = command.Written, Scope = command.Scope };
             return calls.Command(key, operation, parser.ResultReader, state, options, token, command.FormatLevel);
         }
     }

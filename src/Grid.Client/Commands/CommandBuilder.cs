@@ -2,8 +2,12 @@ using Grid.Client.Serialization;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
+
+/// <summary>A key that a command uses besides the one that selects its shard, in the same keyspace.</summary>
+internal readonly record struct OtherKey(byte[] Bytes);
 
 /// <summary>Encodes one command in a per-thread buffer.</summary>
 /// <remarks>Not thread-safe. A builder that is abandoned because of an exception is garbage collected, and the thread gets a new one.</remarks>
@@ -21,11 +25,14 @@ internal sealed class CommandBuilder : IDisposable
     /// <summary>The format level that the command needs, or 0 if it needs no more than any command.</summary>
     public int FormatLevel { get; private set; }
 
+    /// <summary>The keys that the command may use. The client keeps it in order with all operations on them.</summary>
+    public OperationScope Scope { get; private set; }
+
     /// <summary>Starts a command. A reentrant call, for example from a serializer, gets another builder.</summary>
     public static CommandBuilder Start(ReadOnlySpan<byte> name)
     {
         CommandBuilder builder = _idle ?? new();
-        (_idle, builder.FormatLevel) = (null, 0);
+        (_idle, builder.FormatLevel, builder.Scope) = (null, 0, OperationScope.Key);
         return builder.Add(name);
     }
 
@@ -51,6 +58,15 @@ internal sealed class CommandBuilder : IDisposable
         new CommandWriter(_command.Buffer).Add(argument);
         return this;
     }
+
+    /// <summary>Extends the command's scope.</summary>
+    public CommandBuilder Widen(OperationScope scope)
+    {
+        Scope = scope > Scope ? scope : Scope;
+        return this;
+    }
+
+    public CommandBuilder Add(OtherKey key) => Widen(OperationScope.Keyspace).Add(key.Bytes);
 
     public CommandBuilder Add(string argument)
     {

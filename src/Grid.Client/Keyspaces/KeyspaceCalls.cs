@@ -239,19 +239,26 @@ internal sealed class KeyspaceCalls
     {
         CallSettings settings = Settings(options);
         token.ThrowIfCancellationRequested();
-        await Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
+
+        // A clear must take its place among the calls before the caller starts the next one, even if the shards are not known yet.
+        if (kind != OperationKind.Clear)
+            await Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
         long untilMs = Dispatcher.Clock.NowMs + settings.TimeoutMs;
         while (true)
         {
-            ShardPipeline[] shards = Dispatcher.Shards;
-            ManyOperation<T> call = new(shards.Length, reader);
-            call.Begin(Dispatcher.Calls, Name, kind, settings.ForPrimary, null, token, shards.Length);
-            Dispatcher.StartOnAll(shards, call, new Operation { Kind = kind });
+            ShardPipeline[]? shards = Dispatcher.ShardCount == 0 ? null : Dispatcher.Shards;
+            ManyOperation<T> call = new(shards?.Length ?? 1, reader);
+            call.Begin(Dispatcher.Calls, Name, kind, settings.ForPrimary, null, token, call.OperationCount);
+            Dispatcher.StartOnAll(call, new Operation { Kind = kind });
             try
             {
                 return await call.Task.ConfigureAwait(false);
             }
-            catch (GridManyException some) when (IsForOtherShards(some, shards, untilMs))
+            catch (GridManyException unsent) when (Dispatcher.ShardCount == 0)
+            {
+                throw unsent.Failures[0].Error;
+            }
+            catch (GridManyException some) when (IsForOtherShards(some, shards, untilMs) && !(call.IsWrite && Dispatcher.Order.HasWriteAfter(call)))
             {
                 settings = settings with { TimeoutMs = (int)(untilMs - Dispatcher.Clock.NowMs) };
             }
@@ -280,8 +287,9 @@ internal sealed class KeyspaceCalls
     }
 
     /// <summary>Returns whether the cluster was re-created and the call can safely be retried on the new shards.</summary>
-    private bool IsForOtherShards(GridManyException some, ShardPipeline[] shards, long untilMs) =>
-        shards != Dispatcher.Shards && Dispatcher.Clock.NowMs < untilMs && !some.Failures.Any(static failure => failure.Error is GridIndeterminateException);
+    private bool IsForOtherShards(GridManyException some, ShardPipeline[]? shards, long untilMs) =>
+        shards is not null && shards != Dispatcher.Shards && Dispatcher.Clock.NowMs < untilMs
+        && !some.Failures.Any(static failure => failure.Error is GridIndeterminateException);
 
     private ValueTask<T> Call<T>(
         ReadOnlySpan<byte> key, ref Operation data, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,

@@ -10,7 +10,7 @@ namespace Grid.Client.Operations;
 /// <param name="unreadable">Creates the result for a value that cannot be deserialized, or null to fail that operation.</param>
 internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<GridSerializationException, T>? unreadable = null) : PendingOperation, IValueTaskSource<T[]>
 {
-    private readonly T[] _results = new T[count];
+    private T[] _results = new T[count];
     private readonly Lock _failuresGate = new();
     private ManualResetValueTaskSourceCore<T[]> _core;
     private List<GridFailure>? _failures;
@@ -21,6 +21,13 @@ internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<G
     public ValueTask<T[]> Task => new(this, _core.Version);
 
     public override int OperationCount => _results.Length;
+
+    /// <summary>Changes the number of operations, before any has been started.</summary>
+    public void Resize(int operations)
+    {
+        if (operations != _results.Length)
+            (_results, _left) = (new T[operations], operations);
+    }
 
     public override bool Accept(int index, int shard, in OperationResult result)
     {

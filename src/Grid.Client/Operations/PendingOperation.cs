@@ -39,6 +39,9 @@ internal abstract class PendingOperation
     /// <summary>The deadline, on the dispatcher's clock.</summary>
     public long DeadlineMs { get; set; }
 
+    /// <summary>The call's position in the order in which the client's calls were started.</summary>
+    public long Position { get; set; }
+
     /// <summary>State for the result reader, such as a destination buffer or a serializer.</summary>
     public object? State { get; private set; }
 

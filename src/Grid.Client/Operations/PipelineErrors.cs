@@ -65,7 +65,7 @@ internal static class PipelineErrors
     /// <summary>Creates the exception for a read whose reply was lost after a later operation on its key was answered.</summary>
     public static GridUnavailableException Unrepeatable(PendingOperation operation, int shard, Trouble? trouble) => new(
         $"The reply to {What(operation, shard)} was lost when the shard's primary changed. The read cannot be retried in order, " +
-        "because a later operation of this client on the same key has completed. Read again.",
+        "because a later operation of this client that may use the same key has completed. Read again.",
         trouble?.Fault)
     {
         Shard = shard,
@@ -84,13 +84,13 @@ internal static class PipelineErrors
     /// <summary>Creates the exception for a write that was rejected because too few copies are in sync.</summary>
     /// <param name="operation">The call.</param>
     /// <param name="shard">The shard.</param>
-    /// <param name="isOvertaken">False if the write timed out, true if a later write superseded it, or null if it could not wait.</param>
+    /// <param name="isOvertaken">False if the write timed out, true if a later operation overtook it, or null if it could not wait.</param>
     public static GridNotEnoughReplicasException TooFewReplicas(PendingOperation operation, int shard, bool? isOvertaken)
     {
         string wait = isOvertaken switch
         {
             null => "",
-            true => ", and a later write of this client to the same key, which needs no replicas, superseded it",
+            true => ", and a later operation of this client that may use the same key went ahead of it",
             false => $", and too few recovered within {operation.Settings.TimeoutMs} ms",
         };
         return new($"{What(operation, shard)} needs more copies in sync than the shard has{wait}; nothing was changed. " +
@@ -103,8 +103,17 @@ internal static class PipelineErrors
 
     /// <summary>Creates the exception for a read that timed out behind a write of the same client that lacks replicas.</summary>
     public static GridTimeoutException WaitedForWrite(PendingOperation operation, int shard) => new(
-        $"{What(operation, shard)} timed out after {operation.Settings.TimeoutMs} ms, because an earlier write of this client to the same " +
-        "key is waiting for more copies to be in sync. Run `grid status` to see the missing copies.")
+        $"{What(operation, shard)} timed out after {operation.Settings.TimeoutMs} ms, because an earlier write of this client that may use " +
+        "the same key is waiting for more copies to be in sync. Run `grid status` to see the missing copies.")
+    {
+        Shard = shard,
+        Keyspace = operation.Keyspace,
+    };
+
+    /// <summary>Creates the exception for a read that waited behind a write that lacks replicas until a later write overtook both.</summary>
+    public static GridUnavailableException OvertakenWhileWaiting(PendingOperation operation, int shard) => new(
+        $"{What(operation, shard)} was waiting behind a write that needs more copies in sync, and a later write of this client that may " +
+        "use the same key went ahead of it. Read again.")
     {
         Shard = shard,
         Keyspace = operation.Keyspace,

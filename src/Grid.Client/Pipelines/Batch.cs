@@ -7,7 +7,13 @@ namespace Grid.Client.Pipelines;
 /// <summary>One operation in a batch.</summary>
 /// <param name="Operation">The call, or null after it has timed out or moved to another batch.</param>
 /// <param name="Index">The operation's index within the call.</param>
-internal readonly record struct BatchEntry(PendingOperation? Operation, int Index);
+internal readonly record struct BatchEntry(PendingOperation? Operation, int Index)
+{
+    /// <summary>The entry of an operation that has no effect as part of this batch. It has failed, or will be sent again.</summary>
+    public static readonly BatchEntry Withdrawn = new(null, -1);
+
+    public bool IsWithdrawn => Index < 0;
+}
 
 /// <summary>Identifies the sender and target of a pipeline's batches.</summary>
 /// <param name="Shard">The target shard.</param>
@@ -136,11 +142,35 @@ internal sealed class Batch
         LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
     }
 
+    /// <summary>Withdraws an operation. Its result is ignored, and it is removed if the batch has yet to be sent.</summary>
+    public void Withdraw(int position)
+    {
+        Entries[position] = BatchEntry.Withdrawn;
+        CleanOfAbandoned--;
+    }
+
     /// <summary>Sets the number of the batch's only operation after that operation has been written.</summary>
     public void NumberOnly(long number)
     {
         FirstOperation = number;
         RequestHeader.PatchFirstOperation(Request, number);
+    }
+
+    /// <summary>Returns a request without an address, for operations that wait outside a batch.</summary>
+    /// <param name="bytes">The size of the operations that will be written to it.</param>
+    public static PooledBuffer NewRequest(long bytes)
+    {
+        PooledBuffer request = PooledBuffer.Rent((int)Math.Min(RequestHeader.Length + bytes + 256, Array.MaxLength));
+        new RequestHeader(0, 0, 0, 0, 0, 1, WriteDurability.Replicated, false).Write(request);
+        return request;
+    }
+
+    /// <summary>Copies one operation, without its number, to a <see cref="NewRequest"/>.</summary>
+    public static PooledBuffer Encode(string keyspace, in Operation data)
+    {
+        PooledBuffer request = NewRequest(SizeOf(data));
+        new OperationWriter(request).Write(keyspace, data, number: 0);
+        return request;
     }
 
     /// <summary>Returns the size that an operation counts against the byte limits.</summary>

@@ -1,29 +1,22 @@
-using System.IO.Hashing;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
 /// <summary>
-/// Records the position of the last operation on each key that was or will be answered. An earlier operation on that key must not run
-/// afterwards: a read would observe a later write of its own client, and a write would undo it.
+/// A set of operations on one shard that finds conflicts. Two operations conflict if their scopes overlap and at least one of them writes.
+/// They must then take effect in the order of their numbers.
 /// </summary>
-/// <remarks>Keys are compared by 64-bit hash. A collision only prevents one retry.</remarks>
+/// <remarks>Keys are compared by 64-bit hash. A collision only adds a conflict. Statistics conflict with nothing.</remarks>
 internal sealed class KeyOrderTracker
 {
-    private const long AnyKey = 1;
-    private const long AllKeys = 2;
+    /// <summary>The lowest and highest number of the operations with each scope, and of those within it.</summary>
+    private readonly Dictionary<Place, Numbers> _with = [], _within = [];
 
-    private readonly Dictionary<ulong, (long Number, int Index)> _last = [];
-    private long _numberMax;
+    /// <summary>The highest number in the set, or 0.</summary>
+    public long Last { get; private set; }
 
-    /// <summary>Returns whether an operation of this kind reads one key.</summary>
-    public static bool IsRead(OperationKind kind) => kind is OperationKind.Get or OperationKind.Peek or OperationKind.ReadCommand;
-
-    /// <summary>Records the operations of <paramref name="batch"/>. Batches must be added in sequence order.</summary>
-    public void Add(Batch batch) => Add(batch, batch.Number, writesOnly: false);
-
-    /// <summary>Records the operations of a batch at an explicit position, such as a batch that has no number yet.</summary>
-    public void Add(Batch batch, long number, bool writesOnly)
+    /// <summary>Adds the operations of a batch, except for those that were withdrawn from it.</summary>
+    public void Add(Batch batch)
     {
         // A batch whose operations were all abandoned stays in the window, but its buffer is not a valid request.
         if (batch.Count == 0)
@@ -31,48 +24,61 @@ internal sealed class KeyOrderTracker
         OperationReader reader = new(batch.Request.Span, batch.Count);
         for (int i = 0; reader.TryRead(out Operation data); i++)
         {
-            if (!writesOnly || !IsRead(data.Kind))
-                Add(data, number, i);
+            if (!batch.Entries[i].IsWithdrawn)
+                Add(Footprint.Of(data));
         }
     }
 
-    /// <summary>Records one operation.</summary>
-    public void Add(in Operation data, long number, int index)
+    public void Add(in Footprint operation)
     {
-        _numberMax = number;
-        if (data.Kind is OperationKind.Clear)
-            Note(HashOf(data.Keyspace, AllKeys), number, index);
-        else if (IsOfKey(data.Kind))
-            Note(HashOf(data.Keyspace, data.Key), number, index);
-        else
+        if (operation.Kind == OperationKind.Statistics)
             return;
-        Note(HashOf(data.Keyspace, AnyKey), number, index);
+        Last = Math.Max(Last, operation.Number);
+        for (OperationScope scope = operation.Scope; scope <= OperationScope.Shard; scope++)
+        {
+            Dictionary<Place, Numbers> places = scope == operation.Scope ? _with : _within;
+            Place place = Place.Of(operation, scope, operation.IsWrite);
+            places[place] = Find(places, place).Union(new Numbers(operation.Number, operation.Number));
+        }
     }
 
-    /// <summary>Returns whether any operation was recorded after batch <paramref name="number"/>.</summary>
-    public bool ReachBeyond(long number) => _numberMax > number;
+    /// <summary>Returns whether the set has an operation that must take effect before this one.</summary>
+    public bool HasEarlier(in Footprint operation) => Conflicts(operation).First < operation.Number;
 
     /// <summary>
-    /// Returns whether an operation after position <paramref name="index"/> of batch <paramref name="number"/> conflicts with
-    /// <paramref name="data"/>.
+    /// Returns whether the set has an operation that must take effect after this one. That includes a later read of the same key, or the
+    /// earlier read could return the newer value.
     /// </summary>
-    public bool Follow(long number, int index, in Operation data)
+    public bool HasLater(in Footprint operation) =>
+        !operation.IsScan
+        && Conflicts(operation).Union(Find(_with, Place.Of(operation, OperationScope.Key, isWrite: false))).Last > operation.Number;
+
+    private static Numbers Find(Dictionary<Place, Numbers> places, Place place) => places.GetValueOrDefault(place, Numbers.None);
+
+    private Numbers Conflicts(in Footprint operation) =>
+        operation.Kind == OperationKind.Statistics ? Numbers.None
+        : operation.IsWrite ? Overlapping(operation, writes: true).Union(Overlapping(operation, writes: false))
+        : Overlapping(operation, writes: true);
+
+    private Numbers Overlapping(in Footprint operation, bool writes)
     {
-        if (data.Kind is OperationKind.Clear)
-            return IsBehind(HashOf(data.Keyspace, AnyKey), number, index);
-        return IsOfKey(data.Kind)
-            && (IsBehind(HashOf(data.Keyspace, data.Key), number, index) || IsBehind(HashOf(data.Keyspace, AllKeys), number, index));
+        Numbers found = Find(_within, Place.Of(operation, operation.Scope, writes));
+        for (OperationScope scope = operation.Scope; scope <= OperationScope.Shard; scope++)
+            found = found.Union(Find(_with, Place.Of(operation, scope, writes)));
+        return found;
     }
 
-    private void Note(ulong hash, long number, int index) => _last[hash] = (number, index);
+    /// <summary>The reads or the writes of a key, a keyspace or the shard.</summary>
+    private readonly record struct Place(OperationScope Scope, ulong Hash, bool IsWrite)
+    {
+        public static Place Of(in Footprint operation, OperationScope scope, bool isWrite) =>
+            new(scope, scope switch { OperationScope.Key => operation.Key, OperationScope.Keyspace => operation.Keyspace, _ => 0 }, isWrite);
+    }
 
-    private bool IsBehind(ulong hash, long number, int index) =>
-        _last.TryGetValue(hash, out (long Number, int Index) last) && last.CompareTo((number, index)) > 0;
+    private readonly record struct Numbers(long First, long Last)
+    {
+        public static readonly Numbers None = new(long.MaxValue, 0);
 
-    private static bool IsOfKey(OperationKind kind) => kind is not (OperationKind.Clear or OperationKind.Scan or OperationKind.Statistics);
-
-    private static ulong HashOf(ReadOnlySpan<byte> keyspace, ReadOnlySpan<byte> key) =>
-        XxHash3.HashToUInt64(key, (long)XxHash3.HashToUInt64(keyspace));
-
-    private static ulong HashOf(ReadOnlySpan<byte> keyspace, long which) => XxHash3.HashToUInt64(keyspace, which);
+        public Numbers Union(Numbers other) => new(Math.Min(First, other.First), Math.Max(Last, other.Last));
+    }
 }

@@ -32,8 +32,8 @@ internal sealed partial class OperationDispatcher
     /// <param name="Blob">A buffer that holds the call's encoded operations.</param>
     /// <param name="Count">The number of operations.</param>
     /// <param name="Bytes">Their total <see cref="Batch.SizeOf(in Operation)"/>.</param>
-    /// <param name="Shards">The target pipelines of an operation on all shards, or null for operations on keys.</param>
-    private readonly record struct Waiting(PendingOperation Operation, PooledBuffer Blob, int Count, long Bytes, ShardPipeline[]? Shards = null)
+    /// <param name="SetShardCount">Resizes a call on all shards when it is admitted. Null for other calls.</param>
+    private readonly record struct Waiting(PendingOperation Operation, PooledBuffer Blob, int Count, long Bytes, Action<int>? SetShardCount = null)
     {
         /// <summary>The index of the first operation within its call.</summary>
         public int FirstIndex { get; init; }
@@ -85,13 +85,6 @@ internal sealed partial class OperationDispatcher
 
     private static long Pack(int operations, long bytes) => ((long)operations << BytesBits) + bytes;
 
-    private static PooledBuffer NewBlob(long bytes)
-    {
-        PooledBuffer blob = PooledBuffer.Rent((int)Math.Min(RequestHeader.Length + bytes + 256, Array.MaxLength));
-        new RequestHeader(0, 0, 0, 0, 0, 1, WriteDurability.Replicated, false).Write(blob);
-        return blob;
-    }
-
     private bool TryReserve(int operations, long bytes)
     {
         if (Volatile.Read(ref _lineIsClosed) != 0 || !TryBook(operations, bytes))
@@ -99,6 +92,16 @@ internal sealed partial class OperationDispatcher
 
         // A routing switch closes the queue and then reads the reservations, so at least one side sees the other.
         if (Volatile.Read(ref _lineIsClosed) == 0)
+            return true;
+        Interlocked.Add(ref _outstanding, -Pack(operations, bytes));
+        return false;
+    }
+
+    /// <summary>Reserves capacity regardless of the limits, unless the call must follow queued ones. Statistics are not ordered.</summary>
+    private bool TryReserveMore(PendingOperation operation, int operations, long bytes)
+    {
+        ReserveMore(operations, bytes);
+        if (!NeedsFormatLevel(operation) && (operation.Kind == OperationKind.Statistics ? _switch is null : Volatile.Read(ref _lineIsClosed) == 0))
             return true;
         Interlocked.Add(ref _outstanding, -Pack(operations, bytes));
         return false;
@@ -116,14 +119,10 @@ internal sealed partial class OperationDispatcher
         return false;
     }
 
-    private void Wait(PendingOperation operation, in Operation data, ShardPipeline[]? shards = null, ShardPipeline? shard = null)
+    private void Wait(PendingOperation operation, in Operation data, Action<int>? setShardCount = null, ShardPipeline? shard = null)
     {
-        BeginClock(operation);
-        int bytes = Batch.SizeOf(data);
-        PooledBuffer blob = NewBlob(bytes);
-        OperationWriter writer = new(blob);
-        writer.Write(operation.Keyspace, data);
-        Wait(new Waiting(operation, blob, 1, bytes, shards) { Shard = shard });
+        BeginCall(operation, data.Scope);
+        Wait(new Waiting(operation, Batch.Encode(operation.Keyspace, data), 1, Batch.SizeOf(data), setShardCount) { Shard = shard });
     }
 
     private void Wait(in Waiting call)
@@ -190,12 +189,12 @@ internal sealed partial class OperationDispatcher
                 }
                 else if (!call.Operation.IsOver)
                 {
-                    if (call.Shards is null && !TryBook(call.Count, call.Bytes))
+                    if (call.SetShardCount is null && !TryBook(call.Count, call.Bytes))
                         return;
                     OperationReader reader = new(call.Blob.Span, call.Count);
                     for (int i = 0; reader.TryRead(out Operation data); i++)
                     {
-                        if (call.Shards is null)
+                        if (call.SetShardCount is null)
                             (call.Shard ?? PipelineOf(pipelines, call.Operation, data.Key)).Enqueue(call.Operation, call.FirstIndex + i, data);
                         else
                             AdmitToAll(call, data, pipelines);
@@ -214,13 +213,7 @@ internal sealed partial class OperationDispatcher
     /// <summary>Admits an operation on all shards. It was queued only to preserve order, so the limits do not apply.</summary>
     private void AdmitToAll(in Waiting call, in Operation data, ShardPipeline[] pipelines)
     {
-        if (call.Shards != pipelines)
-        {
-            // The cluster was re-created while the call waited. The caller restarts with the new shards.
-            Fail(call, ClusterErrors.OtherShards(call.Operation, 0, pipelines.Length));
-            return;
-        }
-
+        call.SetShardCount!(pipelines.Length);
         ReserveMore(pipelines.Length, pipelines.Length * call.Bytes);
         for (int shard = 0; shard < pipelines.Length; shard++)
             pipelines[shard].Enqueue(call.Operation, shard, data);
@@ -273,7 +266,7 @@ internal sealed partial class OperationDispatcher
     private void Fail(in Waiting call, GridException error)
     {
         CompletionRun over = CompletionRun.Rent(Work);
-        int parts = call.Shards?.Length ?? call.Count;
+        int parts = call.SetShardCount is null ? call.Count : call.Operation.OperationCount;
         for (int i = 0; i < parts; i++)
         {
             if (call.Operation.Fail(call.FirstIndex + i, error))

@@ -16,7 +16,7 @@ internal sealed partial class OperationDispatcher
     public void StartMany(PendingOperation operation, in KeyOperations keys)
     {
         bool isReserved = !NeedsFormatLevel(operation) && TryReserve(keys.Count, keys.Bytes);
-        BeginClock(operation);
+        BeginCall(operation, OperationScope.Key);
         if (!isReserved)
         {
             Wait(operation, keys);
@@ -34,7 +34,7 @@ internal sealed partial class OperationDispatcher
 
     private void Wait(PendingOperation operation, in KeyOperations keys)
     {
-        PooledBuffer blob = NewBlob(keys.Bytes);
+        PooledBuffer blob = Batch.NewRequest(keys.Bytes);
         OperationWriter writer = new(blob);
         Operation data = keys.Template;
         for (int i = 0; i < keys.Count; i++)

@@ -10,7 +10,7 @@ namespace Grid.Client.Pipelines;
 /// <remarks>
 /// Every batch states the routing version. A shard that rejects an operation for its routing also rejects the later ones on that
 /// keyspace, so all of them collect here. To switch, the client queues new calls, waits until nothing is outstanding, and then admits the
-/// rejected operations ahead of the queue. That keeps the order on each key, and no operation with an unknown outcome changes its shard.
+/// rejected operations ahead of the queue, in their <see cref="StartOrder"/>. No operation with an unknown outcome changes its shard.
 /// </remarks>
 internal sealed partial class OperationDispatcher
 {
@@ -18,7 +18,7 @@ internal sealed partial class OperationDispatcher
     private const int ResendMisroutedMs = 1000;
     private const int MaxRoutingPollMs = 200;
 
-    private readonly List<(Waiting Call, int Shard, long Number)> _misrouted = [];
+    private readonly List<(Waiting Call, OperationScope Scope, long Number)> _misrouted = [];
     private volatile KeyspaceRouting _routing = KeyspaceRouting.Initial;
     private volatile RoutingSwitch? _switch;
     private bool _isRerouting;
@@ -46,8 +46,7 @@ internal sealed partial class OperationDispatcher
     public void Reroute(PendingOperation operation, int index, in Operation data, ShardPipeline from)
     {
         int bytes = Batch.SizeOf(data);
-        PooledBuffer blob = NewBlob(bytes);
-        new OperationWriter(blob).Write(operation.Keyspace, data with { Number = 0 });
+        PooledBuffer blob = Batch.Encode(operation.Keyspace, data);
         Waiting call = new(operation, blob, 1, bytes) { FirstIndex = index, Shard = operation.IsShardBound ? from : null };
         bool isKept;
         lock (_waitGate)
@@ -56,7 +55,7 @@ internal sealed partial class OperationDispatcher
             isKept = !IsClosed && _misrouted.Count < (long)_operationsMax + Options.OperationsWaitingMax && _bytesWaiting / 2 <= _bytesMax;
             if (isKept)
             {
-                _misrouted.Add((call, from.Address.Shard, data.Number));
+                _misrouted.Add((call, data.Scope, data.Number));
                 _operationsWaiting++;
                 _bytesWaiting += bytes;
             }
@@ -141,7 +140,7 @@ internal sealed partial class OperationDispatcher
                 pipeline.UseRouting(pending.Routing.Version);
         }
 
-        Waiting[] calls = [.. OrderMisrouted(), .. _waiting];
+        Waiting[] calls = [.. OrderMisrouted(pipelines), .. _waiting];
         _misrouted.Clear();
         _waiting.Clear();
         foreach (Waiting call in calls)
@@ -155,17 +154,33 @@ internal sealed partial class OperationDispatcher
         return true;
     }
 
-    /// <summary>Keeps the order within each shard. A clear went to all shards, so it also orders the operations of different shards.</summary>
-    private IEnumerable<Waiting> OrderMisrouted() => _misrouted
-        .GroupBy(static one => one.Shard)
-        .SelectMany(static shard =>
+    /// <summary>Returns the rejected operations in the order in which they were started, and fails those that may have been overtaken.</summary>
+    private List<Waiting> OrderMisrouted(ShardPipeline[] pipelines)
+    {
+        ILookup<int, long> rejectedClears = _misrouted
+            .Where(static one => one.Call.Operation.Kind == OperationKind.Clear)
+            .ToLookup(static one => one.Call.Shard!.Address.Shard, static one => one.Call.Operation.Position);
+        int queuedClears = _waiting.Count(static call => call.Operation.Kind == OperationKind.Clear);
+        List<Waiting> calls = [];
+        foreach ((Waiting call, OperationScope scope, _) in _misrouted
+            .OrderBy(static one => (one.Call.Operation.Position, one.Scope == OperationScope.Key, one.Number)))
         {
-            int clears = 0;
-            return shard.OrderBy(static one => one.Number)
-                .Select(one => (one.Call, Phase: one.Call.Operation.Kind == OperationKind.Clear ? (2 * clears++) + 1 : 2 * clears));
-        })
-        .OrderBy(static one => one.Phase)
-        .Select(static one => one.Call);
+            // A shard that had not loaded the change has executed its part of a later clear. Calls on other keyspaces were never held up.
+            new OperationReader(call.Blob.Span, 1).TryRead(out Operation data);
+            int shard = (call.Shard ?? PipelineOf(pipelines, call.Operation, data.Key)).Address.Shard;
+            int clearsToCome = queuedClears + rejectedClears[shard].Count(position => position > call.Operation.Position);
+            if (Order.ClearsAfter(call.Operation) > clearsToCome || (scope == OperationScope.Shard && Order.HasOtherKeyspaceAfter(call.Operation)))
+            {
+                Leave(call);
+                Abandon(call);
+                continue;
+            }
+
+            calls.Add(call);
+        }
+
+        return calls;
+    }
 
     /// <summary>Fails the rejected operations that have timed out.</summary>
     private void TickMisrouted(long now)

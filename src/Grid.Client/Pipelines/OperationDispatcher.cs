@@ -58,6 +58,8 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
     /// <summary>The state shared by all calls of this client.</summary>
     public ClientCalls Calls { get; }
 
+    public StartOrder Order { get; } = new();
+
     public IShardTransport Transport { get; }
 
     /// <summary>The get-or-add factory calls in progress.</summary>
@@ -96,7 +98,7 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
             return;
         }
 
-        BeginClock(operation);
+        BeginCall(operation, data.Scope);
         Route(operation, 0, data);
     }
 
@@ -104,31 +106,29 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
     public void StartOn(ShardPipeline shard, PendingOperation operation, in Operation data)
     {
         operation.IsShardBound = true;
-        if (NeedsFormatLevel(operation) || _switch is not null)
+        if (!TryReserveMore(operation, 1, Batch.SizeOf(data)))
         {
             Wait(operation, data, shard: shard);
             return;
         }
 
-        ReserveMore(1, Batch.SizeOf(data));
-        BeginClock(operation);
+        BeginCall(operation, data.Scope);
         shard.Enqueue(operation, 0, data);
     }
 
-    /// <summary>Starts an operation on every shard. Pass <see cref="Shards"/> as <paramref name="pipelines"/>.</summary>
-    public void StartOnAll(ShardPipeline[] pipelines, PendingOperation operation, in Operation data)
+    /// <summary>Starts an operation on every shard, and resizes the call to their number. That number need not be known yet.</summary>
+    public void StartOnAll<T>(ManyOperation<T> operation, in Operation data)
     {
         operation.IsShardBound = true;
-
-        // A clear must not overtake queued writes, or their entries would survive it.
-        if ((operation.IsWrite && Volatile.Read(ref _lineIsClosed) != 0) || NeedsFormatLevel(operation) || _switch is not null)
+        if (Volatile.Read(ref _pipelines) is not { } pipelines
+            || !TryReserveMore(operation, pipelines.Length, pipelines.Length * (long)Batch.SizeOf(data)))
         {
-            Wait(operation, data, pipelines);
+            Wait(operation, data, operation.Resize);
             return;
         }
 
-        ReserveMore(pipelines.Length, pipelines.Length * (long)Batch.SizeOf(data));
-        BeginClock(operation);
+        operation.Resize(pipelines.Length);
+        BeginCall(operation, data.Scope);
         for (int shard = 0; shard < pipelines.Length; shard++)
             pipelines[shard].Enqueue(operation, shard, data);
     }
@@ -163,12 +163,13 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
             reads.Pipelines[shard].Enqueue(operation, index, data);
     }
 
-    private void BeginClock(PendingOperation operation)
+    private void BeginCall(PendingOperation operation, OperationScope scope)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _closed), typeof(IGrid));
         if (!Volatile.Read(ref _armed))
             Arm();
         operation.DeadlineMs = Clock.NowMs + operation.Settings.TimeoutMs;
+        Order.Stamp(operation, scope);
     }
 
     private void Arm()

@@ -42,9 +42,9 @@ internal partial class ShardPipeline
                     else if (reply.Length >= LongReplyBytes && batch.Count > 1)
                         SendUnansweredAgain(batch, reply);
                     if (header is { Status: BatchStatus.Ok, RefusedForReplicas: true })
-                        SetAside(batch, reply);
+                        ParkRejected(batch, reply, ref over);
                     else if (header.Status == BatchStatus.Ok && batch.Settings.Durability != Durability.Primary)
-                        _asideTries = 0;
+                        _parkedRetries = 0;
                 }
                 catch (MalformedException e)
                 {
@@ -251,26 +251,33 @@ internal partial class ShardPipeline
     }
 
     /// <summary>
-    /// Resends operations that the shard skipped as overloaded because the reply grew too large. An operation that is followed by another
-    /// on the same key is not resent and fails as overloaded.
+    /// Resends operations that the shard skipped as overloaded because the reply grew too large. An operation that conflicts with one in a
+    /// later batch that has been sent is not resent and fails as overloaded.
     /// </summary>
     private void SendUnansweredAgain(Batch batch, ReadOnlySpan<byte> reply)
     {
         Batch? kept = null;
         KeyOrderTracker later = new();
-        for (long n = batch.Number; n < _next; n++)
+        for (long n = batch.Number + 1; n < _next; n++)
             later.Add(_window[n % _window.Length]!);
+
+        // The shard skips only the end of a batch, and gives no reason. An operation that it rejected before that stays rejected.
+        int firstSkipped = 1;
         SpanReader results = new(reply);
         results.Read(ReplyHeader.Length);
+        for (int i = 0; i < batch.Count; i++)
+        {
+            if (OperationResult.Read(ref results) is not { Status: OperationStatus.Overloaded, HasValue: false })
+                firstSkipped = i + 1;
+        }
+
         OperationReader operations = new(batch.Request.Span, batch.Count);
         for (int i = 0; operations.TryRead(out Operation data); i++)
         {
-            if (OperationResult.Read(ref results).Status != OperationStatus.Overloaded || i == 0)
-                continue;
-            if (batch.Entries[i] is not ({ IsOver: false } operation, int index) || later.Follow(batch.Number, i, data))
+            if (i < firstSkipped || batch.Entries[i] is not ({ IsOver: false } operation, int index) || later.HasLater(Footprint.Of(data)))
                 continue;
             Keep(ref kept, operation, index, data);
-            batch.Entries[i] = default;
+            batch.Withdraw(i);
         }
 
         if (Seal(kept) is null)

@@ -124,7 +124,7 @@ internal partial class ShardPipeline
     private Batch? Carry(Batch batch, KeyOrderTracker later, ref CompletionRun? over)
     {
         batch.Repeats = IsRepetition(batch);
-        if (!IsOutcomeUnknown(batch) && !later.ReachBeyond(batch.Number))
+        if (!IsOutcomeUnknown(batch) && later.Last <= batch.FirstOperation)
             return batch;
         Batch? kept = Salvage(batch, later, ref over);
         _dispatcher.ReleaseLater(batch.Count, batch.Bytes);
@@ -157,7 +157,7 @@ internal partial class ShardPipeline
 
     /// <summary>
     /// Copies the pending operations to a new batch, because attempts may still use the old one. A write that precedes an answered
-    /// operation on its key is only looked up. Such a read fails, because the shard does not remember reads.
+    /// operation that conflicts with it is only looked up. Such a read fails, because the shard does not remember reads.
     /// </summary>
     private Batch? Salvage(Batch batch, KeyOrderTracker later, ref CompletionRun? over)
     {
@@ -168,7 +168,7 @@ internal partial class ShardPipeline
             (PendingOperation? operation, int index) = batch.Entries[i];
             if (operation is not { IsOver: false })
                 continue;
-            bool isBehind = later.Follow(batch.Number, i, data);
+            bool isBehind = later.HasLater(Footprint.Of(data));
             if (isBehind && !operation.IsWrite)
             {
                 Fail(operation, index, PipelineErrors.Unrepeatable(operation, _shard, _trouble), ref over);

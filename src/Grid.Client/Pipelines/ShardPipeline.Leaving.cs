@@ -66,7 +66,7 @@ internal partial class ShardPipeline
             }
 
             LeaveWindow();
-            TryAsideAgain();
+            RetryParked(ref over);
             while (_head is not null)
             {
                 Batch batch = TakeHead();
@@ -84,7 +84,7 @@ internal partial class ShardPipeline
             (PendingOperation? operation, int index) = batch.Entries[i];
             if (operation is not { IsOver: false })
                 continue;
-            if (unknown && operation.IsWrite && (!IsIdempotentWrite(data) || answered?.Follow(batch.Number, i, data) == true))
+            if (unknown && operation.IsWrite && (!IsIdempotentWrite(data) || answered?.HasLater(Footprint.Of(data)) == true))
             {
                 Fail(operation, index, ClusterErrors.MayBeIn(operation, _shard), ref over);
                 continue;

@@ -1,4 +1,3 @@
-using System.IO.Hashing;
 using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
@@ -7,203 +6,189 @@ namespace Grid.Client.Pipelines;
 
 /// <summary>
 /// Parks writes that were rejected because too few copies are in sync, and retries them until their deadline. They are known not to have
-/// been applied. Operations on other keys continue.
+/// been applied.
 /// </summary>
 /// <remarks>
-/// Operations on a key keep their order: a read or write that follows a parked write is parked too. A write that needs no replicas does
-/// not wait. It fails the parked writes, which must not take effect after it, and the parked reads run before it.
+/// A later operation that conflicts with a parked one is parked too, and all others continue. Two kinds of write cannot be held back: one
+/// that has been sent, and one that needs no replicas. Unless the shard rejects it as well, the parked operations before it fail.
 /// </remarks>
 internal partial class ShardPipeline
 {
-    private readonly Queue<Batch> _aside = new();
-    private readonly HashSet<ulong> _asideKeys = [];
-    private Batch? _asideLast;
-    private long _asideUntilMs;
-    private int _asideTries;
+    private readonly ParkedOperations _parked = new();
+    private long _parkedUntilMs;
+    private int _parkedRetries;
 
-    /// <summary>Parks the retryable writes of an answered batch, and the reads that follow them. The batch is still in the window.</summary>
-    private void SetAside(Batch batch, ReadOnlySpan<byte> reply)
+    /// <summary>Parks the rejected writes of an answered batch, and the operations that they block. The batch is still in the window.</summary>
+    private void ParkRejected(Batch batch, ReadOnlySpan<byte> reply, ref CompletionRun? over)
     {
-        KeyOrderTracker later = FindLaterEffects(batch, reply);
-
-        // Only these keys count here: a write that was parked earlier may come from a later batch.
-        HashSet<ulong> parked = [];
+        KeyOrderTracker effects = FindLaterEffects(batch);
         SpanReader results = new(reply[ReplyHeader.Length..]);
         OperationReader operations = new(batch.Request.Span, batch.Count);
         for (int i = 0; operations.TryRead(out Operation data); i++)
         {
-            bool isRejected = OperationResult.Read(ref results).Status == OperationStatus.NotEnoughReplicas;
-            if (!isRejected)
+            if (OperationResult.Read(ref results).Status != OperationStatus.NotEnoughReplicas)
             {
-                ParkIfReads(batch, i, data, parked);
+                ParkIfBlocked(batch, i, data, isSent: true);
+                continue;
             }
-            else if (batch.Entries[i] is ({ IsOver: false } operation, int index) && !later.Follow(batch.Number, i, data))
+
+            _parked.RemoveOvertaker(data.Number);
+            if (batch.Entries[i] is ({ IsOver: false } operation, int index) && effects.HasLater(Footprint.Of(data)))
             {
-                AddAside(operation, index, data);
-                parked.Add(PlaceOf(operation, data));
-                batch.Entries[i] = default;
+                Fail(operation, index, PipelineErrors.TooFewReplicas(operation, _shard, isOvertaken: true), ref over);
+                batch.Withdraw(i);
+            }
+            else
+            {
+                Park(batch, i, data);
             }
         }
 
         for (long n = batch.Number + 1; n < _next; n++)
-            ParkReads(_window[n % _window.Length]!, parked);
+            ParkBlocked(_window[n % _window.Length]!, isSent: true);
         for (Batch? queued = _head; queued is not null; queued = queued.Next)
-            ParkReads(queued, parked);
+            ParkBlocked(queued, isSent: queued.MayBeApplied);
 
-        if (_aside.Count == 0 || _asideUntilMs != 0)
+        if (_parked.IsEmpty || _parkedUntilMs != 0)
             return;
-        long pause = Math.Min((long)_settings.RetryDelayMinMs << Math.Min(_asideTries++, 20), _settings.RetryDelayMaxMs);
-        _asideUntilMs = _dispatcher.Clock.NowMs + Math.Max(pause, 1);
+        long pause = Math.Min((long)_settings.RetryDelayMinMs << Math.Min(_parkedRetries++, 20), _settings.RetryDelayMaxMs);
+        _parkedUntilMs = _dispatcher.Clock.NowMs + Math.Max(pause, 1);
     }
 
-    /// <summary>Finds what prevents the retry of a rejected write: a later write to its key, or a later read that has completed.</summary>
-    private KeyOrderTracker FindLaterEffects(Batch batch, ReadOnlySpan<byte> reply)
+    /// <summary>Finds the operations after a batch that were answered already, or that do not wait for replicas.</summary>
+    private KeyOrderTracker FindLaterEffects(Batch batch)
     {
-        KeyOrderTracker later = new();
-        SpanReader results = new(reply[ReplyHeader.Length..]);
-        OperationReader operations = new(batch.Request.Span, batch.Count);
-        for (int i = 0; operations.TryRead(out Operation data); i++)
-        {
-            if (OperationResult.Read(ref results).Status != OperationStatus.NotEnoughReplicas && !KeyOrderTracker.IsRead(data.Kind))
-                later.Add(data, batch.Number, i);
-        }
-
+        KeyOrderTracker effects = new();
         for (long n = batch.Number + 1; n < _next; n++)
         {
-            Batch following = _window[n % _window.Length]!;
-            later.Add(following, n, writesOnly: !following.IsAnswered);
+            if (_window[n % _window.Length] is { IsAnswered: true } answered)
+                effects.Add(answered);
+            else
+                AddUnreplicatedWrites(effects, _window[n % _window.Length]!);
         }
 
-        long position = _next;
         for (Batch? queued = _head; queued is not null; queued = queued.Next)
-            later.Add(queued, position++, writesOnly: true);
-        return later;
+            AddUnreplicatedWrites(effects, queued);
+        return effects;
     }
 
-    private void ParkReads(Batch batch, HashSet<ulong> keys)
+    private static void AddUnreplicatedWrites(KeyOrderTracker effects, Batch batch)
     {
-        if (batch.IsDone || keys.Count == 0)
+        if (batch.Count == 0 || batch.Settings.Durability != Durability.Primary)
+            return;
+        for (OperationReader operations = new(batch.Request.Span, batch.Count); operations.TryRead(out Operation data);)
+        {
+            if (Footprint.Of(data) is { IsWrite: true } write)
+                effects.Add(write);
+        }
+    }
+
+    private void ParkBlocked(Batch batch, bool isSent)
+    {
+        if (batch.Count == 0 || _parked.IsEmpty)
             return;
         OperationReader operations = new(batch.Request.Span, batch.Count);
         for (int i = 0; operations.TryRead(out Operation data); i++)
-            ParkIfReads(batch, i, data, keys);
+            ParkIfBlocked(batch, i, data, isSent);
     }
 
-    /// <summary>Parks an operation if it reads one of the keys. Its result in the batch is then ignored.</summary>
-    private void ParkIfReads(Batch batch, int position, in Operation data, HashSet<ulong> keys)
+    /// <summary>Parks a blocked operation, or records it as an overtaker. A read can be parked until its result is delivered.</summary>
+    private void ParkIfBlocked(Batch batch, int position, in Operation data, bool isSent)
     {
-        if (!KeyOrderTracker.IsRead(data.Kind) || batch.Entries[position] is not ({ IsOver: false } operation, int index))
+        Footprint footprint = Footprint.Of(data);
+        if (batch.Entries[position].IsWithdrawn || !_parked.Blocks(footprint))
             return;
-        if (!keys.Contains(PlaceOf(operation, data)) && !keys.Contains(PlaceOf(operation, default)))
-            return;
-        AddAside(operation, index, data);
-        batch.Entries[position] = default;
+        if (footprint.IsWrite && (isSent || batch.Settings.Durability == Durability.Primary || data.Flags.HasFlag(OperationFlags.OnlyLookUp)))
+            _parked.AddOvertaker(footprint);
+        else if (!batch.IsDone)
+            Park(batch, position, data);
     }
 
-    private void AddAside(PendingOperation operation, int index, in Operation data)
+    /// <summary>Withdraws an operation from its batch, and parks it if its call is still waiting.</summary>
+    private void Park(Batch batch, int position, in Operation data)
     {
-        int size = Batch.SizeOf(data);
-        if (_asideLast is null || !_asideLast.Settings.SharesBatchWith(operation.Settings) || _asideLast.Request.Length + size > _settings.BatchBytesMax)
-            _aside.Enqueue(_asideLast = NewBatch(operation.Settings, BlobCapacityMin));
-        _asideLast.Add(operation, index, data, number: 0);
-        _asideKeys.Add(PlaceOf(operation, data));
-        _asideKeys.Add(KeyspaceOf(operation));
-        _dispatcher.ReserveMore(1, size);
-    }
-
-    /// <summary>Orders a new operation after the parked ones on its key. Returns true if it was parked.</summary>
-    private bool JoinsAside(PendingOperation operation, int index, in Operation data, ref CompletionRun? over)
-    {
-        if (!(operation.IsWrite || KeyOrderTracker.IsRead(data.Kind)) || !_asideKeys.Contains(KeyspaceOf(operation)))
-            return false;
-        if (data.Kind != OperationKind.Clear && !_asideKeys.Contains(PlaceOf(operation, data)) && !HasClearAside(operation))
-            return false;
-        if (operation.IsWrite && operation.Settings.Durability == Durability.Primary)
+        if (batch.Entries[position] is ({ IsOver: false } operation, int index))
         {
-            EndAside(operation, data, ref over);
+            _parked.Add(operation, index, data, Footprint.Of(data));
+            _dispatcher.ReserveMore(1, Batch.SizeOf(data));
+        }
+
+        batch.Withdraw(position);
+    }
+
+    /// <summary>Orders a new operation after the parked ones. Returns true if it was parked.</summary>
+    private bool JoinsParked(PendingOperation operation, int index, in Operation data, ref CompletionRun? over)
+    {
+        Footprint footprint = Footprint.Of(data, operation.Keyspace, _nextOperation);
+        if (!_parked.Blocks(footprint))
+            return false;
+        if (footprint.IsWrite && operation.Settings.Durability == Durability.Primary)
+        {
+            MakeWayFor(footprint, ref over);
             return false;
         }
 
-        AddAside(operation, index, data);
-        _dispatcher.ReleaseLater(1, Batch.SizeOf(data));
+        _nextOperation++;
+        _parked.Add(operation, index, data, footprint);
         return true;
     }
 
-    private void EndAside(PendingOperation operation, in Operation data, ref CompletionRun? over)
+    /// <summary>Fails the parked operations that a new write overtakes. A read of one key then waits for nothing, and runs first.</summary>
+    private void MakeWayFor(in Footprint write, ref CompletionRun? over)
     {
-        foreach (Batch batch in _aside)
-        {
-            OperationReader reader = new(batch.Request.Span, batch.Count);
-            for (int i = 0; reader.TryRead(out Operation before); i++)
-            {
-                if (batch.Entries[i].Operation is not { IsOver: false } waiting || waiting.Keyspace != operation.Keyspace)
-                    continue;
-                if (data.Kind != OperationKind.Clear && before.Kind != OperationKind.Clear && !before.Key.SequenceEqual(data.Key))
-                    continue;
-                if (waiting.IsWrite)
-                    Fail(waiting, batch.Entries[i].Index, PipelineErrors.TooFewReplicas(waiting, _shard, isOvertaken: true), ref over);
-                else
-                    Requeue(waiting, batch.Entries[i].Index, before);
-                batch.Entries[i] = default;
-            }
-        }
+        KeyOrderTracker later = new(), overtakers = _parked.Overtakers();
+        later.Add(write);
+        foreach (ParkedOperation parked in _parked.Take(parked => later.HasLater(parked.Footprint)))
+            Unpark(parked, parked.Footprint is { IsWrite: false, Scope: OperationScope.Key } && !overtakers.HasLater(parked.Footprint), ref over);
     }
 
-    private bool HasClearAside(PendingOperation operation) => _asideKeys.Contains(PlaceOf(operation, default));
-
-    /// <summary>Hashes the key, or the whole keyspace if there is no key. A collision only parks an extra write.</summary>
-    private static ulong PlaceOf(PendingOperation operation, in Operation data) => XxHash3.HashToUInt64(data.Key, operation.Keyspace.GetHashCode(StringComparison.Ordinal));
-
-    private static ulong KeyspaceOf(PendingOperation operation) => (uint)operation.Keyspace.GetHashCode(StringComparison.Ordinal);
-
-    /// <summary>Fails the parked operations that have timed out, and retries the rest when the backoff delay ends.</summary>
-    private void TickAside(long now, ref CompletionRun? over)
+    /// <summary>Fails the parked operations that have timed out, and retries the rest after the backoff delay.</summary>
+    private void TickParked(long now, ref CompletionRun? over)
     {
-        foreach (Batch batch in _aside)
+        if (now >= _parked.EarliestDeadlineMs)
         {
-            if (batch.EarliestDeadlineMs > now)
-                continue;
-            foreach (ref BatchEntry entry in batch.Entries.AsSpan(0, batch.Count))
+            foreach (ParkedOperation late in _parked.Take(parked => parked.Operation.DeadlineMs <= now))
             {
-                if (entry.Operation is not { IsOver: false } operation || operation.DeadlineMs > now)
-                    continue;
-                GridException error = operation.IsWrite
-                    ? PipelineErrors.TooFewReplicas(operation, _shard, isOvertaken: false)
-                    : PipelineErrors.WaitedForWrite(operation, _shard);
-                Fail(operation, entry.Index, error, ref over);
-                entry = default;
+                GridException error = late.Footprint.IsWrite
+                    ? PipelineErrors.TooFewReplicas(late.Operation, _shard, isOvertaken: false)
+                    : PipelineErrors.WaitedForWrite(late.Operation, _shard);
+                FailParked(late, error, ref over);
             }
-
-            batch.RefreshDeadlines();
         }
 
-        if (now >= _asideUntilMs)
-            TryAsideAgain();
+        // An overtaker that is still in flight is likely to be rejected too.
+        if (now >= _parkedUntilMs && _parked.LastOvertaker < SettledBelow())
+            RetryParked(ref over);
     }
 
-    /// <summary>Requeues the parked operations with new numbers. They were not applied, and no later write touched their keys.</summary>
-    private void TryAsideAgain()
+    /// <summary>Requeues the parked operations with new numbers, and fails those that were overtaken.</summary>
+    private void RetryParked(ref CompletionRun? over)
     {
-        _asideUntilMs = 0;
-        _asideLast = null;
-        _asideKeys.Clear();
-        while (_aside.TryDequeue(out Batch? batch))
+        _parkedUntilMs = 0;
+        KeyOrderTracker overtakers = _parked.Overtakers();
+        foreach (ParkedOperation parked in _parked.Take(static _ => true))
+            Unpark(parked, !overtakers.HasLater(parked.Footprint), ref over);
+    }
+
+    private void Unpark(in ParkedOperation parked, bool isInOrder, ref CompletionRun? over)
+    {
+        if (isInOrder && !parked.Operation.IsOver)
         {
-            OperationReader reader = new(batch.Request.Span, batch.Count);
-            for (int i = 0; reader.TryRead(out Operation data); i++)
-            {
-                if (batch.Entries[i] is ({ IsOver: false } operation, int index))
-                    Requeue(operation, index, data);
-            }
-
-            Drop(batch);
+            AddToOpenBatch(parked.Operation, parked.Index, parked.Data, Batch.SizeOf(parked.Data));
+            parked.Request.Release();
+            return;
         }
+
+        GridException error = parked.Footprint.IsWrite
+            ? PipelineErrors.TooFewReplicas(parked.Operation, _shard, isOvertaken: true)
+            : PipelineErrors.OvertakenWhileWaiting(parked.Operation, _shard);
+        FailParked(parked, error, ref over);
     }
 
-    private void Requeue(PendingOperation operation, int index, in Operation data)
+    private void FailParked(in ParkedOperation parked, GridException error, ref CompletionRun? over)
     {
-        int size = Batch.SizeOf(data);
-        _dispatcher.ReserveMore(1, size);
-        AddToOpenBatch(operation, index, data, size);
+        Fail(parked.Operation, parked.Index, error, ref over);
+        _dispatcher.ReleaseLater(1, Batch.SizeOf(parked.Data));
+        parked.Request.Release();
     }
 }

@@ -71,7 +71,7 @@ internal partial class ShardPipeline
 
     private void OpenGateIfIdle()
     {
-        if (!_isGateClosed || _head is not null || _low != _next || _aside.Count > 0 || _awaitsDirectReads || !_isLatestAnswered || _isLeaving)
+        if (!_isGateClosed || _head is not null || _low != _next || !_parked.IsEmpty || _awaitsDirectReads || !_isLatestAnswered || _isLeaving)
             return;
         _isGateClosed = false;
         Gates.Open(_shard);

@@ -16,10 +16,10 @@ internal partial class ShardPipeline
         lock (_gate)
         {
             OpenGateIfIdle();
-            if (_head is null && _low == _next && _aside.Count == 0)
+            if (_head is null && _low == _next && _parked.IsEmpty)
                 return;
-            if (_aside.Count > 0)
-                TickAside(now, ref over);
+            if (!_parked.IsEmpty)
+                TickParked(now, ref over);
             ExpireWindow(now, ref over);
             ExpireQueue(now, ref over);
             if (_epochToCome != 0)
@@ -47,7 +47,7 @@ internal partial class ShardPipeline
         lock (_gate)
         {
             _trouble ??= Trouble.ShuttingDown;
-            TickAside(long.MaxValue, ref over);
+            TickParked(long.MaxValue, ref over);
             ExpireWindow(long.MaxValue, ref over);
             ExpireQueue(long.MaxValue, ref over);
         }

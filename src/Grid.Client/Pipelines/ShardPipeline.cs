@@ -24,8 +24,8 @@ namespace Grid.Client.Pipelines;
 /// <para>
 /// Operations also have numbers, which they keep across batches. The shard and its later primaries remember the operations that took
 /// effect. An operation with an unknown outcome is resent and marked as a repeat, and the shard returns the original result or executes it
-/// now. To preserve per-key order, the shard does not execute it if a later operation of this client on the same key took effect, and the
-/// client requests only a lookup if a later one was answered.
+/// now. To preserve the order on each key, the shard does not execute it if a later operation of this client that shares a key took effect,
+/// and the client requests only a lookup if a later one that conflicts with it (<see cref="KeyOrderTracker"/>) was answered.
 /// </para>
 /// <para>
 /// After a rejection or fault, the pipeline backs off and then sends only the oldest batch. A reply reopens the window. Until the first
@@ -90,7 +90,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
         {
             hasLeft = _hasLeft;
             CloseGate();
-            if (hasLeft || (_aside.Count > 0 && JoinsAside(operation, index, data, ref over)))
+            if (hasLeft || (!_parked.IsEmpty && JoinsParked(operation, index, data, ref over)))
                 alone?.Close();
             else if (alone is null)
                 AddToOpenBatch(operation, index, data, size);
@@ -114,7 +114,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
         lock (_gate)
         {
             CloseGate();
-            for (; added < indexes.Length && !_hasLeft && _aside.Count == 0; added++)
+            for (; added < indexes.Length && !_hasLeft && _parked.IsEmpty; added++)
             {
                 data.Key = keys.KeyAt(indexes[added]);
                 data.Value = keys.ValueAt(indexes[added]);

@@ -15,7 +15,7 @@ internal static class ShardCommands
             return ValueTask.FromCanceled<T>(token);
         SingleOperation<T> call = SingleOperation<T>.Rent(calls.Dispatcher.Calls, calls.Name, OperationKind.ReadCommand, settings.ForPrimary, reader, null, token);
         ValueTask<T> task = call.Task;
-        calls.Dispatcher.StartOn(shard, call, new Operation { Kind = OperationKind.ReadCommand, Value = command });
+        calls.Dispatcher.StartOn(shard, call, new Operation { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace });
         return task;
     }
 }

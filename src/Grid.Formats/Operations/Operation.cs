@@ -21,6 +21,9 @@ public ref struct Operation
     /// <summary>The mark that skips operation numbers.</summary>
     internal const byte NumberMark = 0x7E;
 
+    /// <summary>The flag bits that hold a command's <see cref="Scope"/>.</summary>
+    private const byte ScopeBits = 3;
+
     /// <summary>The maximum operation number, which a client cannot reach in a thousand years.</summary>
     public const long NumberMax = 1L << 60;
 
@@ -53,6 +56,15 @@ public ref struct Operation
 
     /// <summary>Whether the operation runs a command.</summary>
     public readonly bool IsCommand => Kind >= OperationKind.ReadCommand;
+
+    /// <summary>The keys that the operation may use. Only a command's scope can be set. The client orders by it, and shards ignore it.</summary>
+    internal OperationScope Scope
+    {
+        readonly get => IsCommand ? (OperationScope)Math.Min((byte)Flags & ScopeBits, (int)OperationScope.Shard)
+            : Kind is OperationKind.Clear or OperationKind.Scan ? OperationScope.Keyspace
+            : OperationScope.Key;
+        set => Flags = (OperationFlags)(((byte)Flags & ~ScopeBits) | (byte)value);
+    }
 
     /// <summary>Whether the silo's front marked the operation as unauthorized. The shard then rejects it.</summary>
     public bool IsRefused { get; set; }

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
+using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
@@ -63,6 +64,12 @@ internal sealed class FakeShard(int number, TimeProvider time)
     /// <summary>Every applied write, as keyspace/key and the value or delta.</summary>
     public List<(string Key, string Token)> Applied { get; } = [];
 
+    /// <summary>Every applied clear, with the number of writes before it.</summary>
+    public List<(string Keyspace, int After)> Clears { get; } = [];
+
+    /// <summary>A keyspace whose routing has changed since the initial version.</summary>
+    public string? ChangedKeyspace { get; set; }
+
     /// <summary>The number of values read.</summary>
     public int ValuesRead { get; private set; }
 
@@ -72,7 +79,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
     private sealed record Entry(byte[] Value, ulong Version, long ExpiryUnixMs);
 
     /// <summary>The target and result of an applied operation.</summary>
-    private sealed record Effect(string Keyspace, string? Key, ulong Version, long Number);
+    private sealed record Effect(List<FakeStep> Steps, ulong Version, long Number, byte[] Reply);
 
     private sealed class Session
     {
@@ -240,6 +247,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
             effects.Remove(settled);
         string keyspace = Encoding.Latin1.GetString(operation.Keyspace);
         string? key = operation.Kind == OperationKind.Clear ? null : Encoding.Latin1.GetString(operation.Key);
+        List<FakeStep> steps = [new(keyspace, key, null), .. operation.IsCommand ? FakeCommand.StepsOf(operation.Value) : []];
         if (header.Repeats && !IgnoresRepetition)
         {
             bool found = effects.TryGetValue(operation.Number, out Effect? effect);
@@ -247,22 +255,21 @@ internal sealed class FakeShard(int number, TimeProvider time)
             if (ForgetsEffects)
                 return Status(OperationStatus.SessionExpired);
             if (found)
-                return new OperationResult { Version = effect!.Version, Number = effect.Number };
+                return new OperationResult { Version = effect!.Version, Number = effect.Number, HasValue = operation.IsCommand, Value = effect.Reply };
             long number = operation.Number;
-            if (operation.Flags.HasFlag(OperationFlags.OnlyLookUp)
-                || effects.Any(later => later.Key > number && later.Value.Keyspace == keyspace && (key is null || later.Value.Key is null || later.Value.Key == key)))
-            {
+            if (operation.Flags.HasFlag(OperationFlags.OnlyLookUp) || effects.Any(later => later.Key > number && FakeCommand.Overlap(later.Value.Steps, steps)))
                 return Status(OperationStatus.Overtaken);
-            }
         }
 
         // Like the real primary, after the lookup: a repeated write that was applied succeeds.
-        if (LacksReplicas && operation.Kind is not (OperationKind.Get or OperationKind.Peek) && header.Durability == WriteDurability.Replicated)
+        if (keyspace == ChangedKeyspace && header.RoutingVersion == KeyspaceRouting.InitialVersion)
+            return Status(OperationStatus.RoutingChanged);
+        if (LacksReplicas && Footprint.Of(operation).IsWrite && header.Durability == WriteDurability.Replicated)
             return Status(OperationStatus.NotEnoughReplicas);
-        int before = Applied.Count;
-        OperationResult result = Execute(operation);
-        if (Applied.Count > before)
-            effects[operation.Number] = new Effect(keyspace, key, result.Version, result.Number);
+        int before = Applied.Count + Clears.Count;
+        OperationResult result = operation.IsCommand ? FakeCommand.Execute(operation.Value, this) : Execute(operation);
+        if (Applied.Count + Clears.Count > before)
+            effects[operation.Number] = new Effect(steps, result.Version, result.Number, result.Value.ToArray());
         return result;
     }
 
@@ -301,6 +308,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
                 string[] all = _entries.Keys.Where(k => k.StartsWith(keyspace + "/", StringComparison.Ordinal)).ToArray();
                 foreach (string k in all)
                     _entries.Remove(k);
+                Clears.Add((keyspace, Applied.Count));
                 return new OperationResult { Number = all.Length };
             case OperationKind.Statistics:
                 PooledBuffer packed = PooledBuffer.Rent(KeyspaceCounts.Length);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Grid.Client;
 using Grid.Client.Pipelines;
 using Xunit;
@@ -12,7 +11,6 @@ namespace Grid.Tests.Client;
 /// </summary>
 public sealed class PipelineSimulationTests
 {
-    private const int Keys = 5;
     private const int Operations = 300;
     private const int TwinSeeds = 300;
 
@@ -22,6 +20,10 @@ public sealed class PipelineSimulationTests
     [Fact]
     public void Order_and_at_most_once_hold_whatever_befalls_the_calls() =>
         ClientSeeds.Run(Seeds, static seed => Simulate(seed) ?? Simulate(seed, bundles: true));
+
+    [Fact]
+    public void Order_holds_on_every_key_of_batches_procedures_and_clears() =>
+        ClientSeeds.Run(Seeds, static seed => Simulate(seed, bundles: seed % 2 == 1, severalKeys: true));
 
     [Fact]
     public void The_simulation_exercises_bundles_partial_replies_and_connections()
@@ -122,7 +124,8 @@ public sealed class PipelineSimulationTests
         Action<FakeShard>? breakShard = null,
         bool bundles = false,
         Action<SimulatedCluster>? look = null,
-        bool readsMostly = false)
+        bool readsMostly = false,
+        bool severalKeys = false)
     {
         Random dice = new(seed);
         SimulatedCluster cluster = new(seed, shards: bundles ? 4 : 2, options => Configure(options, dice), makePipeline, bundles ? dice.Next(1, 4) : 0);
@@ -137,10 +140,13 @@ public sealed class PipelineSimulationTests
         cluster.Misfortunes = new Misfortunes(Some(dice), Some(dice), Some(dice), Some(dice) / 2, Some(dice));
         cluster.DeclinedReads = seed % 3 * 0.1;
         Trouble(cluster, dice);
-        Workload workload = new(cluster, dice);
+        PipelineWorkload workload = new(cluster, dice);
         for (int i = 0; i < Operations; i++)
         {
-            workload.StartOne(readsMostly);
+            if (severalKeys && dice.Next(3) == 0)
+                workload.StartOnSeveralKeys();
+            else
+                workload.StartOne(readsMostly, severalKeys);
             if (dice.Next(3) == 0)
                 cluster.Run(dice.Next(readsMostly ? 120 : 12));
         }
@@ -198,176 +204,5 @@ public sealed class PipelineSimulationTests
         : ShardPipeline(dispatcher, settings, shard)
     {
         protected override void PutBack(Batch first, Batch last) => PutLast(first, last);
-    }
-
-    private enum Outcome
-    {
-        None,
-        Applied,
-        NotApplied,
-        Unknown,
-    }
-
-    private sealed class Started(int id, string key, bool isWrite)
-    {
-        public int Id { get; } = id;
-
-        public string Key { get; } = key;
-
-        public bool IsWrite { get; } = isWrite;
-
-        public Outcome Outcome { get; set; }
-
-        public string? Read { get; set; }
-
-        public string Error { get; set; } = "";
-    }
-
-    /// <summary>One client's operations and their reported outcomes, compared with the shards' logs.</summary>
-    private sealed class Workload(SimulatedCluster cluster, Random dice)
-    {
-        private readonly IKeyspace _keyspace = cluster.Grid.GetKeyspace("k");
-        private readonly List<Started> _started = [];
-
-        public void StartOne(bool readsMostly)
-        {
-            CallOptions options = new() { Timeout = TimeSpan.FromMilliseconds(dice.Next(30, 3000)) };
-            CancellationTokenSource? cancel = dice.Next(12) == 0 ? new() : null;
-            CancellationToken token = cancel?.Token ?? default;
-            if (cancel is not null)
-                cluster.After(dice.Next(300), cancel.Cancel);
-            switch (readsMostly && dice.Next(3) > 0 ? 5 : dice.Next(10))
-            {
-                case < 5:
-                    Started set = Add(isWrite: true);
-                    Watch(set, _keyspace.SetAsync(Bytes(set.Key), Value(set.Id), default, options, token));
-                    break;
-                case < 8:
-                    Started get = Add(isWrite: false);
-                    WatchRead(get, _keyspace.GetAsync(Bytes(get.Key), options, token));
-                    break;
-                case 8:
-                    Started[] sets = [Add(true), Add(true), Add(true)];
-                    WatchMany(sets, _keyspace.SetManyAsync(
-                        sets.Select(s => KeyValuePair.Create<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>(Bytes(s.Key), Value(s.Id))).ToArray(), null, options, token), null);
-                    break;
-                default:
-                    Started[] gets = [Add(false), Add(false)];
-                    WatchMany(gets, _keyspace.GetManyAsync(gets.Select(s => new ReadOnlyMemory<byte>(Bytes(s.Key))).ToArray(), options, token),
-                        static (s, value) => s.Read = Text(value));
-                    break;
-            }
-        }
-
-        public string? Judge()
-        {
-            if (_started.Find(static s => s.Outcome == Outcome.None) is { } open)
-                return $"operation {open.Id} of {_started.Count} never ended, or in an undocumented way: {open.Error}";
-            foreach (IGrouping<string, Started> key in _started.GroupBy(static s => s.Key))
-            {
-                List<int> applied = [.. cluster.Shards.SelectMany(static s => s.Applied).Where(a => a.Key == "k/" + key.Key).Select(static a => Id(a.Token))];
-                if (JudgeKey(key, applied) is { } violation)
-                    return violation;
-            }
-
-            return null;
-        }
-
-        private static string? JudgeKey(IEnumerable<Started> operations, List<int> applied)
-        {
-            if (applied.Distinct().Count() != applied.Count)
-                return "a write was applied twice: " + string.Join(",", applied);
-            if (!applied.SequenceEqual(applied.Order()))
-                return "writes were applied out of order: " + string.Join(",", applied);
-            foreach (Started operation in operations)
-            {
-                bool there = applied.Contains(operation.Id);
-                if (operation.Outcome == Outcome.Applied && operation.IsWrite && !there)
-                    return $"write {operation.Id} was acknowledged and not applied";
-                if (operation.Outcome == Outcome.NotApplied && there)
-                    return $"write {operation.Id} was reported as not applied ({operation.Error}) and was";
-                string? expected = applied.LastOrDefault(id => id < operation.Id) is > 0 and int last ? last.ToString(CultureInfo.InvariantCulture) : null;
-                if (operation is { IsWrite: false, Outcome: Outcome.Applied } && operation.Read != expected)
-                    return $"read {operation.Id} out of order: it saw {operation.Read}, the last write before it was {expected}";
-            }
-
-            return null;
-        }
-
-        private Started Add(bool isWrite)
-        {
-            Started started = new(_started.Count + 1, $"key{dice.Next(Keys)}", isWrite);
-            _started.Add(started);
-            return started;
-        }
-
-        private static async void Watch(Started started, ValueTask<SetResult> call)
-        {
-            try
-            {
-                SetResult result = await call.ConfigureAwait(false);
-                started.Outcome = result.Applied ? Outcome.Applied : Outcome.Unknown;
-            }
-            catch (Exception e)
-            {
-                Note(started, e);
-            }
-        }
-
-        private static async void WatchRead(Started started, ValueTask<byte[]?> call)
-        {
-            try
-            {
-                started.Read = Text(await call.ConfigureAwait(false));
-                started.Outcome = Outcome.Applied;
-            }
-            catch (Exception e)
-            {
-                Note(started, e);
-            }
-        }
-
-        private static async void WatchMany<T>(Started[] started, ValueTask<T[]> call, Action<Started, T>? read)
-        {
-            try
-            {
-                T[] results = await call.ConfigureAwait(false);
-                for (int i = 0; i < started.Length; i++)
-                {
-                    read?.Invoke(started[i], results[i]);
-                    started[i].Outcome = Outcome.Applied;
-                }
-            }
-            catch (GridManyException e)
-            {
-                foreach (Started s in started)
-                    s.Outcome = s.IsWrite ? Outcome.Applied : Outcome.Unknown;
-                foreach (GridFailure failure in e.Failures)
-                    Note(started[failure.Index], failure.Error);
-            }
-            catch (Exception e)
-            {
-                foreach (Started s in started)
-                    Note(s, e);
-            }
-        }
-
-        private static void Note(Started started, Exception error)
-        {
-            started.Error = error.GetType().Name;
-            started.Outcome = error is GridTimeoutException or GridUnavailableException or GridOverloadedException or GridNotEnoughReplicasException
-                ? Outcome.NotApplied
-                : error is GridIndeterminateException or OperationCanceledException ? Outcome.Unknown : Outcome.None;
-            if (started.Outcome == Outcome.None)
-                started.Error = error.ToString();
-        }
-
-        private static byte[] Bytes(string key) => Encoding.ASCII.GetBytes(key);
-
-        private static byte[] Value(int id) => Encoding.ASCII.GetBytes(id + (id % 17 == 0 ? new string(' ', 2000) : ""));
-
-        private static string? Text(byte[]? value) => value is null ? null : Encoding.ASCII.GetString(value).Trim();
-
-        private static int Id(string token) => int.Parse(token.Trim(), CultureInfo.InvariantCulture);
     }
 }

@@ -78,6 +78,9 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     /// <summary>Whether the cluster responds at all.</summary>
     public bool IsReachable { get; set; } = true;
 
+    /// <summary>A keyspace that the cluster reports as confined to one shard, in the second version of its routing.</summary>
+    public string? SingleShardKeyspace { get; set; }
+
     /// <summary>Whether the client has direct connections and sends inline. A reply may then arrive before its call is awaited.</summary>
     public bool IsDirect { get; set; }
 
@@ -96,7 +99,11 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     public void Queue(IThreadPoolWorkItem work) => _work.Add(work);
 
     public ValueTask<ClusterInfo> GetAsync() => IsReachable
-        ? new(new ClusterInfo(Shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake"))
+        ? new(new ClusterInfo(Shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake")
+        {
+            SingleShardKeyspaces = SingleShardKeyspace is null ? null : [SingleShardKeyspace],
+            RoutingVersion = KeyspaceRouting.InitialVersion + (SingleShardKeyspace is null ? 0 : 1),
+        })
         : throw new TimeoutException("nobody there");
 
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
