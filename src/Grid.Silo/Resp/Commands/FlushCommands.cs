@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Silo.Resp.Sessions;
