@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using Grid.Client;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
@@ -13,8 +12,6 @@ internal sealed partial class GridDistributedCache(
     IGrid grid, IOptions<GridDistributedCacheOptions> settings, ILogger<GridDistributedCache> logger, TimeProvider? time = null)
     : IBufferDistributedCache
 {
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
     private readonly IKeyspace _entries = grid.GetKeyspace(settings.Value.Keyspace, settings.Value.KeyspaceOptions);
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
@@ -108,7 +105,7 @@ internal sealed partial class GridDistributedCache(
     private static byte[] BytesOf(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return Utf8.GetBytes(key);
+        return StoredNames.KeyOf(key);
     }
 
     [LoggerMessage(EventId = 1101, Level = LogLevel.Warning,

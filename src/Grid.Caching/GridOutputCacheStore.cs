@@ -19,11 +19,11 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
     /// <summary>Unused tags expire after this time. The pages of a tag that is still in use are then regenerated once.</summary>
     private static readonly TimeSpan TagLifetime = TimeSpan.FromDays(30);
 
-    private readonly IKeyspace<string, byte[]> _pages =
-        grid.GetKeyspace<string, byte[]>(settings.Value.Keyspace, settings.Value.KeyspaceOptions);
+    private readonly IKeyspace<byte[], byte[]> _pages =
+        grid.GetKeyspace<byte[], byte[]>(settings.Value.Keyspace, settings.Value.KeyspaceOptions);
 
-    private readonly IKeyspace<string, Guid> _tags =
-        grid.GetKeyspace<string, Guid>($"{settings.Value.Keyspace}.tags", settings.Value.KeyspaceOptions);
+    private readonly IKeyspace<byte[], Guid> _tags =
+        grid.GetKeyspace<byte[], Guid>($"{settings.Value.Keyspace}.tags", settings.Value.KeyspaceOptions);
 
     public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
         await FindAsync(key, cancellationToken).ConfigureAwait(false) is { } page ? page.ToArray() : null;
@@ -49,12 +49,12 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
         if (validFor <= TimeSpan.Zero)
         {
             // The page has already expired, but it still replaces the stored one.
-            await _pages.DeleteAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
+            await _pages.DeleteAsync(KeyOf(key), cancellationToken: cancellationToken).ConfigureAwait(false);
             return;
         }
 
         GetOrAddResult<Guid>[] marks = await Task.WhenAll(tags.ToArray().Select(tag =>
-            _tags.GetOrAddAsync(tag, Guid.NewGuid(), TagLifetime, cancellationToken: cancellationToken).AsTask())).ConfigureAwait(false);
+            _tags.GetOrAddAsync(KeyOf(tag), Guid.NewGuid(), TagLifetime, cancellationToken: cancellationToken).AsTask())).ConfigureAwait(false);
         using MemoryStream entry = new();
         using BinaryWriter page = new(entry);
         page.Write(marks.Length);
@@ -67,25 +67,31 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
         foreach (ReadOnlyMemory<byte> part in value)
             page.Write(part.Span);
         SetOptions expiry = SetOptions.ExpireAfter(validFor < GridLimits.TimeToLiveMax ? validFor : GridLimits.TimeToLiveMax);
-        await _pages.SetAsync(key, entry.ToArray(), expiry, cancellationToken: cancellationToken).ConfigureAwait(false);
+        await _pages.SetAsync(KeyOf(key), entry.ToArray(), expiry, cancellationToken: cancellationToken).ConfigureAwait(false);
     }
 
     public async ValueTask EvictByTagAsync(string tag, CancellationToken cancellationToken) =>
-        await _tags.DeleteAsync(tag, cancellationToken: cancellationToken).ConfigureAwait(false);
+        await _tags.DeleteAsync(KeyOf(tag), cancellationToken: cancellationToken).ConfigureAwait(false);
+
+    private static byte[] KeyOf(string name)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        return StoredNames.KeyOf(name);
+    }
 
     /// <summary>Returns the content of a page, or null if there is no page or one of its tags was evicted.</summary>
     private async ValueTask<ReadOnlyMemory<byte>?> FindAsync(string key, CancellationToken cancellationToken)
     {
-        GridValue<byte[]> found = await _pages.GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
+        GridValue<byte[]> found = await _pages.GetAsync(KeyOf(key), cancellationToken: cancellationToken).ConfigureAwait(false);
         if (!found.TryGet(out byte[]? entry))
             return null;
         if (BinaryPrimitives.ReadInt32LittleEndian(entry) == 0)
             return entry.AsMemory(sizeof(int));
         using BinaryReader page = new(new MemoryStream(entry));
-        string[] tags = new string[page.ReadInt32()];
+        byte[][] tags = new byte[page.ReadInt32()][];
         Guid[] marks = new Guid[tags.Length];
         for (int i = 0; i < tags.Length; i++)
-            (tags[i], marks[i]) = (page.ReadString(), new Guid(page.ReadBytes(MarkLength)));
+            (tags[i], marks[i]) = (KeyOf(page.ReadString()), new Guid(page.ReadBytes(MarkLength)));
         GridValue<Guid>[] now = await _tags.GetManyAsync(tags, cancellationToken: cancellationToken).ConfigureAwait(false);
         if (!marks.SequenceEqual(now.Select(static tag => tag.OrElse(Guid.Empty))))
             return null;

@@ -26,7 +26,7 @@ public sealed record GridRateLimiterOptions
 
     /// <summary>
     /// Gets whether an acquisition succeeds when the grid is unavailable, is overloaded or times out. By default, it throws the
-    /// <see cref="Client.GridException"/>.
+    /// <see cref="Client.GridException"/>. Once a request has timed out, acquisitions wait at most 250 ms until the shard responds again.
     /// </summary>
     public bool AllowWhenUnavailable { get; init; }
 

@@ -47,6 +47,10 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     public static bool CanCache([NotNullWhen(true)] string? key) =>
         CanStore(key) && !string.IsNullOrWhiteSpace(key) && !key.AsSpan().ContainsAnyInRange('\0', '\u001f');
 
+    /// <summary>Returns the name under which a tag is stored, which is a hash if the tag does not fit in a key.</summary>
+    public static string StoredTag(string tag) =>
+        Encoding.UTF8.GetByteCount(tag) < GridLimits.KeyBytesMax ? tag : $"\0sha256:{Convert.ToHexStringLower(StoredNames.Hash(tag))}";
+
     /// <summary>Returns the lock whose holder runs the factory for a key.</summary>
     public GridLock LockOf(string key) => grid.GetLock($"hybrid-cache/{options.Keyspace}/{key}");
 

@@ -125,7 +125,9 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
 
     public override async ValueTask RemoveByTagAsync(string tag, CancellationToken cancellationToken = default)
     {
-        ArgumentException.ThrowIfNullOrEmpty(tag);
+        // No entry has an empty tag, and .NET's cache ignores one too.
+        if (string.IsNullOrEmpty(tag))
+            return;
         if (tag == AllEntries)
         {
             // This also deletes the marks of all tags.
@@ -134,6 +136,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
             return;
         }
 
+        tag = CacheKeyspace.StoredTag(tag);
         await _grid.RemoveTagAsync(tag, cancellationToken).ConfigureAwait(false);
         _tags.OnChanged(tag, ulong.MaxValue);
         _loads.Clear();
@@ -162,7 +165,8 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         foreach (string tag in tags ?? [])
         {
             ArgumentException.ThrowIfNullOrEmpty(tag, nameof(tags));
-            marks.Add(new TagMark(tag, await MarkAsync(tag, adds: true, token).ConfigureAwait(false)));
+            string stored = CacheKeyspace.StoredTag(tag);
+            marks.Add(new TagMark(stored, await MarkAsync(stored, adds: true, token).ConfigureAwait(false)));
         }
 
         return [.. marks];

@@ -1,6 +1,9 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
 using Grid.Client;
+using Grid.Client.Topics;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.Logging;
@@ -78,7 +81,7 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
 
     public override Task SendGroupsAsync(
         IReadOnlyList<string> groupNames, string methodName, object?[] args, CancellationToken cancellationToken = default) =>
-        SendAsync(groupNames.Select(GroupTopic), methodName, args, [], cancellationToken);
+        SendAsync(groupNames.Where(static name => name is not null).Select(GroupTopic), methodName, args, [], cancellationToken);
 
     public override Task SendGroupExceptAsync(
         string groupName, string methodName, object?[] args, IReadOnlyList<string> excludedConnectionIds, CancellationToken cancellationToken = default) =>
@@ -101,12 +104,20 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
         using PendingResults.Pending pending = _pending.Add(NewId(), connectionId, typeof(T));
         InvocationMessage invocation = new(pending.Id, methodName, args);
         CompletionMessage? completion;
-        if (_connections[connectionId] is { } local)
-            completion = await InvokeAsync(local, pending, new SerializedHubMessage(invocation), cancellationToken);
-        else if (await RequestAsync(pending, new(BackplaneMessageKind.Invoke) { Encodings = Encode(invocation) }, cancellationToken))
-            completion = await pending.Task.WaitAsync(cancellationToken);
-        else
-            throw new IOException($"Connection '{connectionId}' does not exist.");
+        try
+        {
+            if (_connections[connectionId] is { } local)
+                completion = await InvokeAsync(local, pending, new SerializedHubMessage(invocation), cancellationToken);
+            else if (await RequestAsync(pending, new(BackplaneMessageKind.Invoke) { Encodings = Encode(invocation) }, cancellationToken))
+                completion = await pending.Task.WaitAsync(cancellationToken);
+            else
+                throw new IOException($"Connection '{connectionId}' does not exist.");
+        }
+        catch (OperationCanceledException canceled) when (cancellationToken.IsCancellationRequested)
+        {
+            // The lifetime managers of ASP.NET Core report a cancellation like this.
+            throw new HubException("Invocation canceled by the server.", canceled);
+        }
 
         if (completion is null)
             throw new IOException($"Connection '{connectionId}' disconnected.");
@@ -132,21 +143,31 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
 
     private string AllTopic => $"{_prefix}all";
 
-    private string ConnectionTopic(string connection) => $"{_prefix}connection:{connection}";
+    private string ConnectionTopic(string connection) => TopicOf("connection", connection);
 
-    private string GroupTopic(string group) => $"{_prefix}group:{group}";
+    private string GroupTopic(string group) => TopicOf("group", group ?? throw new ArgumentNullException(nameof(group)));
 
-    private string UserTopic(string user) => $"{_prefix}user:{user}";
+    private string UserTopic(string user) => TopicOf("user", user);
 
-    private string ServerTopic(string server) => $"{_prefix}server:{server}";
+    private string ServerTopic(string server) => TopicOf("server", server);
+
+    /// <summary>Returns the topic for a name, or for its hash if the topic would be too long.</summary>
+    private string TopicOf(string kind, string name) =>
+        $"{_prefix}{kind}:{name}" is var topic && Encoding.UTF8.GetByteCount(topic) <= TopicLimits.MaxNameBytes
+            ? topic
+            : $"{_prefix}{kind}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}";
 
     private static string NewId() => Guid.NewGuid().ToString("N");
 
     private SerializedMessage[] Encode(HubMessage message) =>
         [.. _protocols.Select(protocol => new SerializedMessage(protocol.Name, protocol.GetMessageBytes(message)))];
 
-    private Task<int> PublishAsync(string topic, byte[] message, CancellationToken cancellation) =>
-        _grid.GetTopic<byte[]>(topic).PublishAsync(message, cancellation).AsTask();
+    /// <returns>The number of servers that received the message. A subscriber to a pattern, such as a monitoring tool, is not one.</returns>
+    private Task<int> PublishAsync(string name, byte[] message, CancellationToken cancellation) => _grid.GetTopic<byte[]>(name) switch
+    {
+        Topic<byte[]> own => own.PublishAsync(message, countsPatterns: false, cancellation).AsTask(),
+        var decorated => decorated.PublishAsync(message, cancellation).AsTask(),
+    };
 
     private Task<int[]> SendAsync(IEnumerable<string> topics, string method, object?[] arguments, IReadOnlyList<string> excluded, CancellationToken cancellation)
     {

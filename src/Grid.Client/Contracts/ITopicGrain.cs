@@ -40,12 +40,14 @@ internal enum TopicRequestKind
 /// <param name="Subscription">The ID that the client chose for the subscription; 0 for a publish.</param>
 /// <param name="Name">The channel or pattern.</param>
 /// <param name="Payload">The message to publish, or empty.</param>
+/// <param name="OmitsPatterns">Whether the result of a publish leaves out the subscriptions to patterns.</param>
 [GenerateSerializer, Immutable, Alias("Grid.TopicRequest")]
 internal readonly record struct TopicRequest(
     [property: Id(0)] TopicRequestKind Kind,
     [property: Id(1)] long Subscription,
     [property: Id(2)] byte[] Name,
-    [property: Id(3)] byte[] Payload);
+    [property: Id(3)] byte[] Payload,
+    [property: Id(4)] bool OmitsPatterns = false);
 
 /// <summary>The number of subscribers that a message was sent to, or the reason why a request was rejected.</summary>
 [GenerateSerializer, Immutable, Alias("Grid.TopicResult")]

@@ -5,9 +5,12 @@ namespace Grid.Client.Topics;
 internal interface ITopicBus : IDisposable
 {
     /// <summary>Publishes a message. Its order is fixed when the method returns, so a caller need not await one call before the next.</summary>
+    /// <param name="channel">The channel.</param>
+    /// <param name="payload">The message.</param>
+    /// <param name="countsPatterns">Whether the result includes subscriptions to patterns. Silos of version 0.2.0 always include them.</param>
     /// <returns>The number of matching subscriptions in the cluster.</returns>
     /// <exception cref="ArgumentException">The channel or the payload is over its limit.</exception>
-    ValueTask<int> PublishAsync(byte[] channel, byte[] payload);
+    ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true);
 
     /// <summary>
     /// Adds a subscription, unless the subscriber already has it. Messages can arrive before the task completes. Once it has, the

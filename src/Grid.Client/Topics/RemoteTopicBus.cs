@@ -30,7 +30,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
     private bool _isSending;
     private bool _isDisposed;
 
-    public ValueTask<int> PublishAsync(byte[] channel, byte[] payload)
+    public ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true)
     {
         TopicLimits.Check(channel, payload);
         lock (_lock)
@@ -39,7 +39,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
             return _queuedBytes > MaxQueuedBytes
                 ? ValueTask.FromException<int>(new GridOverloadedException(
                     "More than 128 MiB of messages are waiting to be published. Await earlier calls before publishing more."))
-                : new(Enqueue(new TopicRequest(TopicRequestKind.Publish, 0, channel, payload)));
+                : new(Enqueue(new TopicRequest(TopicRequestKind.Publish, 0, channel, payload, !countsPatterns)));
         }
     }
 

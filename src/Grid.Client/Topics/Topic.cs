@@ -23,11 +23,15 @@ internal sealed class Topic<T> : ITopic<T>
 
     public string Name { get; }
 
-    public ValueTask<int> PublishAsync(T message, CancellationToken cancellationToken)
+    public ValueTask<int> PublishAsync(T message, CancellationToken cancellationToken) =>
+        PublishAsync(message, countsPatterns: true, cancellationToken);
+
+    /// <summary>Publishes a message, and counts the subscriptions to patterns among its receivers only on request.</summary>
+    public ValueTask<int> PublishAsync(T message, bool countsPatterns, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
             return ValueTask.FromCanceled<int>(cancellationToken);
-        ValueTask<int> published = _bus.PublishAsync(_name, Serialize(message));
+        ValueTask<int> published = _bus.PublishAsync(_name, Serialize(message), countsPatterns);
         return published.IsCompleted || !cancellationToken.CanBeCanceled ? published : new(published.AsTask().WaitAsync(cancellationToken));
     }
 

@@ -35,17 +35,17 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : ITop
     private IReadOnlyList<string>? _silos;
     private bool _isDisposed;
 
-    public ValueTask<int> PublishAsync(byte[] channel, byte[] payload)
+    public ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true)
     {
         TopicLimits.Check(channel, payload);
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, typeof(IGrid));
             if (!Start().IsCompleted)
-                return new(Hold(channel, payload));
+                return new(Hold(channel, payload, countsPatterns));
         }
 
-        return Publish(channel, payload);
+        return Publish(channel, payload, countsPatterns);
     }
 
     public Task SubscribeAsync(TopicFilter filter, ITopicSubscriber subscriber)
@@ -154,9 +154,9 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : ITop
         return _ready;
     }
 
-    private Task<int> Hold(byte[] channel, byte[] payload)
+    private Task<int> Hold(byte[] channel, byte[] payload, bool countsPatterns)
     {
-        Task<Task<int>> held = Start().ContinueWith(_ => Publish(channel, payload).AsTask(), TaskScheduler.Default);
+        Task<Task<int>> held = Start().ContinueWith(_ => Publish(channel, payload, countsPatterns).AsTask(), TaskScheduler.Default);
         _ready = held;
         return held.Unwrap();
     }
@@ -171,7 +171,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : ITop
             return query();
     }
 
-    private ValueTask<int> Publish(byte[] channel, byte[] payload)
+    private ValueTask<int> Publish(byte[] channel, byte[] payload, bool countsPatterns)
     {
         TopicEntry message = new(TopicEntryKind.Message, channel, payload);
         (TopicFilter Filter, ITopicSubscriber[] Subscribers) first = (default, []);
@@ -183,7 +183,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : ITop
             _targets.Clear();
             foreach (TopicRoute route in _routes.Match(channel))
             {
-                receivers += route.Count;
+                receivers += countsPatterns || !route.Filter.IsPattern ? route.Count : 0;
                 if (first.Subscribers.Length == 0)
                     first = (route.Filter, route.Local);
                 else

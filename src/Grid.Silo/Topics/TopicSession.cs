@@ -50,7 +50,7 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
                 case TopicRequestKind.Publish:
                     return Check(filter, GridRights.Write) is { } denied
                         ? new TopicResult(0, denied)
-                        : new TopicResult(await bus.PublishAsync(request.Name, request.Payload));
+                        : new TopicResult(await bus.PublishAsync(request.Name, request.Payload, !request.OmitsPatterns));
                 case TopicRequestKind.Subscribe or TopicRequestKind.SubscribePattern:
                     await SubscribeAsync(request.Subscription, filter);
                     return default;

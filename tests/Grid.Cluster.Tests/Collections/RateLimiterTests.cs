@@ -97,6 +97,31 @@ public sealed class RateLimiterTests : InProcessTest
     }
 
     [Fact]
+    public async Task Any_text_is_a_partition_of_its_own()
+    {
+        GridRateLimiterOptions options = GridRateLimiterOptions.FixedWindow(1, Hour);
+        await using PartitionedRateLimiter<string?> limiter =
+            PartitionedRateLimiter.Create<string?, string>(key => GridRateLimiter.GetPartition(Keys, key, options));
+        string?[] keys = [null, "", "null", "\ud800", "\ud801", "\ufffd", new('k', 70_000), new('k', 70_001), new('é', 40_000)];
+        foreach (string? key in keys)
+            Assert.Equal((true, false), ((await limiter.AcquireAsync(key)).IsAcquired, (await new GridRateLimiter(Keys, key, options).AcquireAsync()).IsAcquired));
+    }
+
+    [Fact]
+    public async Task Disposal_fails_a_waiting_acquisition_and_cancellation_throws()
+    {
+        GridRateLimiter limiter = new(Keys, "limit", GridRateLimiterOptions.FixedWindow(1, Hour) with { MaxWait = 2 * Hour });
+        using CancellationTokenSource cancel = new();
+        await limiter.AcquireAsync();
+        ValueTask<RateLimitLease> waiting = limiter.AcquireAsync();
+        Task canceled = limiter.AcquireAsync(1, cancel.Token).AsTask();
+        await cancel.CancelAsync();
+        Assert.Equal(cancel.Token, (await Assert.ThrowsAnyAsync<OperationCanceledException>(() => canceled)).CancellationToken);
+        await limiter.DisposeAsync();
+        Assert.False((await waiting.AsTask().WaitAsync(Until.Limit)).IsAcquired);
+    }
+
+    [Fact]
     public void Options_are_validated()
     {
         Assert.Throws<ArgumentOutOfRangeException>(static () => GridRateLimiterOptions.FixedWindow(0, Hour));

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Threading.Channels;
 using Grid.Caching;
+using Grid.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http.Connections;
@@ -17,8 +18,12 @@ internal static class SignalRScenarios
     public static Task RedisAsync(LibraryRun run) =>
         RunAsync(run, (signalR, _) => signalR.AddStackExchangeRedis(options => options.Configuration = run.Options()));
 
-    public static Task GridAsync(LibraryRun run) =>
-        RunAsync(run, (signalR, server) => signalR.AddGridBackplane().Services.AddSingleton(run.Grids[server]));
+    public static async Task GridAsync(LibraryRun run)
+    {
+        // A subscriber to a pattern must not count as the server of a connection.
+        await using ITopicSubscription<byte[]> monitor = await run.Grids[0].GetTopic<byte[]>("*:connection:*").SubscribePatternAsync();
+        await RunAsync(run, (signalR, server) => signalR.AddGridBackplane().Services.AddSingleton(run.Grids[server]));
+    }
 
     private static async Task RunAsync(LibraryRun run, Action<ISignalRServerBuilder, int> addBackplane)
     {
