@@ -1,16 +1,15 @@
-using System.Collections.Concurrent;
 using System.IO.Hashing;
 using System.Text;
 using Grid.Commands.Transactions;
+using Grid.Silo.Scripting.Compiler;
 using Grid.Silo.Scripting.Runtime;
-using Lua.Runtime;
 
 namespace Grid.Silo.Scripting;
 
 /// <summary>A script's bytecode, and whether its header forbids writes.</summary>
 internal sealed record CompiledScript(Prototype Code, bool IsReadOnly);
 
-/// <summary>Compiles scripts and keeps them by their text. A full cache is emptied, so the scripts in use are compiled once more.</summary>
+/// <summary>Compiles scripts, and keeps the recently used ones by their text.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ScriptCache
 {
@@ -19,9 +18,7 @@ internal sealed class ScriptCache
     private const int MaxSourceBytes = 8 << 20;
     private static readonly string[] Flags = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
-    private readonly Lock _lock = new();
-    private readonly ConcurrentDictionary<ulong, (byte[] Source, CompiledScript Script)> _scripts = [];
-    private long _bytes;
+    private readonly RecentScripts<ulong, (byte[] Source, CompiledScript Script)> _scripts = new(MaxScripts, MaxSourceBytes);
 
     public int Count => _scripts.Count;
 
@@ -31,21 +28,10 @@ internal sealed class ScriptCache
         if (source.Length > ScriptCompiler.MaxLength)
             throw new CommandException($"ERR a script can have at most {ScriptCompiler.MaxLength >> 10} KiB; pass data as arguments");
         ulong hash = XxHash3.HashToUInt64(source);
-        if (_scripts.TryGetValue(hash, out (byte[] Source, CompiledScript Script) known) && source.SequenceEqual(known.Source))
+        if (_scripts.TryGet(hash, out (byte[] Source, CompiledScript Script) known) && source.SequenceEqual(known.Source))
             return known.Script;
         CompiledScript script = Compile(source);
-        lock (_lock)
-        {
-            if (_scripts.Count >= MaxScripts || _bytes + source.Length > MaxSourceBytes)
-            {
-                _scripts.Clear();
-                _bytes = 0;
-            }
-
-            _scripts[hash] = (source.ToArray(), script);
-            _bytes += source.Length;
-        }
-
+        _scripts.Add(hash, (source.ToArray(), script), source.Length);
         return script;
     }
 
@@ -60,7 +46,7 @@ internal sealed class ScriptCache
             text = text[end..];
         }
 
-        return ScriptCompiler.TryCompile(text, out string error) is { } code
+        return ScriptCompiler.TryCompile(text, ScriptCompiler.ChunkName, out string error) is { } code
             ? new CompiledScript(code, isReadOnly)
             : throw new CommandException($"ERR Error compiling script (new function): {LuaValues.ToUnicode(error)}");
     }

@@ -16,16 +16,11 @@ internal sealed class ScriptCommands : ICommandProvider
 
     private readonly Lazy<ScriptEngine> _engine;
 
-    public ScriptCommands(ILogger<ScriptCommands> logger)
-        : this(logger, TimeProvider.System)
-    {
-    }
-
     /// <param name="logger">Receives the messages of scripts.</param>
     /// <param name="time">The clock for the time limit.</param>
-    /// <param name="checkInterval">The number of instructions between two checks of the limits.</param>
-    internal ScriptCommands(ILogger logger, TimeProvider time, int checkInterval = 256) =>
-        _engine = new(() => new ScriptEngine(logger, time, checkInterval, Topics));
+    /// <param name="options">Returns the current settings.</param>
+    public ScriptCommands(ILogger logger, TimeProvider time, Func<GridOptions> options) =>
+        _engine = new(() => new ScriptEngine(logger, time, options, Topics));
 
     /// <summary>The topics that scripts publish to, or null if they cannot publish.</summary>
     public ScriptTopics? Topics { get; init; }
@@ -37,7 +32,13 @@ internal sealed class ScriptCommands : ICommandProvider
     {
         services.AddSingleton<ScriptTopics>();
         services.AddSingleton(static sp =>
-            new ScriptCommands(sp.GetRequiredService<ILogger<ScriptCommands>>()) { Topics = sp.GetRequiredService<ScriptTopics>() });
+        {
+            GridSettings settings = sp.GetRequiredService<GridSettings>();
+            return new ScriptCommands(sp.GetRequiredService<ILogger<ScriptCommands>>(), TimeProvider.System, () => settings.Current)
+            {
+                Topics = sp.GetRequiredService<ScriptTopics>(),
+            };
+        });
         services.AddSingleton<ICommandProvider>(static sp => sp.GetRequiredService<ScriptCommands>());
     }
 

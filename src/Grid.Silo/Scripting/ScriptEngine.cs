@@ -1,21 +1,21 @@
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Silo.Scripting.Compiler;
 using Grid.Silo.Scripting.Libraries;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Scripting;
 
 /// <summary>Runs scripts, each in the sandbox of the calling thread.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class ScriptEngine(ILogger logger, TimeProvider time, int checkInterval, ScriptTopics? topics)
+internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<GridOptions> options, ScriptTopics? topics)
 {
     private const int MaxErrorLength = 8192;
 
     [ThreadStatic]
-    private static Sandbox? _idle;
+    private static Sandbox? _sandbox;
 
     private readonly ScriptCache _scripts = new();
 
@@ -31,36 +31,26 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, int checkI
     /// <exception cref="CommandException">The script failed.</exception>
     public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite)
     {
-        CompiledScript script = _scripts.Get(source);
-        Sandbox sandbox = _idle ?? CreateSandbox();
-        _idle = null;
-        using ScriptCall call = new(context, canWrite && !script.IsReadOnly, topics, logger);
-        sandbox.Begin(call, time, checkInterval);
-        bool isIntact = false;
+        Sandbox sandbox = _sandbox ??= CreateSandbox();
+        using ScriptCall call = new(context, topics, logger);
+        sandbox.Begin(call, options(), time);
         try
         {
-            sandbox.SetGlobal("KEYS", ToTable(arguments, 0, keys));
-            sandbox.SetGlobal("ARGV", ToTable(arguments, keys, arguments.Count - keys));
-            LuaValue result = sandbox.Call(sandbox.Load(script.Code));
+            CompiledScript script = _scripts.Get(source);
+            call.CanWrite = canWrite && !script.IsReadOnly;
+            LuaValue result = sandbox.Execute(script.Code, ToTable(arguments, 0, keys), ToTable(arguments, keys, arguments.Count - keys));
             ScriptMessages.Write(context.Reply, call.Messages);
             ScriptReplies.Write(context.Reply, result, call.IsResp3);
-            isIntact = true;
         }
-        catch (Exception failure) when (ScriptError.From(failure) is { } error)
+        catch (ScriptError error)
         {
-            isIntact = true;
             string text = RedisLibrary.ErrorTextOf(error.Value) ?? $"ERR {LuaValues.TryText(error.Value) ?? "unknown error"}";
             text = LuaValues.ToUnicode(text.AsSpan(0, Math.Min(text.Length, MaxErrorLength)));
             throw new CommandException($"{text} script: on @{ScriptCompiler.ChunkName}:{error.Line}.");
         }
-        catch (LuaRuntimeException wrapper) when (wrapper.InnerException is { } fatal)
-        {
-            throw fatal;
-        }
         finally
         {
-            // A limit can interrupt the interpreter at a point from which it cannot be reused.
-            _idle = sandbox.End() && isIntact ? sandbox : null;
+            sandbox.End();
         }
     }
 
@@ -81,7 +71,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, int checkI
 
     private static LuaTable ToTable(CommandArguments arguments, int start, int count)
     {
-        LuaTable table = LuaValues.NewArray(count);
+        LuaTable table = new(count);
         for (int i = 0; i < count; i++)
             table[i + 1] = LuaValues.FromBytes(arguments[start + i]);
         return table;

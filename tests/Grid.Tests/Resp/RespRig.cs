@@ -37,7 +37,7 @@ internal sealed class RespRig : IRespData, IDisposable
     public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30)
     {
         AuditLog audit = new(NullLoggerFactory.Instance);
-        ScriptCommands scripts = new(NullLogger<ScriptCommands>.Instance);
+        ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions());
         SiloFormat format = new(copiesFolder: null);
         format.Adopt(FormatLevels.Commands);
         SiloCommands commands = new([scripts], _callers, audit, format);

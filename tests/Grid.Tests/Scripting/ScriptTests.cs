@@ -1,6 +1,8 @@
 using System.Text;
 using Grid.Commands;
 using Grid.Formats.Commands;
+using Grid.Silo;
+using Grid.Silo.Resp.Sessions;
 using Grid.Silo.Scripting;
 using Grid.Silo.Scripting.Runtime;
 using Grid.Silo.Security;
@@ -19,8 +21,14 @@ public sealed class ScriptTests : IDisposable
     private readonly CommandRig _rig = new() { IsResp3 = false };
     private readonly SteppingClock _clock = new();
     private readonly TopicHub _hub = new(network: null, TimeProvider.System);
+    private readonly GridOptions _options = new() { MaxScriptMs = 500, MaxScriptBytes = 256 << 20 };
 
-    public ScriptTests() => Use(checkInterval: 256);
+    public ScriptTests()
+    {
+        ScriptTopics topics = new(_hub, new Callers(), new AuditLog(NullLoggerFactory.Instance));
+        CommandTable table = CommandTable.Standard.With(new ScriptCommands(NullLogger.Instance, _clock, () => _options) { Topics = topics }.Commands);
+        _rig.Host = CommandHost.Default with { Commands = () => table };
+    }
 
     public void Dispose()
     {
@@ -28,13 +36,9 @@ public sealed class ScriptTests : IDisposable
         _hub.Dispose();
     }
 
-    /// <summary>A check between any two instructions must not disturb the interpreter's stack.</summary>
-    [Theory]
-    [InlineData(256)]
-    [InlineData(1)]
-    public void Scripts_reply_as_on_Valkey(int checkInterval)
+    [Fact]
+    public void Scripts_reply_as_on_Valkey()
     {
-        Use(checkInterval);
         string[][] cases = [.. File.ReadLines(Path.Combine(Page.Root, "tests/Grid.Tests/Scripting/scripts.txt")).Where(line => line is [not '#', ..]).Chunk(2)];
         List<string> wrong = [];
         foreach (string[] test in cases)
@@ -57,6 +61,10 @@ public sealed class ScriptTests : IDisposable
     [InlineData("redis.call('flushall')", "-ERR Unknown command called from script: 'FLUSHALL'")]
     [InlineData("local function f() return 1 + f() end f()", "-ERR user_script:1: stack overflow")]
     [InlineData("local function f() table.sort({1, 2}, f) end f()", "-ERR user_script:1: stack overflow")]
+    [InlineData("local t = setmetatable({}, {__index = function(t, k) return t[k] end}) return t.x", "-ERR user_script:1: stack overflow")]
+    [InlineData("local function f() ('a'):gsub('.', f) end f()", "-ERR user_script:1: stack overflow")]
+    [InlineData("local function f(...) return f(1, unpack({}, 1, 1e5), ...) + 1 end f(unpack({}, 1, 1e5))", "-ERR user_script:1: stack overflow")]
+    [InlineData("local t = {} for i = 1, 1e9 do t[i] = i end", "-LIMIT a script can allocate")]
     [InlineData("pcall(string.rep, 'x', 2^30)", "-LIMIT a script can allocate")]
     [InlineData("local s = ('x'):rep(2^20) pcall(function() return s:gsub('.', s) end)", "-LIMIT a script can allocate")]
     [InlineData("local s = 'x' while true do s = s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s end", "-LIMIT a script can allocate")]
@@ -73,6 +81,13 @@ public sealed class ScriptTests : IDisposable
     [InlineData("while true do xpcall(error, function() while true do end end) end")]
     [InlineData("return ('a'):rep(40):match(('a*'):rep(40) .. 'b')")]
     [InlineData("return ('a'):rep(2^17):find(('a'):rep(2^16) .. 'b', 1, true)")]
+    [InlineData("repeat until false")]
+    [InlineData("for i = 1, 1, 0 do end")]
+    [InlineData("for _ in type, 1 do end")]
+    [InlineData("local function f() return f() end f()")]
+    [InlineData("local s, t = ('a'):rep(2^20), {} for i = 1, 100 do t[s] = i end")]
+    [InlineData("local a, b = ('a'):rep(2^20), ('a'):rep(2^20) for i = 1, 100 do local _ = a == b end")]
+    [InlineData("local s = ('x = 1 '):rep(1000) for i = 1, 100 do loadstring(s) end")]
     [InlineData("table.insert({}, -2^31, 1)")]
     [InlineData("local t = {} for i = 1, 16 do t = {t, t, t, t} end return cmsgpack.pack(t)")]
     [InlineData("local t = {} for i = 1, 60 do t = {t, t} end return cjson.encode(t)")]
@@ -84,10 +99,32 @@ public sealed class ScriptTests : IDisposable
     }
 
     [Fact]
+    public void The_limits_follow_the_settings()
+    {
+        const string Script = "for i = 1, 1e5 do end return #('x'):rep(2^20)";
+        _clock.Step = TimeSpan.FromMilliseconds(100);
+        Assert.EndsWith("raise Grid:MaxScriptMs", Eval(Script), StringComparison.Ordinal);
+        _options.MaxScriptMs = 60_000;
+        Assert.Equal("1048576", Eval(Script));
+        _options.MaxScriptBytes = 1 << 20;
+        Assert.EndsWith("raise Grid:MaxScriptBytes", Eval(Script), StringComparison.Ordinal);
+    }
+
+    /// <summary>A compiler that recurses for each link, or revisits the earlier ones, fails or takes minutes.</summary>
+    [Theory]
+    [InlineData("local a if a then ", "elseif a then ", 18_000, "end return 1")]
+    [InlineData("local a return ", "a or ", 50_000, "1")]
+    [InlineData("local a = 1 return 1", "*a", 100_000, "")]
+    [InlineData("local a while true do ", "if a then break end ", 13_000, "return 1 end")]
+    [InlineData("return #{", "1,", 100_000, "} / 1e5")]
+    public void Long_chains_compile(string start, string link, int links, string end) =>
+        Assert.Equal("1", Eval(start + string.Concat(Enumerable.Repeat(link, links)) + end));
+
+    [Fact]
     public void A_pause_of_the_process_does_not_fail_a_short_script()
     {
         _clock.Step = TimeSpan.FromSeconds(10);
-        Assert.Equal("2", Eval("redis.call('incr', 'a') return redis.call('incr', 'a')"));
+        Assert.Equal("2", Eval("redis.call('incr', 'a') for i = 1, 5000 do end return redis.call('incr', 'a')"));
     }
 
     [Theory]
@@ -98,7 +135,9 @@ public sealed class ScriptTests : IDisposable
     [InlineData("getmetatable(_G).__index.leak = 1")]
     [InlineData("select(2, pairs(string)).leak = 1")]
     [InlineData("rawget(_G, 'redis').leak = 1")]
-    [InlineData("local _ENV = 1 local function f() _ENV = {leak=1} end f()")]
+    [InlineData("setmetatable(getmetatable(''), {})")]
+    [InlineData("setmetatable({}, {__newindex = math}).leak = 1")]
+    [InlineData("table.sort(string)")]
     [InlineData("return io")]
     [InlineData("return os.execute('true')")]
     [InlineData("return require, dofile, debug")]
@@ -109,7 +148,7 @@ public sealed class ScriptTests : IDisposable
     public void A_run_leaves_nothing_for_the_next()
     {
         const string Script = "local seen = {KEYS.leak or 0, cjson.encode(1.25), type(redis.call('get', 'a'))} " +
-            "KEYS.leak = 1 cjson.encode_number_precision(1) redis.setresp(3) _ENV = {} return seen";
+            "KEYS.leak = 1 cjson.encode_number_precision(1) redis.setresp(3) return seen";
         Assert.All([Eval(Script), Eval(Script)], reply => Assert.Equal("[0, \"1.25\", \"boolean\"]", reply));
     }
 
@@ -149,20 +188,34 @@ public sealed class ScriptTests : IDisposable
     }
 
     [Fact]
-    public void The_cache_reuses_scripts_and_is_bounded()
+    public void The_cache_keeps_a_script_in_use_and_is_bounded()
     {
         ScriptCache cache = new();
-        Assert.Same(cache.Get("return 1"u8), cache.Get("return 1"u8));
-        for (int i = 0; i < ScriptCache.MaxScripts + 10; i++)
+        CompiledScript busy = cache.Get("return"u8);
+        for (int i = 0; i < 3 * ScriptCache.MaxScripts; i++)
+        {
             cache.Get(Encoding.ASCII.GetBytes($"return {i}"));
+            Assert.Same(busy, cache.Get("return"u8));
+        }
+
         Assert.InRange(cache.Count, 1, ScriptCache.MaxScripts);
     }
 
-    private void Use(int checkInterval)
+    [Fact]
+    public void One_off_scripts_displace_neither_a_loaded_script_nor_one_in_use()
     {
-        ScriptTopics topics = new(_hub, new Callers(), new AuditLog(NullLoggerFactory.Instance));
-        CommandTable table = CommandTable.Standard.With(new ScriptCommands(NullLogger.Instance, _clock, checkInterval) { Topics = topics }.Commands);
-        _rig.Host = CommandHost.Default with { Commands = () => table };
+        LoadedScripts scripts = new();
+        (string idle, string busy, string oneOff) = (scripts.Load("return 'idle'"u8), Remember("return 'busy'"), Remember("return"));
+        for (int i = 0; i < 2 * LoadedScripts.MaxScripts; i++)
+        {
+            Remember($"return {i}");
+            Assert.NotNull(scripts.Find(busy));
+        }
+
+        Assert.NotNull(scripts.Find(idle));
+        Assert.Null(scripts.Find(oneOff));
+
+        string Remember(string script) => scripts.Remember(Encoding.ASCII.GetBytes(script));
     }
 
     private string Eval(string script, params string[] arguments)

@@ -19,7 +19,7 @@ internal static class ScriptLoading
             Handler = (session, arguments, reply) =>
             {
                 checkSyntax(arguments[2]);
-                reply.Bulk(session.Server.Scripts.Add(arguments[2]));
+                reply.Bulk(session.Server.Scripts.Load(arguments[2]));
             },
         },
         new("SCRIPT EXISTS", -3) { Handler = Exist },
@@ -43,7 +43,7 @@ internal static class ScriptLoading
     /// <summary>Loads the script of an EVAL, which clients then call by its hash.</summary>
     public static RespRequest Remember(RespSession session, RespRequest request)
     {
-        session.Server.Scripts.Add(request.Arguments[1]);
+        session.Server.Scripts.Remember(request.Arguments[1]);
         return request;
     }
 

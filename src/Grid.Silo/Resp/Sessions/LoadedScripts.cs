@@ -1,52 +1,44 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using Grid.Silo.Scripting;
+using Grid.Silo.Scripting.Compiler;
 
 namespace Grid.Silo.Resp.Sessions;
 
-/// <summary>The texts of scripts by their SHA-1. When it is full, the oldest script is dropped, and its client loads it again.</summary>
-/// <remarks>Thread-safe.</remarks>
+/// <summary>The texts of scripts by their SHA-1.</summary>
+/// <remarks>
+/// Thread-safe. Scripts that came with EVAL are kept apart, so they never displace those of SCRIPT LOAD, whose clients may be unable to load
+/// them again in the middle of a pipeline or transaction.
+/// </remarks>
 internal sealed class LoadedScripts
 {
-    public const int MaxScripts = 10_000;
-    public const int MaxBytes = 32 << 20;
+    /// <summary>The limits of each of the two kinds.</summary>
+    public const int MaxScripts = 10_000, MaxBytes = 32 << 20;
 
-    /// <summary>The engine rejects longer scripts, so they must not displace others.</summary>
-    private const int MaxScriptBytes = 1 << 20;
+    private readonly RecentScripts<string, byte[]> _loaded = new(MaxScripts, MaxBytes, StringComparer.OrdinalIgnoreCase);
+    private readonly RecentScripts<string, byte[]> _evaluated = new(MaxScripts, MaxBytes, StringComparer.OrdinalIgnoreCase);
 
-    private readonly ConcurrentDictionary<string, byte[]> _scripts = new(StringComparer.OrdinalIgnoreCase);
-    private readonly Queue<string> _order = new();
-    private long _bytes;
+    /// <summary>Adds the script of a SCRIPT LOAD, and returns its SHA-1 in hexadecimal.</summary>
+    public string Load(ReadOnlySpan<byte> script) => Add(_loaded, script);
 
-    /// <summary>Adds a script and returns its SHA-1 in hexadecimal.</summary>
-    [SuppressMessage("Security", "CA5350", Justification = "The Redis protocol names scripts by their SHA-1.")]
-    public string Add(ReadOnlySpan<byte> script)
-    {
-        string sha = Convert.ToHexStringLower(SHA1.HashData(script));
-        if (script.Length > MaxScriptBytes || _scripts.ContainsKey(sha))
-            return sha;
-        lock (_order)
-        {
-            if (!_scripts.TryAdd(sha, script.ToArray()))
-                return sha;
-            _order.Enqueue(sha);
-            _bytes += script.Length;
-            while ((_order.Count > MaxScripts || _bytes > MaxBytes) && _scripts.TryRemove(_order.Dequeue(), out byte[]? oldest))
-                _bytes -= oldest.Length;
-        }
+    /// <summary>Adds the script of an EVAL, and returns its SHA-1.</summary>
+    public string Remember(ReadOnlySpan<byte> script) => Add(_evaluated, script);
 
-        return sha;
-    }
-
-    public byte[]? Find(string sha) => _scripts.GetValueOrDefault(sha);
+    public byte[]? Find(string sha) => _loaded.TryGet(sha, out byte[]? script) || _evaluated.TryGet(sha, out script) ? script : null;
 
     public void Clear()
     {
-        lock (_order)
-        {
-            _scripts.Clear();
-            _order.Clear();
-            _bytes = 0;
-        }
+        _loaded.Clear();
+        _evaluated.Clear();
+    }
+
+    /// <summary>The engine rejects a script that is too long, so it must not displace others.</summary>
+    [SuppressMessage("Security", "CA5350", Justification = "The Redis protocol names scripts by their SHA-1.")]
+    private static string Add(RecentScripts<string, byte[]> scripts, ReadOnlySpan<byte> script)
+    {
+        string sha = Convert.ToHexStringLower(SHA1.HashData(script));
+        if (script.Length <= ScriptCompiler.MaxLength && !scripts.TryGet(sha, out _))
+            scripts.Add(sha, script.ToArray(), script.Length);
+        return sha;
     }
 }

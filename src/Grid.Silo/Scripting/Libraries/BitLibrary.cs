@@ -31,11 +31,7 @@ internal static class BitLibrary
     {
         int result = Bits(a, 0);
         for (int i = 1; i < a.Count; i++)
-        {
-            Sandbox.Current.Budget.Spend();
             result = operation(result, Bits(a, i));
-        }
-
         return a.Return(result);
     };
 

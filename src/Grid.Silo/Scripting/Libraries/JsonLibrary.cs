@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 
@@ -11,7 +10,7 @@ internal static class JsonLibrary
     private const int SafeArrayLength = 10;
 
     /// <summary>The value of <c>cjson.null</c>.</summary>
-    public static LuaValue Null { get; } = LuaValue.FromObject(new object());
+    public static LuaValue Null { get; } = LuaValue.NewUserData();
 
     private static JsonSettings Settings => Sandbox.Current.Run.Json;
 
@@ -34,15 +33,15 @@ internal static class JsonLibrary
     private static int Setting(LuaArguments a, int current, int max) =>
         a.Integer(0, current) is >= 1 and int value && value <= max ? value : throw a.Bad(0, $"expected integer between 1 and {max}");
 
-    private static bool Setting(LuaArguments a, bool current) => a.Has(0) ? a[0].ToBoolean() && a[0] != "off" : current;
+    private static bool Setting(LuaArguments a, bool current) => a.Has(0) ? a[0].IsTrue && a[0].AsString != "off" : current;
 
     private static TextBuilder Write(TextBuilder json, LuaValue value, int depth) => value.Type switch
     {
-        LuaValueType.String => WriteString(json, value.Read<string>()),
-        LuaValueType.Number => json.Append(Format(value.Read<double>())),
-        LuaValueType.Boolean => json.Append(value.ToString()),
-        LuaValueType.Table => WriteTable(json, value.Read<LuaTable>(), depth + 1),
-        LuaValueType.Nil or LuaValueType.LightUserData => json.Append("null"),
+        LuaType.String => WriteString(json, value.AsString!),
+        LuaType.Number => json.Append(Format(value.Number)),
+        LuaType.Boolean => json.Append(value.IsTrue ? "true" : "false"),
+        LuaType.Table => WriteTable(json, value.AsTable!, depth + 1),
+        LuaType.Nil or LuaType.UserData => json.Append("null"),
         _ => throw ScriptError.At($"Cannot serialise {LuaValues.TypeOf(value)}: type not supported"),
     };
 
@@ -62,7 +61,7 @@ internal static class JsonLibrary
         }
 
         int start = json.Append('{').Length;
-        foreach ((LuaValue key, LuaValue value) in table)
+        foreach ((LuaValue key, LuaValue value) in table.Pairs())
         {
             string name = LuaValues.TryText(key)
                 ?? throw ScriptError.At($"Cannot serialise {LuaValues.TypeOf(key)}: table key must be a number or string");
@@ -72,14 +71,13 @@ internal static class JsonLibrary
         return json.Append('}');
     }
 
-    /// <summary>Returns the largest key if all keys are positive integers, and otherwise 0.</summary>
+    /// <summary>Returns the largest key if all keys are positive 32-bit integers, and otherwise 0.</summary>
     private static int ArrayLengthOf(LuaTable table)
     {
         (double max, int count) = (0, 0);
-        Sandbox.Current.Budget.Spend(table.GetArraySpan().Length + table.HashMapCount);
-        foreach ((LuaValue key, _) in table)
+        foreach ((LuaValue key, _) in table.Pairs())
         {
-            if (key.Type != LuaValueType.Number || key.Read<double>() is not (>= 1 and double index) || !double.IsInteger(index))
+            if (!key.IsNumber || key.Number is not (>= 1 and <= int.MaxValue and double index) || !double.IsInteger(index))
                 return 0;
             (max, count) = (Math.Max(max, index), count + 1);
         }

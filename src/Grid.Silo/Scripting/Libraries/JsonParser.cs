@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 
@@ -42,7 +41,7 @@ internal sealed class JsonParser(string json, int maxDepth)
         int length = 0;
         while (length < Rest.Length && (char.IsAsciiLetterOrDigit(Rest[length]) || Rest[length] is '+' or '-' or '.'))
             length++;
-        double number = LuaValues.TryParse(Rest[..length]) ?? throw Expected("value");
+        double number = (Rest is ['.', ..] ? null : LuaValues.TryParse(Rest[..length])) ?? throw Expected("value");
         _position += length;
         return number;
     }
@@ -53,7 +52,7 @@ internal sealed class JsonParser(string json, int maxDepth)
 
     private LuaTable ReadObject(int depth)
     {
-        LuaTable table = new(0, 4);
+        LuaTable table = new();
         if (Accept("}"))
             return table;
         do
@@ -67,7 +66,7 @@ internal sealed class JsonParser(string json, int maxDepth)
 
     private LuaTable ReadArray(int depth)
     {
-        LuaTable table = new(0, 0);
+        LuaTable table = new();
         if (Accept("]"))
             return table;
         int count = 0;

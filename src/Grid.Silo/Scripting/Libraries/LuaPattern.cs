@@ -1,5 +1,4 @@
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 
@@ -31,10 +30,10 @@ internal static class MessagePackLibrary
 
     private static TextBuilder Write(TextBuilder output, LuaValue value, int depth) => value.Type switch
     {
-        LuaValueType.Boolean => Header(output, value.ToBoolean() ? 0xc3 : 0xc2),
-        LuaValueType.Number => WriteNumber(output, value.Read<double>()),
-        LuaValueType.String => WriteString(output, value.Read<string>()),
-        LuaValueType.Table when depth < MaxPackedDepth => WriteTable(output, value.Read<LuaTable>(), depth + 1),
+        LuaType.Boolean => Header(output, value.IsTrue ? 0xc3 : 0xc2),
+        LuaType.Number => WriteNumber(output, value.Number),
+        LuaType.String => WriteString(output, value.AsString!),
+        LuaType.Table when depth < MaxPackedDepth => WriteTable(output, value.AsTable!, depth + 1),
         _ => Header(output, 0xc0),
     };
 
@@ -76,9 +75,8 @@ internal static class MessagePackLibrary
 
     private static TextBuilder WriteTable(TextBuilder output, LuaTable table, int depth)
     {
-        Sandbox.Current.Budget.Spend(table.GetArraySpan().Length + table.HashMapCount);
-        int count = table.Count();
-        bool isArray = Enumerable.Range(1, count).All(index => table.ContainsKey(index));
+        int count = table.Pairs().Count();
+        bool isArray = table.CountLeadingElements() == count;
         (int small, int wide) = isArray ? (0x90, 0xdc) : (0x80, 0xde);
         _ = count < 16 ? Header(output, small | count) : count <= ushort.MaxValue ? Header(output, wide, count, 2) : Header(output, wide + 1, count, 4);
         if (isArray)
@@ -88,7 +86,7 @@ internal static class MessagePackLibrary
             return output;
         }
 
-        foreach ((LuaValue key, LuaValue value) in table)
+        foreach ((LuaValue key, LuaValue value) in table.Pairs())
             Write(Write(output, key, depth), value, depth);
         return output;
     }
@@ -141,11 +139,11 @@ internal static class MessagePackLibrary
 
     private static LuaTable ReadTable(ref ReadOnlySpan<char> rest, ulong count, bool isMap, int depth)
     {
-        LuaTable table = new(0, 0);
+        LuaTable table = new();
         for (ulong index = 1; index <= count; index++)
         {
             LuaValue key = isMap ? Read(ref rest, depth) : index;
-            table[key.Type != LuaValueType.Nil ? key : throw ScriptError.At("table index is nil")] = Read(ref rest, depth);
+            table[key] = Read(ref rest, depth);
         }
 
         return table;

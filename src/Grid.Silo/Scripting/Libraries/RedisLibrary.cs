@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Scripting.Libraries;
@@ -10,6 +10,10 @@ namespace Grid.Silo.Scripting.Libraries;
 /// <summary>The <c>redis</c> library, which is also called <c>server</c>.</summary>
 internal static class RedisLibrary
 {
+    /// <summary>The largest argument that is written without an exponent.</summary>
+    private const double MaxInteger = 1L << 62;
+    private const int StepsPerCommand = 256;
+
     private static readonly (string Name, LogLevel Level)[] LogLevels =
         [("LOG_DEBUG", LogLevel.Trace), ("LOG_VERBOSE", LogLevel.Debug), ("LOG_NOTICE", LogLevel.Information), ("LOG_WARNING", LogLevel.Warning)];
 
@@ -33,17 +37,16 @@ internal static class RedisLibrary
         for (int level = 0; level < LogLevels.Length; level++)
             redis[LogLevels[level].Name] = level;
         (redis["REDIS_VERSION"], redis["REDIS_VERSION_NUM"]) = ("7.2.4", 0x070204);
-        sandbox.SetGlobal("server", sandbox.GetGlobal("redis"));
+        sandbox.Globals["server"] = redis;
     }
 
     /// <summary>Returns the text of an error table, or null for any other value.</summary>
-    public static string? ErrorTextOf(LuaValue value) =>
-        LuaValues.TryTable(value)?["err"] is { Type: LuaValueType.String } text ? text.Read<string>() : null;
+    public static string? ErrorTextOf(LuaValue value) => value.AsTable?["err"].AsString;
 
     [SuppressMessage("Security", "CA5350", Justification = "Scripts ask for SHA-1 by name; Grid protects nothing with it.")]
     private static string Sha1Hex(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA1.HashData(bytes));
 
-    private static bool IsOneString(LuaArguments a) => a is { Count: 1 } && a[0].Type == LuaValueType.String;
+    private static bool IsOneString(LuaArguments a) => a is { Count: 1 } && a[0].Type == LuaType.String;
 
     private static LuaTable Error(string text) => ScriptReplies.Wrap("err", text);
 
@@ -68,18 +71,22 @@ internal static class RedisLibrary
         CommandWriter command = new(run.Command);
         for (int i = 0; i < a.Count; i++)
         {
-            if (a[i].Type == LuaValueType.Number)
-                command.Add(a.Number(i));
-            else if (a[i].Type == LuaValueType.String)
+            if (a[i] is { IsNumber: true, Number: >= -MaxInteger and <= MaxInteger and var number } && double.IsInteger(number))
+                command.Add((long)number);
+            else if (a[i].IsNumber)
+                command.Add(a[i].Number);
+            else if (a[i].Type == LuaType.String)
                 command.Add(LuaValues.ToBytes(a.String(i)));
             else
                 return Error("ERR Command arguments must be strings or integers");
         }
 
         RespWriter reply = new(run.Reply, run.IsResp3);
+        Transaction transaction = run.Context.Transaction;
+        (long steps, long written) = (transaction.RemainingSteps, transaction.WrittenBytes);
         if (ScriptedCommands.Run(run, command.Written, reply) is { } rejection)
             return Error(rejection);
-        budget.Check();
+        budget.Spend(StepsPerCommand + (steps - transaction.RemainingSteps) + (transaction.WrittenBytes - written));
         hasFailed = run.Reply.Span[0] == (byte)RespType.Error;
         RespReader reader = new(run.Reply.Span);
         return ScriptReplies.Read(ref reader, run.IsResp3);

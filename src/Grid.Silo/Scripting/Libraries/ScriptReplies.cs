@@ -1,6 +1,5 @@
 using Grid.Formats.Commands;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 
@@ -10,11 +9,12 @@ internal static class ScriptReplies
     private const int MaxDepth = 128;
 
     /// <summary>Returns a table with one field, which is how Lua holds the RESP types that it lacks.</summary>
-    public static LuaTable Wrap(string field, LuaValue value) => new(0, 1) { [field] = value };
+    public static LuaTable Wrap(string field, LuaValue value) => new(fields: 1) { [field] = value };
 
     /// <summary>Reads the reply of a command.</summary>
     public static LuaValue Read(ref RespReader reader, bool isResp3)
     {
+        Sandbox.Current.Budget.Spend(8);
         RespValue value = reader.Read();
         switch (value.Type)
         {
@@ -34,7 +34,7 @@ internal static class ScriptReplies
                     entries[Read(ref reader, isResp3)] = value.Type == RespType.Map ? Read(ref reader, isResp3) : true;
                 return Wrap(value.Type == RespType.Map ? "map" : "set", entries);
             default:
-                LuaTable elements = LuaValues.NewArray((int)value.Number);
+                LuaTable elements = new((int)value.Number);
                 for (int i = 1; i <= value.Number; i++)
                     elements[i] = Read(ref reader, isResp3);
                 return elements;
@@ -51,20 +51,20 @@ internal static class ScriptReplies
         Sandbox.Current.Budget.Spend(8);
         switch (value.Type)
         {
-            case LuaValueType.String:
-                reply.Bulk(LuaValues.ToBytes(value.Read<string>()));
+            case LuaType.String:
+                reply.Bulk(LuaValues.ToBytes(value.AsString!));
                 break;
-            case LuaValueType.Number:
-                reply.Integer((long)value.Read<double>());
+            case LuaType.Number:
+                reply.Integer((long)value.Number);
                 break;
-            case LuaValueType.Boolean when isResp3 || value.ToBoolean():
-                reply.Integer(value.ToBoolean());
+            case LuaType.Boolean when isResp3 || value.IsTrue:
+                reply.Integer(value.IsTrue);
                 break;
-            case LuaValueType.Table when depth == MaxDepth:
+            case LuaType.Table when depth == MaxDepth:
                 reply.Error("ERR reached lua stack limit");
                 break;
-            case LuaValueType.Table:
-                WriteTable(reply, value.Read<LuaTable>(), isResp3, depth + 1);
+            case LuaType.Table:
+                WriteTable(reply, value.AsTable!, isResp3, depth + 1);
                 break;
             default:
                 reply.Null();
@@ -74,59 +74,49 @@ internal static class ScriptReplies
 
     private static void WriteTable(RespWriter reply, LuaTable table, bool isResp3, int depth)
     {
-        if (table["err"] is { Type: LuaValueType.String } error)
+        if (table["err"] is { Type: LuaType.String } error)
         {
             WriteLine(reply, RespType.Error, error);
         }
-        else if (table["ok"] is { Type: LuaValueType.String } status)
+        else if (table["ok"] is { Type: LuaType.String } status)
         {
             WriteLine(reply, RespType.Status, status);
         }
-        else if (table["double"] is { Type: LuaValueType.Number } number)
+        else if (table["double"] is { Type: LuaType.Number } number)
         {
-            reply.Double(number.Read<double>());
+            reply.Double(number.Number);
         }
-        else if ((LuaValues.TryTable(table["verbatim_string"])?["string"] ?? table["big_number"]) is { Type: LuaValueType.String } text)
+        else if ((table["verbatim_string"].AsTable?["string"] ?? table["big_number"]) is { Type: LuaType.String } text)
         {
             Write(reply, text, isResp3);
         }
-        else if (LuaValues.TryTable(table["map"]) is { } map)
+        else if (table["map"].AsTable is { } map)
         {
-            reply.Map(Count(map));
-            foreach ((LuaValue key, LuaValue value) in map)
+            reply.Map(map.Pairs().Count());
+            foreach ((LuaValue key, LuaValue value) in map.Pairs())
             {
                 Write(reply, key, isResp3, depth);
                 Write(reply, value, isResp3, depth);
             }
         }
-        else if (LuaValues.TryTable(table["set"]) is { } set)
+        else if (table["set"].AsTable is { } set)
         {
-            reply.Set(Count(set));
-            foreach ((LuaValue key, _) in set)
+            reply.Set(set.Pairs().Count());
+            foreach ((LuaValue key, _) in set.Pairs())
                 Write(reply, key, isResp3, depth);
         }
         else
         {
-            // An array ends at its first nil.
-            int length = 0;
-            while (table.ContainsKey(length + 1))
-                length++;
-            Sandbox.Current.Budget.Spend(length);
+            int length = table.CountLeadingElements();
             reply.Array(length);
             for (int i = 1; i <= length; i++)
                 Write(reply, table[i], isResp3, depth);
         }
     }
 
-    private static int Count(LuaTable table)
-    {
-        Sandbox.Current.Budget.Spend(table.GetArraySpan().Length + table.HashMapCount);
-        return table.Count();
-    }
-
     private static void WriteLine(RespWriter reply, RespType type, LuaValue text)
     {
-        Span<byte> line = LuaValues.ToBytes(text.Read<string>());
+        Span<byte> line = LuaValues.ToBytes(text.AsString!);
         line.Replace((byte)'\r', (byte)' ');
         line.Replace((byte)'\n', (byte)' ');
         reply.Raw([(byte)type]);

@@ -71,15 +71,17 @@ internal static class StringFormat
             'q' => ("", Quote(a.String(index))),
             'd' or 'i' => Signed(((long)a.Number(index)).ToString(CultureInfo.InvariantCulture), specifier),
             'u' => ("", Unsigned(a, index).ToString(CultureInfo.InvariantCulture)),
-            'o' => (specifier.Has('#') ? "0" : "", System.Convert.ToString((long)Unsigned(a, index), 8)),
-            'x' or 'X' => (specifier.Has('#') ? "0x" : "", Unsigned(a, index).ToString("x", CultureInfo.InvariantCulture)),
+            'o' => (specifier.Has('#') && Unsigned(a, index) != 0 ? "0" : "", System.Convert.ToString((long)Unsigned(a, index), 8)),
+            'x' or 'X' => (specifier.Has('#') && Unsigned(a, index) != 0 ? "0x" : "", Unsigned(a, index).ToString("x", CultureInfo.InvariantCulture)),
             'e' or 'E' => Signed(FloatFormat.Scientific(a.Number(index), precision), specifier),
             'f' => Signed(FloatFormat.Fixed(a.Number(index), precision), specifier),
-            'g' or 'G' => Signed(FloatFormat.General(a.Number(index), precision), specifier),
+            'g' or 'G' => Signed(FloatFormat.General(a.Number(index), precision, keepsZeros: specifier.Has('#')), specifier),
             _ => throw ScriptError.At($"invalid option '%{specifier.Conversion}' to 'format'"),
         };
         if (specifier.IsInteger)
-            body = body.PadLeft(specifier.Precision ?? 0, '0');
+            body = specifier.Precision == 0 && body == "0" ? "" : body.PadLeft(specifier.Precision ?? 0, '0');
+        else if (specifier.Has('#') && specifier.IsFloat && char.IsAsciiDigit(body[0]) && !body.Contains('.', StringComparison.Ordinal))
+            body = body.Insert(body.IndexOf('e', StringComparison.Ordinal) is >= 0 and int exponent ? exponent : body.Length, ".");
         return char.IsAsciiLetterUpper(specifier.Conversion) ? (prefix.ToUpperInvariant(), body.ToUpperInvariant()) : (prefix, body);
     }
 
@@ -119,6 +121,8 @@ internal static class StringFormat
     private readonly record struct Specifier(string Flags, int Width, int? Precision, char Conversion)
     {
         public bool IsInteger => Conversion is 'd' or 'i' or 'u' or 'o' or 'x' or 'X';
+
+        public bool IsFloat => Conversion is 'e' or 'E' or 'f' or 'g' or 'G';
 
         public bool Has(char flag) => Flags.Contains(flag, StringComparison.Ordinal);
     }

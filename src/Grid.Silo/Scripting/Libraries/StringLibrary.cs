@@ -1,6 +1,5 @@
 using System.Buffers;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 
@@ -9,14 +8,15 @@ internal static class StringLibrary
 {
     private static readonly SearchValues<char> Special = SearchValues.Create("^$*+?.([%-");
 
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary(
-        "string",
-        new()
+    public static void AddTo(Sandbox sandbox)
+    {
+        LuaTable library = sandbox.AddLibrary("string", new()
         {
             ["byte"] = Bytes,
             ["char"] = Characters,
             ["find"] = Find,
             ["format"] = StringFormat.Format,
+            ["gfind"] = MatchAll,
             ["gmatch"] = MatchAll,
             ["gsub"] = Substitute,
             ["len"] = static a => a.Return(a.String(0).Length),
@@ -26,8 +26,9 @@ internal static class StringLibrary
             ["reverse"] = Map(static (text, i) => text[^(i + 1)]),
             ["sub"] = Substring,
             ["upper"] = Map(static (text, i) => char.IsAsciiLetterLower(text[i]) ? (char)(text[i] ^ 0x20) : text[i]),
-        },
-        sandbox.StringMethods);
+        });
+        sandbox.StringMetatable["__index"] = library;
+    }
 
     /// <summary>Returns the characters between two positions that count from 1, or from the end if they are negative.</summary>
     private static ReadOnlySpan<char> Slice(string text, long first, long last)
@@ -50,11 +51,11 @@ internal static class StringLibrary
     {
         int first = a.Integer(1, fallback: 1);
         ReadOnlySpan<char> part = Slice(a.String(0), first, a.Integer(2, fallback: first));
-        LuaValue[] codes = new LuaValue[part.Length <= BaseLibrary.MaxResults ? part.Length : throw ScriptError.At("string slice too long")];
+        Span<LuaValue> codes = a.Results(part.Length <= BaseLibrary.MaxResults ? part.Length : throw ScriptError.At("string slice too long"));
         Sandbox.Current.Budget.Spend(codes.Length);
         for (int i = 0; i < codes.Length; i++)
             codes[i] = (int)part[i];
-        return a.Return(codes);
+        return codes.Length;
     }
 
     private static int Characters(LuaArguments a)
@@ -96,7 +97,8 @@ internal static class StringLibrary
     private static int Find(LuaArguments a)
     {
         (string text, string wanted) = (a.String(0), a.String(1));
-        if (a[3].ToBoolean() || !wanted.AsSpan().ContainsAny(Special))
+        ScriptBudget.SpendOnText(wanted.Length);
+        if (a[3].IsTrue || !wanted.AsSpan().ContainsAny(Special))
             return IndexOf(text, wanted, StartOf(a, text)) is >= 0 and int at ? a.Return(at + 1, at + wanted.Length) : a.Return(LuaValue.Nil);
         LuaPattern pattern = new(text, wanted);
         return pattern.Find(StartOf(a, text))
@@ -131,7 +133,7 @@ internal static class StringLibrary
     {
         LuaPattern pattern = new(a.String(0), a.String(1), canAnchor: false);
         int next = 0;
-        return a.Return(LuaArguments.Define("gmatch", call =>
+        return a.Return(new NativeFunction("gmatch", call =>
         {
             if (!pattern.Find(next))
                 return call.Return();
@@ -145,7 +147,7 @@ internal static class StringLibrary
         (string text, LuaValue replacement, int max) = (a.String(0), a[2], a.Integer(3, fallback: int.MaxValue));
         LuaPattern pattern = new(text, a.String(1));
         string? template = LuaValues.TryText(replacement);
-        if (template is null && replacement.Type is not (LuaValueType.Function or LuaValueType.Table))
+        if (template is null && replacement.Type is not (LuaType.Function or LuaType.Table))
             throw a.Bad(2, "string/function/table expected");
         TextBuilder result = new();
         (int copied, int count) = (0, 0);
@@ -179,7 +181,9 @@ internal static class StringLibrary
     /// <summary>Returns the replacement from a function or table, or null to keep the match.</summary>
     private static string? Lookup(LuaValue replacement, LuaPattern pattern)
     {
-        LuaValue value = LuaValues.TryTable(replacement) is { } table ? table[pattern.Capture(0)] : Sandbox.Current.Call(replacement, pattern.Captures());
-        return value.ToBoolean() ? LuaValues.TryText(value) ?? throw ScriptError.At($"invalid replacement value (a {LuaValues.TypeOf(value)})") : null;
+        LuaValue value = replacement.Type == LuaType.Table
+            ? LuaOperators.Index(replacement, pattern.Capture(0))
+            : Sandbox.Current.Interpreter.Call(replacement, pattern.Captures());
+        return value.IsTrue ? LuaValues.TryText(value) ?? throw ScriptError.At($"invalid replacement value (a {LuaValues.TypeOf(value)})") : null;
     }
 }

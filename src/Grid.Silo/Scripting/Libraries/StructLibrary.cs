@@ -1,6 +1,5 @@
 using System.Globalization;
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 

@@ -1,5 +1,4 @@
 using Grid.Silo.Scripting.Runtime;
-using Lua;
 
 namespace Grid.Silo.Scripting.Libraries;
 
@@ -9,9 +8,9 @@ internal static class TableLibrary
     public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("table", new()
     {
         ["concat"] = Concat,
-        ["foreach"] = static a => ForEach(a, [.. a.Table(0)]),
-        ["foreachi"] = static a => ForEach(a, Enumerable.Range(1, LuaValues.LengthOf(a.Table(0))).Select(i => KeyValuePair.Create<LuaValue, LuaValue>(i, a.Table(0)[i]))),
-        ["getn"] = static a => a.Return(LuaValues.LengthOf(a.Table(0))),
+        ["foreach"] = static a => ForEach(a, a.Table(0).Pairs()),
+        ["foreachi"] = static a => ForEach(a, Enumerable.Range(1, a.Table(0).Length).Select(i => ((LuaValue)i, a.Table(0)[i]))),
+        ["getn"] = static a => a.Return(a.Table(0).Length),
         ["insert"] = Insert,
         ["maxn"] = MaxIndex,
         ["remove"] = Remove,
@@ -20,8 +19,8 @@ internal static class TableLibrary
 
     private static int Concat(LuaArguments a)
     {
-        (LuaTable table, string separator) = (a.Table(0), a.Has(1) ? a.String(1) : "");
-        long last = a.Has(3) ? a.Integer(3) : LuaValues.LengthOf(table);
+        (string separator, LuaTable table) = (a.Has(1) ? a.String(1) : "", a.Table(0));
+        long last = a.Has(3) ? a.Integer(3) : table.Length;
         TextBuilder text = new();
         for (long i = a.Integer(2, fallback: 1); i <= last; i++)
         {
@@ -34,12 +33,12 @@ internal static class TableLibrary
         return a.Return(text.ToString());
     }
 
-    private static int ForEach(LuaArguments a, IEnumerable<KeyValuePair<LuaValue, LuaValue>> pairs)
+    private static int ForEach(LuaArguments a, IEnumerable<(LuaValue Key, LuaValue Value)> pairs)
     {
         LuaValue function = a.Function(1);
         foreach ((LuaValue key, LuaValue value) in pairs)
         {
-            if (Sandbox.Current.Call(function, key, value) is { Type: not LuaValueType.Nil } result)
+            if (Sandbox.Current.Interpreter.Call(function, key, value) is { IsNil: false } result)
                 return a.Return(result);
         }
 
@@ -49,19 +48,15 @@ internal static class TableLibrary
     private static int MaxIndex(LuaArguments a)
     {
         double max = 0;
-        foreach ((LuaValue key, _) in a.Table(0))
-        {
-            Sandbox.Current.Budget.Spend();
-            max = key.Type == LuaValueType.Number ? Math.Max(max, key.Read<double>()) : max;
-        }
-
+        foreach ((LuaValue key, _) in a.Table(0).Pairs())
+            max = key.IsNumber && key.Number > max ? key.Number : max;
         return a.Return(max);
     }
 
     private static int Insert(LuaArguments a)
     {
         LuaTable table = a.WritableTable(0);
-        long end = LuaValues.LengthOf(table) + 1L;
+        long end = table.Length + 1L;
         long position = a.Count switch { 2 => end, 3 => a.Integer(1), _ => throw ScriptError.At("wrong number of arguments to 'insert'") };
         for (long i = end; i > position; i--)
         {
@@ -76,7 +71,7 @@ internal static class TableLibrary
     private static int Remove(LuaArguments a)
     {
         LuaTable table = a.WritableTable(0);
-        int length = LuaValues.LengthOf(table);
+        int length = table.Length;
         int position = a.Integer(1, fallback: length);
         if (position < 1 || position > length)
             return a.Return();
@@ -91,43 +86,74 @@ internal static class TableLibrary
         return a.Return(removed);
     }
 
-    /// <summary>A merge sort, which ends even if the script's comparison is inconsistent.</summary>
     private static int Sort(LuaArguments a)
     {
         LuaTable table = a.WritableTable(0);
-        LuaValue? comparison = a.Has(1) ? a.Function(1) : default(LuaValue?);
-        int count = LuaValues.LengthOf(table);
-        Span<LuaValue> source = LuaValues.NewArray(count).GetArraySpan()[..count];
-        Span<LuaValue> target = LuaValues.NewArray(count).GetArraySpan()[..count];
-        for (int i = 0; i < count; i++)
-            source[i] = table[i + 1];
-        for (int width = 1; width < count; width *= 2)
-        {
-            for (int start = 0; start < count; start += 2 * width)
-            {
-                (int middle, int end) = (Math.Min(start + width, count), Math.Min(start + (2 * width), count));
-                for (int left = start, right = middle, next = start; next < end; next++)
-                    target[next] = left == middle || (right < end && IsLess(source[right], source[left], comparison)) ? source[right++] : source[left++];
-            }
-
-            target.CopyTo(source);
-        }
-
-        for (int i = 0; i < count; i++)
-            table[i + 1] = source[i];
+        new Sorter(table, a.Has(1) ? a.Function(1) : LuaValue.Nil).Sort(1, table.Length);
         return a.Return();
     }
 
-    private static bool IsLess(LuaValue left, LuaValue right, LuaValue? comparison)
+    /// <summary>A quicksort around the median of three elements, which leaves equal elements in the same order as Lua 5.1 does.</summary>
+    private readonly struct Sorter(LuaTable table, LuaValue comparison)
     {
-        Sandbox sandbox = Sandbox.Current;
-        if ((comparison ?? LuaValues.FindMetamethod(left, "__lt")) is { } function)
-            return sandbox.Call(function, left, right).ToBoolean();
-        if (left.Type != right.Type || left.Type is not (LuaValueType.Number or LuaValueType.String))
-            throw ScriptError.At($"attempt to compare {LuaValues.TypeOf(left)} with {LuaValues.TypeOf(right)}");
-        sandbox.Budget.Spend(left.Type == LuaValueType.Number ? 1 : 1 + (left.Read<string>().Length / 64));
-        return left.Type == LuaValueType.Number
-            ? left.Read<double>() < right.Read<double>()
-            : string.CompareOrdinal(left.Read<string>(), right.Read<string>()) < 0;
+        private readonly Sandbox _sandbox = Sandbox.Current;
+
+        /// <summary>Recurses only into the smaller part, so the depth is logarithmic.</summary>
+        public void Sort(int low, int high)
+        {
+            while (low < high)
+            {
+                int middle = low + ((high - low) / 2);
+                Order(low, high);
+                if (high - low > 1 && !Order(low, middle))
+                    Order(middle, high);
+                if (high - low <= 2)
+                    return;
+                int pivot = Partition(low, middle, high);
+                bool isLeftSmaller = pivot - low < high - pivot;
+                Sort(isLeftSmaller ? low : pivot + 1, isLeftSmaller ? pivot - 1 : high);
+                (low, high) = isLeftSmaller ? (pivot + 1, high) : (low, pivot - 1);
+            }
+        }
+
+        private int Partition(int low, int middle, int high)
+        {
+            LuaValue pivot = table[middle];
+            Swap(middle, high - 1);
+            for (int left = low, right = high - 1; ; Swap(left, right))
+            {
+                while (IsLess(table[++left], pivot))
+                    ThrowUnless(left <= high);
+                while (IsLess(pivot, table[--right]))
+                    ThrowUnless(right >= low);
+                if (right >= left)
+                    continue;
+                Swap(high - 1, left);
+                return left;
+            }
+        }
+
+        private static void ThrowUnless(bool isInRange)
+        {
+            if (!isInRange)
+                throw ScriptError.At("invalid order function for sorting");
+        }
+
+        /// <summary>Swaps two elements if they are out of order, and returns whether it did.</summary>
+        private bool Order(int first, int second)
+        {
+            bool isReversed = IsLess(table[second], table[first]);
+            if (isReversed)
+                Swap(first, second);
+            return isReversed;
+        }
+
+        private void Swap(int first, int second) => (table[first], table[second]) = (table[second], table[first]);
+
+        private bool IsLess(LuaValue left, LuaValue right)
+        {
+            _sandbox.Budget.Spend(4);
+            return comparison.IsNil ? LuaOperators.IsLess(left, right) : _sandbox.Interpreter.Call(comparison, left, right).IsTrue;
+        }
     }
 }

@@ -21,17 +21,17 @@ internal static class FloatFormat
     }
 
     /// <summary><c>%g</c></summary>
-    public static string General(double number, int precision)
+    public static string General(double number, int precision, bool keepsZeros = false)
     {
         precision = Math.Max(precision, 1);
         if (!double.IsFinite(number))
             return NotFinite(number);
-        if (precision >= 14 && double.IsInteger(number) && Math.Abs(number) is >= 1 and < 1e14)
+        if (!keepsZeros && precision >= 14 && double.IsInteger(number) && Math.Abs(number) is >= 1 and < 1e14)
             return ((long)number).ToString(CultureInfo.InvariantCulture);
         (string digits, int exponent) = Round(number, 'E', precision - 1);
         return exponent < -4 || exponent >= precision ? WithExponent(Trim(digits), exponent) : Trim(Fixed(number, precision - 1 - exponent));
 
-        static string Trim(string digits) => digits.Contains('.', StringComparison.Ordinal) ? digits.TrimEnd('0').TrimEnd('.') : digits;
+        string Trim(string digits) => !keepsZeros && digits.Contains('.', StringComparison.Ordinal) ? digits.TrimEnd('0').TrimEnd('.') : digits;
     }
 
     private static string NotFinite(double number) => double.IsNaN(number) ? "nan" : number > 0 ? "inf" : "-inf";

@@ -1,25 +1,22 @@
-using Lua;
-
 namespace Grid.Silo.Scripting.Runtime;
 
-/// <summary>A function of a Lua library. It returns through <see cref="LuaArguments.Return"/>.</summary>
+/// <summary>A function of a Lua library. It returns through <see cref="LuaArguments.Return(LuaValue)"/>.</summary>
 internal delegate int LibraryFunction(LuaArguments arguments);
 
 /// <summary>The arguments of a call to a library function, from index 0, with the conversions and errors of Lua 5.1.</summary>
-internal readonly struct LuaArguments(LuaFunctionExecutionContext context, string name)
+internal readonly struct LuaArguments(CallStack stack, int start, int count, string name)
 {
-    public int Count => context.ArgumentCount;
+    public int Count => count;
 
-    /// <summary>The stack index of the first argument.</summary>
-    public int Start { get; } = context.FrameBase;
+    /// <summary>The position of the first argument on the stack.</summary>
+    public int Start => start;
+
+    public ReadOnlySpan<LuaValue> All => stack.Values.AsSpan(start, count);
 
     /// <summary>Returns an argument, or nil if it is missing.</summary>
-    public LuaValue this[int index] => index < Count ? context.State.Stack[Start + index] : LuaValue.Nil;
+    public LuaValue this[int index] => index < count ? stack.Values[start + index] : LuaValue.Nil;
 
-    public static LuaFunction Define(string name, LibraryFunction function) =>
-        new(name, (context, _) => new ValueTask<int>(function(new LuaArguments(context, name))));
-
-    public bool Has(int index) => this[index].Type != LuaValueType.Nil;
+    public bool Has(int index) => !this[index].IsNil;
 
     public LuaValue Any(int index) => index < Count ? this[index] : throw Bad(index, "value expected");
 
@@ -32,18 +29,32 @@ internal readonly struct LuaArguments(LuaFunctionExecutionContext context, strin
 
     public int Integer(int index, int fallback) => Has(index) ? Integer(index) : fallback;
 
-    public LuaValue Function(int index) => this[index].Type == LuaValueType.Function ? this[index] : throw Expected(index, "function");
+    public LuaValue Function(int index) => this[index].Type == LuaType.Function ? this[index] : throw Expected(index, "function");
 
-    /// <summary>Returns a table for reading. The caller must not return it to the script, because it can be the contents of a proxy.</summary>
-    public LuaTable Table(int index)
+    public LuaTable Table(int index) => this[index].AsTable ?? throw Expected(index, "table");
+
+    public LuaTable WritableTable(int index) => Table(index) is { IsReadOnly: false } table ? table : throw ScriptError.ReadOnly(level: 1);
+
+    /// <summary>Replaces the function with its result.</summary>
+    public int Return(LuaValue result)
     {
-        LuaTable table = this[index].Type == LuaValueType.Table ? this[index].Read<LuaTable>() : throw Expected(index, "table");
-        return Sandbox.Current.ContentsOf(table) ?? table;
+        stack.Values[start - 1] = result;
+        return 1;
     }
 
-    public LuaTable WritableTable(int index) => Table(index) is var table && table == this[index].Read<LuaTable>() ? table : throw Sandbox.ReadOnlyError();
+    /// <summary>Replaces the function and its arguments with its results.</summary>
+    public int Return(params ReadOnlySpan<LuaValue> results)
+    {
+        results.CopyTo(Results(results.Length));
+        return results.Length;
+    }
 
-    public int Return(params ReadOnlySpan<LuaValue> results) => context.Return(results);
+    /// <summary>Returns the place for results, which overlaps the arguments. The function fills it and returns its length.</summary>
+    public Span<LuaValue> Results(int length)
+    {
+        stack.Reserve(start - 1 + length);
+        return stack.Values.AsSpan(start - 1, length);
+    }
 
     public ScriptError Bad(int index, string problem) => ScriptError.At($"bad argument #{index + 1} to '{name}' ({problem})");
 

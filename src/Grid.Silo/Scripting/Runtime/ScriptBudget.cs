@@ -2,35 +2,43 @@ using Grid.Commands.Transactions;
 
 namespace Grid.Silo.Scripting.Runtime;
 
-/// <summary>Enforces one script's limits on time and memory. The script cannot catch the errors.</summary>
+/// <summary>Enforces a script's limits on time and memory. The script cannot catch the errors.</summary>
 /// <remarks>
-/// Memory is what the thread allocates, including garbage. A pause of the process must not fail a short script, so a long interval between
-/// two checks counts only in part. That ends once the script has large data, on which a single step can be slow.
+/// All work is reported in steps, and the limits are checked after a fixed number of them. A pause of the process must not fail a short
+/// script, so the longest interval between two checks does not count. Memory is what the thread allocates, including garbage.
 /// </remarks>
-/// <param name="time">The clock.</param>
-/// <param name="onLargeData">Makes the interpreter call <see cref="Check"/> more often.</param>
-internal sealed class ScriptBudget(TimeProvider time, Action onLargeData)
+internal sealed class ScriptBudget
 {
-    public const long MaxBytes = 256 << 20;
-
-    /// <summary>A script holds its shard's lock, so this is half of a default lease and less than a probe's timeout.</summary>
-    public static readonly TimeSpan MaxTime = TimeSpan.FromMilliseconds(500);
-
     private const int StepsPerCheck = 4096;
-    private const int CharactersPerStep = 16;
-    private const int LargeString = 256 << 10;
-    private const int LargeAllocation = 16 << 20;
-    private static readonly TimeSpan MaxCountedPause = TimeSpan.FromMilliseconds(50);
+    private const int BytesPerStep = 32;
+    private const int LongText = 256;
 
-    private readonly long _allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
-    private long _checkedAt = time.GetTimestamp();
+    private int _maxMs;
+    private long _maxBytes;
+    private TimeProvider _time = TimeProvider.System;
+    private long _allocatedBefore;
+    private long _startedAt;
+    private TimeSpan _longestInterval;
     private long _steps;
-    private bool _hasLargeData;
 
-    /// <summary>The time used as of the last check.</summary>
+    /// <summary>The time since the start, as of the last check.</summary>
     public TimeSpan Elapsed { get; private set; }
 
-    /// <summary>Accounts for work in a library function. A step is about one iteration of a simple loop.</summary>
+    /// <summary>Accounts for reading a string, if a script is running.</summary>
+    public static void SpendOnText(int length)
+    {
+        if (length >= LongText && Sandbox.IsRunning)
+            Sandbox.Current.Budget.Spend(length / BytesPerStep);
+    }
+
+    public void Start(GridOptions limits, TimeProvider time)
+    {
+        (_maxMs, _maxBytes) = (limits.MaxScriptMs, limits.MaxScriptBytes);
+        (_time, _steps, Elapsed, _longestInterval) = (time, 0, TimeSpan.Zero, TimeSpan.Zero);
+        (_allocatedBefore, _startedAt) = (GC.GetAllocatedBytesForCurrentThread(), time.GetTimestamp());
+    }
+
+    /// <summary>Accounts for work. A step is about one instruction.</summary>
     public void Spend(long steps = 1)
     {
         if ((_steps += steps) >= StepsPerCheck)
@@ -38,38 +46,28 @@ internal sealed class ScriptBudget(TimeProvider time, Action onLargeData)
     }
 
     /// <summary>Accounts for a string before it is created.</summary>
-    public void Reserve(long characters)
-    {
-        if (characters < LargeString)
-        {
-            Spend(1 + (characters / CharactersPerStep));
-            return;
-        }
+    public void Reserve(long characters) => Allocate(characters * sizeof(char));
 
-        Check(characters * sizeof(char));
-        NoteLargeData();
+    /// <summary>Accounts for memory before it is allocated.</summary>
+    public void Allocate(long bytes)
+    {
+        if ((_steps += 1 + (bytes / BytesPerStep)) >= StepsPerCheck)
+            Check(bytes);
     }
 
     /// <exception cref="CommandException">A limit is exceeded, or would be by the given allocation.</exception>
     public void Check(long plannedBytes = 0)
     {
-        long now = time.GetTimestamp();
-        TimeSpan interval = time.GetElapsedTime(_checkedAt, now);
-        Elapsed += _hasLargeData || interval < MaxCountedPause ? interval : MaxCountedPause;
-        (_checkedAt, _steps) = (now, 0);
-        long bytes = GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore + plannedBytes;
-        if (bytes > MaxBytes)
-            throw CommandException.Limit($"a script can allocate at most {MaxBytes >> 20} MiB; nothing was written. Split its work");
-        if (Elapsed > MaxTime)
-            throw CommandException.Limit($"a script can run for at most {(int)MaxTime.TotalMilliseconds} ms; nothing was written. Split its work");
-        if (bytes > LargeAllocation)
-            NoteLargeData();
+        TimeSpan elapsed = _time.GetElapsedTime(_startedAt);
+        if (elapsed - Elapsed > _longestInterval)
+            _longestInterval = elapsed - Elapsed;
+        (Elapsed, _steps) = (elapsed, 0);
+        if (GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore + plannedBytes > _maxBytes)
+            throw Exceeded($"allocate at most {_maxBytes >> 20} MiB", nameof(GridOptions.MaxScriptBytes));
+        if ((elapsed - _longestInterval).TotalMilliseconds > _maxMs)
+            throw Exceeded($"run for at most {_maxMs} ms", nameof(GridOptions.MaxScriptMs));
     }
 
-    private void NoteLargeData()
-    {
-        if (!_hasLargeData)
-            onLargeData();
-        _hasLargeData = true;
-    }
+    private static CommandException Exceeded(string limit, string setting) =>
+        CommandException.Limit($"a script can {limit}; nothing was written. Split its work, or raise Grid:{setting}");
 }

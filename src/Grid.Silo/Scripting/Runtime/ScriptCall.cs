@@ -5,16 +5,17 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Silo.Scripting.Runtime;
 
 /// <summary>The state of one run of a script. Everything that a library lets a script change is here, and ends with the run.</summary>
-internal sealed partial class ScriptCall(CommandContext context, bool canWrite, ScriptTopics? topics, ILogger logger) : IDisposable
+internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? topics, ILogger logger) : IDisposable
 {
     private const int MaxLogMessages = 16;
     private const int MaxLogLength = 1024;
 
+    private Dictionary<object, int>? _addresses;
     private int _logged;
 
     public CommandContext Context => context;
 
-    public bool CanWrite => canWrite;
+    public bool CanWrite { get; set; }
 
     public ScriptTopics? Topics => topics;
 
@@ -33,13 +34,17 @@ internal sealed partial class ScriptCall(CommandContext context, bool canWrite, 
     /// <summary>Holds the reply to <see cref="Command"/>.</summary>
     public PooledBuffer Reply { get; } = PooledBuffer.Rent(256);
 
-    public Random Random
-    {
-        get => field ??= new Random((int)context.NextRandom(int.MaxValue));
-        set;
-    }
+    /// <summary>The state of <c>math.random</c>, or null before its first use.</summary>
+    public long? RandomState { get; set; }
 
     public JsonSettings Json => field ??= new JsonSettings();
+
+    /// <summary>Returns the number that <c>tostring</c> shows for an object. Scripts use such text as a unique key.</summary>
+    public int AddressOf(object value)
+    {
+        (_addresses ??= []).TryAdd(value, _addresses.Count + 1);
+        return _addresses[value];
+    }
 
     public void WriteLog(LogLevel level, string message)
     {
