@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Commands;
 
@@ -33,6 +34,9 @@ internal sealed class CommandContext(Transaction transaction)
     /// <summary>Receives the reply of the current command.</summary>
     public RespWriter Reply { get; private set; }
 
+    /// <summary>The format level for whose raise the last call failed, so that running it again later can succeed; otherwise 0.</summary>
+    public int AwaitedFormatLevel { get; private set; }
+
     /// <inheritdoc cref="Transaction.NowMs"/>
     public long NowMs => transaction.NowMs;
 
@@ -43,13 +47,15 @@ internal sealed class CommandContext(Transaction transaction)
     /// <param name="seed">Varies the random choices.</param>
     public void Run(in CommandCall call, ReadOnlySpan<byte> command, RespWriter reply, long seed)
     {
-        (_call, Keyspace, _commands) = (call, call.Keyspace, 0);
+        (_call, Keyspace, _commands, AwaitedFormatLevel) = (call, call.Keyspace, 0, 0);
         _random += (ulong)seed;
         try
         {
             Call(call.Keyspace, command, reply);
             if (transaction.HasChanges)
                 transaction.CountWrite(reply.Buffer.Length);
+            if (transaction.NeedsStaging)
+                DemandFormatLevel(FormatLevels.Extended, $"A call that writes more than {Transaction.MaxWrittenBytes >> 20} MiB");
         }
         catch (Exception failure)
         {
@@ -139,15 +145,18 @@ internal sealed class CommandContext(Transaction transaction)
         return false;
     }
 
-    /// <summary>Ends the call unless the cluster has a format level, and starts raising it.</summary>
+    /// <summary>Ends the call unless the cluster has a format level. The primary runs the call again when the level has risen.</summary>
     /// <param name="level">The level.</param>
     /// <param name="feature">The subject of the error message.</param>
     /// <exception cref="CommandException">The level is being raised, or older silos prevent that.</exception>
     public void DemandFormatLevel(int level, string feature)
     {
-        if (!HasFormatLevel(level))
-            throw CommandException.FormatLevel(level, feature, _call.Host.RequestFormatLevel(level));
+        if (AwaitFormatLevel(level, feature) is { } obstacle)
+            throw CommandException.FormatLevel(level, feature, obstacle);
     }
+
+    /// <summary>Like <see cref="DemandFormatLevel"/>, but returns false if older silos prevent the level.</summary>
+    public bool DemandFormatLevelIfPossible(int level, string feature) => AwaitFormatLevel(level, feature) is null;
 
     /// <summary>Returns a pseudorandom number from 0 up to, but not including, <paramref name="bound"/>.</summary>
     public long NextRandom(long bound)
@@ -157,6 +166,17 @@ internal sealed class CommandContext(Transaction transaction)
         bits = (bits ^ (bits >> 30)) * 0xBF58476D1CE4E5B9;
         bits = (bits ^ (bits >> 27)) * 0x94D049BB133111EB;
         return (long)Math.BigMul(bits ^ (bits >> 31), (ulong)bound, out _);
+    }
+
+    /// <returns>Null if the cluster has the level, and otherwise the reason why it cannot be raised.</returns>
+    private string? AwaitFormatLevel(int level, string feature)
+    {
+        if (HasFormatLevel(level))
+            return null;
+        if (_call.Host.RequestFormatLevel(level) is { } obstacle)
+            return obstacle;
+        AwaitedFormatLevel = level;
+        throw CommandException.FormatLevel(level, feature, obstacle: null);
     }
 
     private static string Describe(Exception failure) => failure switch

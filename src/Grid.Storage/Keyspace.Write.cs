@@ -36,7 +36,10 @@ public sealed partial class Keyspace
     /// <param name="version">The mutation's version, greater than all earlier ones.</param>
     /// <param name="expired">Whether the entry is deleted because it expired. Affects only statistics.</param>
     /// <returns>Whether there was an entry, expired or not.</returns>
-    public bool Delete(ReadOnlySpan<byte> key, ulong hash, ulong version, bool expired = false)
+    public bool Delete(ReadOnlySpan<byte> key, ulong hash, ulong version, bool expired = false) =>
+        Delete(key, hash, version, expired, releasesTree: true);
+
+    private bool Delete(ReadOnlySpan<byte> key, ulong hash, ulong version, bool expired, bool releasesTree)
     {
         KeyspaceContents? contents = _contents;
         if (contents is null || !contents.Index.Locate(key, hash, out SlotPlace place))
@@ -48,7 +51,7 @@ public sealed partial class Keyspace
         _indexes?.BeforeChange(key, hash);
         if (_store.HasSnapshots)
             _store.KeepForSnapshots(this, contents, hash, place.Address);
-        if (contents.TryGetTree(place.Address, out Tree tree))
+        if (releasesTree && contents.TryGetTree(place.Address, out Tree tree))
             ReleaseTree(contents, tree, version);
         _store.AbsentKeys?.BeforeDelete(this, key, hash);
         RemovedAt = version;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Grid.Formats.Mutations;
 using Grid.Storage.Collections;
 using Grid.Storage.Index;
 using Grid.Storage.Pages;
@@ -139,6 +140,32 @@ internal sealed class KeyspaceContents
         Supplant(place, address, written);
         Count(valueBytes, withExpiry);
         return written;
+    }
+
+    /// <summary>Patches a string whose new <paramref name="length"/> needs a dedicated array, in place if its array allows that.</summary>
+    /// <remarks>A string that outgrows its array gets spare capacity, so that appending takes amortized constant time.</remarks>
+    public void PatchLarge(in SlotPlace place, ReadOnlySpan<byte> patch, int length, long expiry, ulong version)
+    {
+        ulong address = place.Address;
+        var old = new Record(ref Heap.At(address));
+        (int oldLength, int withExpiry) = (old.ValueLength, (expiry != 0 ? 1 : 0) - (old.HasExpiry ? 1 : 0));
+        int bytes = Record.LargeHeaderBytes + old.KeyLength + length;
+        if (old.IsLarge && Heap.CanReuseLarge(address, bytes))
+        {
+            Index.Enter(place);
+            StringPart.Apply(patch, Record.ResizeLarge(Heap.LargeAt(address), length, expiry, version), oldLength);
+            Index.Exit(place);
+        }
+        else
+        {
+            byte[] array = Heap.AllocateLarge(length > oldLength ? bytes + (bytes / 8) : bytes, out address);
+            Record.WriteLarge(array, old.Key, old.Value, expiry, version);
+            StringPart.Apply(patch, Record.ResizeLarge(array, length, expiry, version), oldLength);
+            Supplant(place, place.Address, address);
+        }
+
+        NoteLargeExpiry(address, expiry);
+        Count(length - oldLength, withExpiry);
     }
 
     /// <summary>Sets an entry's expiry and version.</summary>

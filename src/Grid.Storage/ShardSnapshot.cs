@@ -28,6 +28,7 @@ public sealed class ShardSnapshot : IDisposable
     private readonly SnapshotPart[] _parts;
     private readonly KeptRecords _kept;
     private readonly PendingTrees _trees;
+    private readonly HashSet<KeyspaceContents> _retained = [];
     private int _current;
     private ulong _position;
     private bool _announced;
@@ -55,7 +56,7 @@ public sealed class ShardSnapshot : IDisposable
     public ulong BaseVersion { get; }
 
     /// <summary>The number of entries in all keyspaces.</summary>
-    public long Entries { get; }
+    public long Entries { get; private set; }
 
     /// <summary>The number of entries returned so far.</summary>
     public long EntriesDone { get; private set; }
@@ -110,7 +111,7 @@ public sealed class ShardSnapshot : IDisposable
         while (_current < _parts.Length)
         {
             SnapshotPart part = _parts[_current];
-            if (!_announced && !part.IsRemoved)
+            if (!_announced && !part.IsOmitted)
             {
                 sink.OnKeyspace(part.Keyspace.Id, part.Keyspace.Name);
                 _announced = true;
@@ -140,8 +141,28 @@ public sealed class ShardSnapshot : IDisposable
         _disposed = true;
         foreach (SnapshotPart part in _parts)
             LetGo(part);
+        foreach (KeyspaceContents contents in _retained)
+            _store.Release(contents);
         _kept.Free();
         _store.End(this);
+    }
+
+    /// <summary>Leaves out <see cref="ShardStore.Staging"/>, for a reader that will apply no later mutations. Call this before reading.</summary>
+    internal ShardSnapshot OmitStaging()
+    {
+        if (_store.Staging is not { } staging)
+            return this;
+        Entries -= staging.Entries;
+        LetGo(_parts[staging.Ordinal]);
+        _parts[staging.Ordinal].IsOmitted = true;
+        return this;
+    }
+
+    /// <summary>Keeps contents from being reclaimed until the snapshot ends.</summary>
+    internal void Retain(KeyspaceContents contents)
+    {
+        if (_retained.Add(contents))
+            contents.References++;
     }
 
     /// <summary>Copies a record that is about to change, unless it has been read already or is newer than the snapshot.</summary>

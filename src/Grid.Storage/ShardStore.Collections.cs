@@ -1,3 +1,4 @@
+using Grid.Formats.Mutations;
 using Grid.Formats.Queries;
 using Grid.Storage.Collections;
 using Grid.Storage.SecondaryIndexes;
@@ -17,6 +18,12 @@ public sealed partial class ShardStore
     /// </summary>
     internal int UnfinishedSteps { get; set; }
 
+    /// <summary>The <see cref="StagingKeyspace"/>, or null. <see cref="Keyspaces"/> and <see cref="Entries"/> leave it out.</summary>
+    internal Keyspace? Staging => Find(StagingKeyspace.Name);
+
+    /// <summary>The collection that is between the two steps of a move, or null.</summary>
+    internal MovingCollection? Moving { get; set; }
+
     /// <summary>Creates a working copy for reading collections and for drafts.</summary>
     internal OpenCollection CreateOpenCollection() => new(Nodes, _treeEditor);
 
@@ -30,6 +37,22 @@ public sealed partial class ShardStore
             firstPrivateVersion = Math.Max(firstPrivateVersion, snapshot.BaseVersion + 1);
         Nodes.BeginMutation(version, firstPrivateVersion);
         return _mutatedCollection ??= CreateOpenCollection();
+    }
+
+    /// <summary>
+    /// Keeps contents until the active snapshots end. They are receiving a tree that those snapshots may still read under its old key.
+    /// </summary>
+    internal void RetainForSnapshots(KeyspaceContents contents)
+    {
+        foreach (ShardSnapshot snapshot in _snapshots)
+            snapshot.Retain(contents);
+    }
+
+    private void AbandonMove()
+    {
+        if (Moving is { TreeBytes: > 0 } moving)
+            Nodes.Abandon(new StoredCollection(moving.Stored).Tree);
+        Moving = null;
     }
 
     /// <returns>Whether more nodes can be freed now.</returns>

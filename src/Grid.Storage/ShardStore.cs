@@ -1,3 +1,4 @@
+using Grid.Formats.Mutations;
 using Grid.Storage.Collections;
 
 namespace Grid.Storage;
@@ -41,7 +42,9 @@ public sealed partial class ShardStore : IDisposable
     }
 
     /// <summary>The keyspaces, in creation order.</summary>
-    public IReadOnlyCollection<Keyspace> Keyspaces => _removed == 0 ? _keyspaces : [.. _keyspaces.Where(static keyspace => !keyspace.IsRemoved)];
+    public IReadOnlyCollection<Keyspace> Keyspaces => _removed == 0 && Staging is null
+        ? _keyspaces
+        : [.. _keyspaces.Where(static keyspace => !keyspace.IsRemoved && keyspace.Name != StagingKeyspace.Name)];
 
     /// <summary>The number of entries in all keyspaces.</summary>
     public long Entries
@@ -51,7 +54,7 @@ public sealed partial class ShardStore : IDisposable
             long entries = 0;
             foreach (Keyspace keyspace in _keyspaces)
                 entries += keyspace.Entries;
-            return entries;
+            return entries - (Staging?.Entries ?? 0);
         }
     }
 
@@ -182,6 +185,7 @@ public sealed partial class ShardStore : IDisposable
             keyspace.End();
         while (_reclaimed.Count > 0)
             Reclaim(int.MaxValue);
+        AbandonMove();
         ReclaimNodes(int.MaxValue);
         Nodes.Trim();
     }

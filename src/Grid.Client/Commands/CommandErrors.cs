@@ -27,6 +27,7 @@ internal static class CommandErrors
                 "{order:1}:total, or keep the whole keyspace in one shard with its keyspace settings.")
             { Keyspace = keyspace },
             "OOM" => new GridOverloadedException($"{failed}: {reason}. Retry later, or give the silos more memory.") { Keyspace = keyspace },
+            "TRYAGAIN" => new GridUnavailableException($"{failed}: {reason}.") { Keyspace = keyspace },
             "PROCEDURE" => new GridProcedureException($"{reason}. Nothing was changed.") { Keyspace = keyspace },
             "NOPROCEDURE" => new GridProcedureNotFoundException($"{reason}.") { Keyspace = keyspace },
             "ERR" when isCounter => new GridCounterException($"{failed}: {reason}.") { Keyspace = keyspace },

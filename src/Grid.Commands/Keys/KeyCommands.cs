@@ -1,6 +1,7 @@
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Commands.Keys;
 
@@ -8,6 +9,9 @@ namespace Grid.Commands.Keys;
 internal static class KeyCommands
 {
     private const int MaxEmbeddedStringBytes = 44;
+
+    /// <summary>The size from which copying a collection is so slow that renaming it raises the format level.</summary>
+    private const int MinRaisingBytes = 1 << 20;
 
     public static CommandSpec[] All =>
     [
@@ -54,7 +58,7 @@ internal static class KeyCommands
         Entry source = context.Open(arguments[1]), destination = context.Open(arguments[2]);
         if (!source.Exists)
             throw new CommandException("ERR no such key");
-        return source != destination && TryCopy(source, destination, replaces) && source.Delete();
+        return source != destination && TryMove(context, source, destination, replaces);
     }
 
     /// <summary><c>COPY source destination [KEYSPACE name] [REPLACE]</c>. The RESP port translates <c>DB</c> to <c>KEYSPACE</c>.</summary>
@@ -82,7 +86,7 @@ internal static class KeyCommands
     {
         Entry source = context.Open(arguments[1]);
         Entry destination = OpenDestination(context, source, arguments.Keyspace(2, context.Keyspace), arguments[1]);
-        context.Reply.Integer(TryCopy(source, destination, replaces: false) && source.Delete());
+        context.Reply.Integer(TryMove(context, source, destination, replaces: false));
     }
 
     private static Entry OpenDestination(CommandContext context, Entry source, string keyspace, ReadOnlySpan<byte> key)
@@ -92,7 +96,25 @@ internal static class KeyCommands
         return destination != source ? destination : throw new CommandException("ERR source and destination objects are the same");
     }
 
-    /// <summary>Copies a value and its expiry. The log carries the whole value, so the limit on a call's changes applies.</summary>
+    /// <summary>Moves a value and its expiry. Strings, and collections below format level 3, are copied.</summary>
+    private static bool TryMove(CommandContext context, Entry source, Entry destination, bool replaces)
+    {
+        if (source.Type is null or EntryType.String || (destination.Exists && !replaces) || !CanMove(context, source.MovableBytes))
+            return TryCopy(source, destination, replaces) && source.Delete();
+        destination.TakeCollection(source);
+        return true;
+    }
+
+    private static bool CanMove(CommandContext context, long storedBytes)
+    {
+        // A copy of this size might not even reach the end of the call, where the engine would ask for the level.
+        if (storedBytes > Transaction.MaxCreatedBytes / 2)
+            context.DemandFormatLevel(FormatLevels.Extended, "Moving a collection of this size");
+        return storedBytes == 0
+            || (storedBytes >= MinRaisingBytes ? context.TryUseFormatLevel(FormatLevels.Extended) : context.HasFormatLevel(FormatLevels.Extended));
+    }
+
+    /// <summary>Copies a value and its expiry. The log carries the whole value, so the limits on a call's changes apply.</summary>
     private static bool TryCopy(Entry source, Entry destination, bool replaces)
     {
         if (source.Type is not { } type || (destination.Exists && !replaces))

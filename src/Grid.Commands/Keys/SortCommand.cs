@@ -1,5 +1,7 @@
 using Grid.Commands.SortedSets;
 using Grid.Commands.Transactions;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 
@@ -80,25 +82,35 @@ internal sealed class SortCommand
         int[]? order = _keepsOrder ? null : Sort(arguments, length);
 
         // A result to store is collected first, because the destination can be one of the keys that are read.
-        RespWriter output = _store == 0 ? _context.Reply : new RespWriter(_context.Transaction.Scratch.Buffer(), isResp3: true);
-        output.Array(count * Math.Max(1, _gets.Count));
+        PooledBuffer? result = _store == 0 ? null : _context.Transaction.Scratch.Buffer();
+        if (result is null)
+            _context.Reply.Array(count * Math.Max(1, _gets.Count));
         for (long position = first; position < first + count; position++)
         {
             long index = _isDescending ? length - 1 - position : position;
             ReadOnlySpan<byte> element = ElementAt(order?[index] ?? index);
             if (_gets.Count == 0)
-                output.Bulk(element);
+                Output(result, element, exists: true);
             foreach (int get in _gets)
             {
-                if (TryLookUp(arguments[get], element, out ReadOnlySpan<byte> value))
-                    output.Bulk(value);
-                else
-                    output.Null();
+                bool exists = TryLookUp(arguments[get], element, out ReadOnlySpan<byte> value);
+                Output(result, value, exists);
             }
         }
 
-        if (_store != 0)
-            Store(_context.Open(arguments[_store]), new RespReader(output.Buffer.Span));
+        if (result is not null)
+            Store(_context.Open(arguments[_store]), result.Span);
+    }
+
+    /// <summary>Adds a value to the result to store, in which a missing one is empty, or else to the reply.</summary>
+    private void Output(PooledBuffer? result, ReadOnlySpan<byte> value, bool exists)
+    {
+        if (result is not null)
+            result.WriteBytes(result.Length + value.Length <= Transaction.MaxCreatedBytes ? value : throw CommandException.ResultTooLarge());
+        else if (exists)
+            _context.Reply.Bulk(value);
+        else
+            _context.Reply.Null();
     }
 
     /// <summary>Returns the ranks of the elements in ascending order of their weights. Equal weights are ordered by element.</summary>
@@ -169,12 +181,12 @@ internal sealed class SortCommand
             : entry.Type == EntryType.Hash && entry.Find(EntryType.Hash)!.TryGet(field, out value);
     }
 
-    private void Store(Entry destination, RespReader result)
+    private void Store(Entry destination, ReadOnlySpan<byte> result)
     {
-        long count = result.Read().Number;
+        long count = 0;
         destination.Delete();
-        for (long rank = 0; rank < count; rank++)
-            destination.FindOrCreate(EntryType.List).Insert(rank, [], result.Read().Text);
+        for (SpanReader values = new(result); values.Remaining > 0; count++)
+            destination.FindOrCreate(EntryType.List).Insert(count, [], values.ReadBytes());
         _context.Reply.Integer(count);
     }
 }

@@ -21,8 +21,8 @@ internal sealed class MemberList(CommandContext context)
     /// <exception cref="CommandException">The result is too large to return or to store.</exception>
     public void Add(ScoredMember scored)
     {
-        if (_bytes.Length + scored.Member.Length + ((long)Count * OverheadBytes) > Transaction.MaxWrittenBytes)
-            throw CommandException.Limit($"a result can have at most {Transaction.MaxWrittenBytes >> 20} MiB");
+        if (_bytes.Length + scored.Member.Length + ((long)Count * OverheadBytes) > Transaction.MaxCreatedBytes)
+            throw CommandException.ResultTooLarge();
         _members.Add((_bytes.Length, scored.Member.Length, scored.Score));
         _bytes.Write(scored.Member);
     }

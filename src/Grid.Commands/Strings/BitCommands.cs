@@ -55,7 +55,7 @@ internal static class BitCommands
     private static void GetBit(CommandContext context, CommandArguments arguments)
     {
         long offset = ParseOffset(arguments[2]);
-        context.Reply.Integer(IsSet(StringCommands.ValueOf(context.Open(arguments[1])), offset));
+        context.Reply.Integer(IsSet(context.Open(arguments[1]).ReadString(offset >> 3, 1), offset & 7));
     }
 
     private static void SetBit(CommandContext context, CommandArguments arguments)
@@ -64,14 +64,14 @@ internal static class BitCommands
         if (arguments[3] is not [(byte)'0' or (byte)'1'])
             throw new CommandException("ERR bit is not an integer or out of range");
         Entry entry = context.Open(arguments[1]);
-        ReadOnlySpan<byte> old = StringCommands.ValueOf(entry);
-        bool wasSet = IsSet(old, offset), sets = arguments[3][0] == '1';
+        ReadOnlySpan<byte> old = entry.ReadString(offset >> 3, 1);
+        bool wasSet = IsSet(old, offset & 7), sets = arguments[3][0] == '1';
         context.Reply.Integer(wasSet);
-        if (wasSet == sets && offset >> 3 < old.Length)
+        if (wasSet == sets && !old.IsEmpty)
             return;
-        Span<byte> value = StringCommands.Extend(context, old, offset >> 3, 1);
-        Write(value, offset, sets);
-        entry.SetString(value, keepExpiry: true);
+        Span<byte> changed = [old.IsEmpty ? (byte)0 : old[0]];
+        Write(changed, offset & 7, sets);
+        StringCommands.Overwrite(context, entry, offset >> 3, changed);
     }
 
     private static void Count(CommandContext context, CommandArguments arguments)
@@ -131,13 +131,11 @@ internal static class BitCommands
         Entry destination = context.Open(arguments[2]);
         int length = 0;
         for (int i = 3; i < arguments.Count; i++)
-            length = Math.Max(length, StringCommands.ValueOf(context.Open(arguments[i])).Length);
+            length = Math.Max(length, context.Open(arguments[i]).StringLength);
         context.Transaction.Spend((long)length * (arguments.Count - 3) / BytesPerStep);
 
         // NOT is XOR with all ones.
-        Span<byte> result = context.Transaction.Scratch.Copy([], length);
-        if (operation is Operator.And or Operator.Not)
-            result.Fill(byte.MaxValue);
+        Span<byte> result = context.Transaction.Scratch.Filled(length, operation is Operator.And or Operator.Not ? byte.MaxValue : byte.MinValue);
         for (int i = 3; i < arguments.Count; i++)
             Apply(operation, result, StringCommands.ValueOf(context.Open(arguments[i])));
         if (length == 0)

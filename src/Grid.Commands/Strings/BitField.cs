@@ -29,19 +29,34 @@ internal static class BitField
         if (isReadOnly && writtenEnd > 0)
             throw new CommandException("ERR BITFIELD_RO only supports the GET subcommand");
         Entry entry = context.Open(arguments[1]);
-        ReadOnlySpan<byte> old = StringCommands.ValueOf(entry);
-        Span<byte> copy = writtenEnd == 0 ? default : StringCommands.Extend(context, old, (writtenEnd - 1) / 8, 1);
+
+        // The string is extended first, so that one that would be too long is an error before any write.
+        if (8L * entry.StringLength < writtenEnd)
+            StringCommands.Overwrite(context, entry, (writtenEnd - 1) / 8, [0]);
         context.Reply.Array(count);
         for (OperationReader reader = new(arguments); reader.TryRead(out Operation operation);)
         {
-            if ((operation.Verb == Verb.Get ? operation.Read(writtenEnd == 0 ? old : copy) : operation.Write(copy)) is { } result)
+            if (Run(context, entry, operation) is { } result)
                 context.Reply.Integer(result);
             else
                 context.Reply.Null();
         }
+    }
 
-        if (writtenEnd > 0 && !copy.SequenceEqual(old))
-            entry.SetString(copy, keepExpiry: true);
+    /// <summary>Runs an operation on only the bytes that its field occupies.</summary>
+    private static long? Run(CommandContext context, Entry entry, Operation operation)
+    {
+        (long first, long bit) = Math.DivRem(operation.Offset, 8);
+        ReadOnlySpan<byte> old = entry.ReadString(first, (bit + operation.Width + 7) / 8);
+        operation = operation with { Offset = bit };
+        if (operation.Verb == Verb.Get)
+            return operation.Read(old);
+        Span<byte> field = stackalloc byte[old.Length];
+        old.CopyTo(field);
+        long? result = operation.Write(field);
+        if (!field.SequenceEqual(old))
+            StringCommands.Overwrite(context, entry, first, field);
+        return result;
     }
 
     private readonly record struct Operation(Verb Verb, bool IsSigned, int Width, long Offset, long Operand, Overflow Overflow)

@@ -52,7 +52,7 @@ internal static class CommonSubsequence
         transaction.Spend(cells / 4);
 
         // A cell holds the length of the longest common subsequence of two prefixes.
-        Span<ushort> table = MemoryMarshal.Cast<byte, ushort>(transaction.Scratch.Copy([], (int)cells * sizeof(ushort)));
+        Span<ushort> table = MemoryMarshal.Cast<byte, ushort>(transaction.Scratch.Filled((int)cells * sizeof(ushort), 0));
         for (int i = 1; i <= left.Length; i++)
         {
             Span<ushort> above = table.Slice((i - 1) * width, width), row = table.Slice(i * width, width);

@@ -2,12 +2,19 @@ using Grid.Commands.Keys;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Commands.Strings;
 
-/// <summary>Commands for strings and the counters that they hold. A change of part of a string rewrites all of it.</summary>
+/// <summary>Commands for strings and the counters that they hold.</summary>
 internal static class StringCommands
 {
+    /// <summary>The length from which only the changed parts of a string are logged, if the cluster has the format level.</summary>
+    private const int MinPatchedBytes = 1 << 10;
+
+    /// <summary>The length from which logging the whole string is so slow that a change to a part raises the format level.</summary>
+    private const int MinRaisingBytes = 64 << 10;
+
     public static CommandSpec[] All =>
     [
         new("GET", 2, KeyAccess.Read, static (c, a) => ReplyWithValue(c, c.Open(a[1]))),
@@ -21,7 +28,7 @@ internal static class StringCommands
         new("PSETEX", 4, KeyAccess.Write, static (c, a) => SetExpiring(c, a, ExpiryUnit.Milliseconds)),
         new("MSET", -3, KeyAccess.Write, SetMany) { Keys = (1, -1, 2) },
         new("MSETNX", -3, KeyAccess.Write, SetManyIfAbsent) { Keys = (1, -1, 2) },
-        new("STRLEN", 2, KeyAccess.Read, static (c, a) => c.Reply.Integer(ValueOf(c.Open(a[1])).Length)),
+        new("STRLEN", 2, KeyAccess.Read, static (c, a) => c.Reply.Integer(c.Open(a[1]).StringLength)),
         new("GETRANGE", 4, KeyAccess.Read, GetRange),
         new("SUBSTR", 4, KeyAccess.Read, GetRange),
         new("SETRANGE", 4, KeyAccess.Write, SetRange),
@@ -43,12 +50,18 @@ internal static class StringCommands
         return value;
     }
 
-    /// <summary>Returns a writable copy of a string, padded with zeros so that it has <paramref name="length"/> bytes at an offset.</summary>
-    /// <exception cref="CommandException">The string would be too long.</exception>
-    public static Span<byte> Extend(CommandContext context, ReadOnlySpan<byte> value, long offset, int length) =>
-        offset <= context.Transaction.Store.Options.ValueBytesMax - length
-            ? context.Transaction.Scratch.Copy(value, (int)offset + length)
-            : throw new CommandException($"ERR string exceeds maximum allowed size ({context.Transaction.Store.Options.ValueBytesMax} bytes)");
+    /// <summary>Overwrites a part of a string, which is created or extended with zeros as needed, and returns its new length.</summary>
+    /// <exception cref="CommandException">The entry is a collection, or the string would be too long.</exception>
+    public static int Overwrite(CommandContext context, Entry entry, long offset, ReadOnlySpan<byte> part)
+    {
+        (int length, int maxLength) = (entry.StringLength, context.Transaction.Store.Options.ValueBytesMax);
+        if (offset > maxLength - part.Length)
+            throw new CommandException($"ERR string exceeds maximum allowed size ({maxLength} bytes)");
+        bool beginsPatch = length >= MinPatchedBytes && entry.IsUnchangedString && !context.Transaction.NeedsWholeValue(entry)
+            && (length >= MinRaisingBytes ? context.TryUseFormatLevel(FormatLevels.Extended) : context.HasFormatLevel(FormatLevels.Extended));
+        entry.WriteString((int)offset, part, beginsPatch);
+        return Math.Max(length, (int)offset + part.Length);
+    }
 
     /// <summary>Converts inclusive indexes to a range of a string. Unlike in a list, an end before the start of the string means 0.</summary>
     public static (long First, long Count) ToRange(long start, long end, long length) =>
@@ -171,9 +184,9 @@ internal static class StringCommands
     private static void GetRange(CommandContext context, CommandArguments arguments)
     {
         (long start, long end) = (arguments.Integer(2), arguments.Integer(3));
-        ReadOnlySpan<byte> value = ValueOf(context.Open(arguments[1]));
-        (long first, long count) = start < 0 && start > end ? (0, 0) : ToRange(start, end, value.Length);
-        context.Reply.Bulk(value.Slice((int)first, (int)count));
+        Entry entry = context.Open(arguments[1]);
+        (long first, long count) = start < 0 && start > end ? (0, 0) : ToRange(start, end, entry.StringLength);
+        context.Reply.Bulk(entry.ReadString(first, count));
     }
 
     private static void SetRange(CommandContext context, CommandArguments arguments)
@@ -182,22 +195,13 @@ internal static class StringCommands
         if (offset < 0)
             throw new CommandException("ERR offset is out of range");
         Entry entry = context.Open(arguments[1]);
-        context.Reply.Integer(arguments[3].IsEmpty ? ValueOf(entry).Length : Overwrite(context, entry, offset, arguments[3]));
+        context.Reply.Integer(arguments[3].IsEmpty ? entry.StringLength : Overwrite(context, entry, offset, arguments[3]));
     }
 
     private static void Append(CommandContext context, CommandArguments arguments)
     {
         Entry entry = context.Open(arguments[1]);
-        context.Reply.Integer(Overwrite(context, entry, ValueOf(entry).Length, arguments[2]));
-    }
-
-    /// <returns>The new length.</returns>
-    private static int Overwrite(CommandContext context, Entry entry, long offset, ReadOnlySpan<byte> part)
-    {
-        Span<byte> value = Extend(context, ValueOf(entry), offset, part.Length);
-        part.CopyTo(value[(int)offset..]);
-        entry.SetString(value, keepExpiry: true);
-        return value.Length;
+        context.Reply.Integer(Overwrite(context, entry, entry.StringLength, arguments[2]));
     }
 
     private static void Decrement(CommandContext context, CommandArguments arguments)

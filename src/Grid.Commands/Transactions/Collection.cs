@@ -23,6 +23,9 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     private readonly OpenCollection _draft = transaction.Store.CreateOpenCollection();
     private int _appliedEditBytes;
 
+    /// <summary>The entry that holds the edits. It changes when the collection is moved.</summary>
+    internal Entry Entry { get; set; } = entry;
+
     /// <summary>The number of items.</summary>
     public long Count { get; private set; }
 
@@ -130,12 +133,12 @@ internal sealed class Collection(Transaction transaction, Entry entry)
             throw new ArgumentOutOfRangeException(nameof(edit), $"An edit at rank {edit.Rank} does not fit a collection of {Count} items.");
         if (edit.Item.Key.Length > MaxKeyBytes || edit.Item.Value.Length > Item.MaxValueBytes)
             throw CommandException.Limit($"a field or member can have at most {Item.MaxMemberBytes >> 20} MiB, and a value {Item.MaxValueBytes >> 20} MiB");
-        entry.AddEdit(edit);
+        Entry.AddEdit(edit);
     }
 
     private OpenCollection Current()
     {
-        for (SpanReader edits = new(entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
+        for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
         {
             int start = edits.Position;
             ItemEdit edit = ItemEdit.Read(ref edits);

@@ -29,6 +29,10 @@ internal sealed class CommandException(string message) : Exception(message)
     /// <summary>Creates the error for exceeding one of the limits of a call.</summary>
     public static CommandException Limit(string description) => new($"LIMIT {description}") { IsFatal = true };
 
+    public static CommandException ResultTooLarge() => Limit(
+        $"the collections that one call creates can have at most {Transaction.MaxCreatedBytes >> 20} MiB; build a larger one in several " +
+        "calls and RENAME it");
+
     /// <summary>Creates the error for a feature above the cluster's format level.</summary>
     /// <param name="level">The level that the feature needs.</param>
     /// <param name="feature">The subject of the message.</param>

@@ -6,7 +6,7 @@ using Grid.Storage;
 namespace Grid.Commands.Transactions;
 
 /// <summary>One key as a <see cref="Transaction"/> sees it. An expired entry and an empty collection do not exist.</summary>
-internal sealed class Entry(Transaction transaction)
+internal sealed partial class Entry(Transaction transaction)
 {
     /// <summary>An upper bound on the size of a <see cref="KeyChange"/> without its key and body.</summary>
     private const int ChangeOverheadBytes = 32;
@@ -14,7 +14,7 @@ internal sealed class Entry(Transaction transaction)
     private readonly ReusableBuffer _key = new();
 
     /// <summary>The string that was written, or the edits of the collection.</summary>
-    private readonly ReusableBuffer _body = new();
+    private ReusableBuffer _body = new();
     private Collection? _collection;
     private Keyspace? _stored;
     private KeyChangeKind? _change;
@@ -43,8 +43,11 @@ internal sealed class Entry(Transaction transaction)
     /// <summary>The expiry in wall-clock Unix milliseconds, or 0 for never.</summary>
     public long ExpiresAtMs => Exists ? transaction.ToWall(_expiry) : 0;
 
-    /// <summary>The net change, or null if there is none.</summary>
-    public KeyChangeKind? Change => _change is null || Exists ? _change : StoredState == EntryState.Live ? KeyChangeKind.Delete : null;
+    /// <summary>Whether the transaction changes the entry, by a move or by its <see cref="Change"/>.</summary>
+    public bool IsChanged => _isMoved || Change is not null;
+
+    /// <summary>The net change after the moves, or null if there is none.</summary>
+    public KeyChangeKind? Change => _change is null || Exists ? _change : _origin is not null ? KeyChangeKind.Delete : null;
 
     /// <summary>The approximate size of the stored entry, in bytes.</summary>
     public long StoredBytes => _storedBytes;
@@ -53,24 +56,16 @@ internal sealed class Entry(Transaction transaction)
     internal long Growth => Change switch
     {
         KeyChangeKind.Set or KeyChangeKind.Create => Storage.Keyspace.BytesOf(Key.Length, _body.Buffer.Length, _expiry != 0) - _storedBytes,
-        KeyChangeKind.Edit => _collection!.Growth,
+        KeyChangeKind.Patch => _patch!.Length - LookUp().Value.Length,
+        KeyChangeKind.Edit => _origin!._storedBytes + _collection!.Growth - _storedBytes,
         KeyChangeKind.Delete => -_storedBytes,
-        _ => 0,
+        _ => (_origin?._storedBytes ?? 0) - _storedBytes,
     };
 
     /// <summary>Whether a command has written the entry, even if there is no net <see cref="Change"/>.</summary>
     internal bool IsWritten => _change is not null;
 
     internal Entry? NextWithSameHash { get; set; }
-
-    /// <summary>Gets the string value, which is valid until the next write to this entry.</summary>
-    /// <returns>False if the entry does not exist.</returns>
-    /// <exception cref="CommandException">The entry is a collection.</exception>
-    public bool TryGetString(out ReadOnlySpan<byte> value)
-    {
-        value = !Is(EntryType.String) ? default : _change == KeyChangeKind.Set ? _body.Buffer.Span : LookUp().Value;
-        return Exists;
-    }
 
     /// <summary>Returns the collection, or null if the entry does not exist.</summary>
     /// <exception cref="CommandException">The entry has another type.</exception>
@@ -97,19 +92,6 @@ internal sealed class Entry(Transaction transaction)
         return _collection;
     }
 
-    /// <summary>Replaces an entry of any type with a string.</summary>
-    /// <param name="value">The value. It must not be a span of this entry.</param>
-    /// <param name="keepExpiry">Whether an existing entry keeps its expiry. Otherwise it gets the keyspace's default.</param>
-    public void SetString(ReadOnlySpan<byte> value, bool keepExpiry = false)
-    {
-        if (value.Length > transaction.Store.Options.ValueBytesMax)
-            throw CommandException.Limit($"a string can have at most {transaction.Store.Options.ValueBytesMax} bytes");
-        long expiry = keepExpiry && Exists ? _expiry : transaction.DefaultExpiry(Keyspace);
-        Replace(KeyChangeKind.Set, EntryType.String, value.Length);
-        _expiry = expiry;
-        _body.Buffer.Write(value);
-    }
-
     /// <summary>Sets the expiry of an existing entry in wall-clock Unix milliseconds, or removes it with 0. A past time deletes the entry.</summary>
     public void SetExpiry(long expiresAtMs)
     {
@@ -132,15 +114,30 @@ internal sealed class Entry(Transaction transaction)
     }
 
     /// <summary>Appends the <see cref="Change"/>, which must not be null.</summary>
-    public void WriteChange(PooledBuffer changes, int keyspaceId) => new KeyChange
+    internal void WriteChange(PooledBuffer changes, Func<string, int> idOf)
     {
-        Kind = Change!.Value,
-        Keyspace = keyspaceId,
-        Key = Key,
-        Type = _type.GetValueOrDefault(),
-        ExpiryUnixMs = _expiry,
-        Body = _body.Buffer.Span,
-    }.Write(changes);
+        if (StagedKey is not null)
+        {
+            WriteMove(changes, idOf(StagingKeyspace.Name), StagedKey, idOf(Keyspace), _expiry);
+            return;
+        }
+
+        if (_change == KeyChangeKind.Patch)
+        {
+            _body.Buffer.Truncate(0);
+            _patch!.Encode(_body.Buffer);
+        }
+
+        new KeyChange
+        {
+            Kind = Change!.Value,
+            Keyspace = idOf(Keyspace),
+            Key = Key,
+            Type = _type.GetValueOrDefault(),
+            ExpiryUnixMs = _expiry,
+            Body = _body.Buffer.Span,
+        }.Write(changes);
+    }
 
     internal void Open(string keyspace, ReadOnlySpan<byte> key, ulong hash, long clockMs)
     {
@@ -151,7 +148,7 @@ internal sealed class Entry(Transaction transaction)
         StoredState = _stored?.Lookup(key, hash, clockMs, out view) ?? EntryState.Missing;
         if (StoredState != EntryState.Live)
             return;
-        (_type, Version, _expiry) = (view.Type, view.Version, view.ExpiryUnixMs);
+        (_type, Version, _expiry, _origin) = (view.Type, view.Version, view.ExpiryUnixMs, this);
         _storedBytes = Storage.Keyspace.BytesOf(key.Length, view.Stored.Length, _expiry != 0) + view.ValueBytes - view.Stored.Length;
     }
 
@@ -162,29 +159,37 @@ internal sealed class Entry(Transaction transaction)
     {
         if (!_isCollectionOpen)
             throw new InvalidOperationException("The collection was deleted or replaced.");
-        BeginWrite(edit.Item.PackedLength + ChangeOverheadBytes);
-        if (_change != KeyChangeKind.Create)
+        if (_change == KeyChangeKind.Create)
+        {
+            transaction.CountCreated(edit.MaxLength);
+        }
+        else
+        {
+            BeginWrite(edit.MaxLength);
             _change = KeyChangeKind.Edit;
+        }
+
         edit.Write(_body.Buffer);
     }
 
-    internal void DropChange() => _change = null;
+    internal void DropChange() => (_change, _isMoved) = (null, false);
 
     internal void Close(bool isReused)
     {
         _key.Clear(isReused);
         _body.Clear(isReused);
+        _patch?.Clear(isReused);
         (_stored, _change, _type, _isCollectionOpen, _expiry, _storedBytes) = (null, null, null, false, 0, 0);
-        (Version, NextWithSameHash) = (0, null);
+        (Version, NextWithSameHash, _origin, _isMoved, StagedKey) = (0, null, null, false, null);
     }
 
     /// <summary>Returns true if the entry has the type and false if it does not exist.</summary>
     private bool Is(EntryType type) => Type is { } actual && (actual == type ? true : throw CommandException.WrongType());
 
-    /// <summary>Returns the stored entry, which must exist.</summary>
+    /// <summary>Returns the stored entry that is under this key after the moves. It must exist.</summary>
     internal EntryView LookUp()
     {
-        _stored!.Lookup(Key, Hash, nowMs: 0, out EntryView view);
+        _origin!._stored!.Lookup(_origin.Key, _origin.Hash, nowMs: 0, out EntryView view);
         return view;
     }
 

@@ -8,4 +8,7 @@ internal interface IShardRules
 
     /// <summary>Returns the time to live of entries that are created without one, or 0 if they do not expire.</summary>
     long DefaultTimeToLiveMs(string keyspace);
+
+    /// <summary>Returns whether a change to a string must be logged with the whole value, because a watcher needs that.</summary>
+    bool NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => false;
 }

@@ -18,14 +18,12 @@ internal sealed class Scratch
         return _bytes.Buffer;
     }
 
-    /// <summary>Returns a copy of a string, padded with zeros to a minimum length. It uses the memory of <see cref="Buffer"/>.</summary>
-    public Span<byte> Copy(ReadOnlySpan<byte> value, int minLength)
+    /// <summary>Returns bytes that are all <paramref name="value"/>. It uses the memory of <see cref="Buffer"/>.</summary>
+    public Span<byte> Filled(int length, byte value)
     {
-        int length = Math.Max(value.Length, minLength);
-        Span<byte> copy = Buffer().GetSpan(length)[..length];
-        value.CopyTo(copy);
-        copy[value.Length..].Clear();
-        return copy;
+        Span<byte> bytes = Buffer().GetSpan(length)[..length];
+        bytes.Fill(value);
+        return bytes;
     }
 
     /// <summary>Returns at least <paramref name="length"/> bytes in which to build a key.</summary>

@@ -1,3 +1,5 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Mutations;
 using Grid.Storage;
 using Grid.Storage.Collections;
 
@@ -12,8 +14,14 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
 {
     public const int MaxKeys = 100_000;
 
-    /// <summary>The limit on a call's changes and, if it has any, its reply. Together they form one mutation.</summary>
+    /// <summary>The limit on a call's mutation: its changes, except for staged collections, and its reply if it has changes.</summary>
     public const int MaxWrittenBytes = 63 << 20;
+
+    /// <summary>The limit on the items of the collections that a call creates. It bounds the time for which the call blocks the shard.</summary>
+    public const int MaxCreatedBytes = 256 << 20;
+
+    /// <summary>How long an entry of the staging keyspace outlives its last write.</summary>
+    public const int StagedLifetimeMs = 5 * 60_000;
 
     /// <summary>The limit on the work that one call can report to <see cref="Spend"/>.</summary>
     public const long MaxSteps = 50_000_000;
@@ -25,7 +33,9 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     private const int MaxPooledEntries = 16;
 
     private readonly Stack<Entry> _pool = new();
+    private readonly List<(Entry Source, Entry Destination, long Expiry)> _moves = [];
     private Dictionary<ulong, Entry>? _index;
+    private long _createdBytes;
     private long _clockMs;
     private long _wallAheadMs;
 
@@ -49,7 +59,10 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Whether a result depends on the whole shard instead of only the opened entries.</summary>
     public bool HasScanned { get; private set; }
 
-    public bool HasChanges => WrittenBytes > 0 && Entries.Exists(static entry => entry.Change is not null);
+    public bool HasChanges => WrittenBytes > 0 && Entries.Exists(static entry => entry.IsChanged);
+
+    /// <summary>Whether the changes exceed one mutation, so that the owner must stage the collections that they create.</summary>
+    public bool NeedsStaging => WrittenBytes > MaxWrittenBytes && !IsReplay;
 
     /// <summary>The work that the call may still do.</summary>
     public long RemainingSteps { get; private set; }
@@ -92,7 +105,7 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
 
         if (key.IsEmpty || key.Length > store.Options.KeyBytesMax)
             throw new CommandException($"ERR a key must have 1 to {store.Options.KeyBytesMax} bytes");
-        if (!rules.Owns(keyspace, key))
+        if (keyspace != StagingKeyspace.Name && !rules.Owns(keyspace, key))
             throw CommandException.CrossShard();
         if (Entries.Count == MaxKeys)
             throw CommandException.Limit($"a call can use at most {MaxKeys} keys");
@@ -100,6 +113,26 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
         entry.Open(keyspace, key, hash, IsReplay ? 0 : _clockMs);
         Add(entry);
         return entry;
+    }
+
+    /// <summary>Returns an entry of the shard's hidden staging keyspace. The caller must give it an expiry.</summary>
+    public Entry OpenStaged(ReadOnlySpan<byte> key) => Open(StagingKeyspace.Name, key);
+
+    /// <inheritdoc cref="IShardRules.NeedsWholeValue"/>
+    public bool NeedsWholeValue(Entry entry) => rules.NeedsWholeValue(entry.Keyspace, entry.Key);
+
+    /// <summary>Appends the encoded changes.</summary>
+    /// <param name="changes">The destination.</param>
+    /// <param name="idOf">Returns the ID of a keyspace.</param>
+    public void WriteChanges(PooledBuffer changes, Func<string, int> idOf)
+    {
+        foreach ((Entry source, Entry destination, long expiry) in _moves)
+            destination.WriteMove(changes, idOf(source.Keyspace), source.Key, idOf(destination.Keyspace), expiry);
+        foreach (Entry entry in Entries)
+        {
+            if (entry.Change is not null)
+                entry.WriteChange(changes, idOf);
+        }
     }
 
     /// <summary>Returns whether a key with this hash was opened in any keyspace.</summary>
@@ -128,7 +161,7 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
         (long bytes, int entries) = (0, 0);
         foreach (Entry entry in Entries)
         {
-            if (entry.Change is null || entry.Keyspace != keyspace)
+            if (!entry.IsChanged || entry.Keyspace != keyspace)
                 continue;
             bytes += entry.Growth;
             entries += (entry.Exists ? 1 : 0) - (entry.StoredState == EntryState.Live ? 1 : 0);
@@ -145,7 +178,8 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     {
         foreach (Entry entry in Entries)
             entry.DropChange();
-        WrittenBytes = 0;
+        _moves.Clear();
+        (WrittenBytes, _createdBytes) = (0, 0);
     }
 
     public void End()
@@ -165,7 +199,9 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
             Entries = [];
         Entries.Clear();
         Scratch.Trim();
-        (_index, WrittenBytes, HasScanned) = (null, 0, false);
+        _moves.Clear();
+        _moves.Capacity = Math.Min(_moves.Capacity, MaxPooledEntries);
+        (_index, WrittenBytes, _createdBytes, HasScanned) = (null, 0, 0, false);
     }
 
     /// <summary>Checks that a write of <paramref name="bytes"/> is allowed, and counts it.</summary>
@@ -173,10 +209,20 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     {
         if (IsReadOnly)
             throw new CommandException("ERR Write commands are not allowed in a read-only call");
-        if (WrittenBytes + bytes > (IsReplay ? MaxReplayedBytes : MaxWrittenBytes))
+        if (WrittenBytes - _createdBytes + bytes > (IsReplay ? MaxReplayedBytes : MaxWrittenBytes))
             throw CommandException.Limit($"a call can write at most {MaxWrittenBytes >> 20} MiB");
         WrittenBytes += bytes;
     }
+
+    /// <summary>Counts an edit of a collection that the call has created.</summary>
+    internal void CountCreated(int bytes)
+    {
+        if (_createdBytes + bytes > (IsReplay ? MaxReplayedBytes : MaxCreatedBytes))
+            throw CommandException.ResultTooLarge();
+        (_createdBytes, WrittenBytes) = (_createdBytes + bytes, WrittenBytes + bytes);
+    }
+
+    internal void AddMove(Entry source, Entry destination, long expiry) => _moves.Add((source, destination, expiry));
 
     internal long DefaultExpiry(string keyspace) => rules.DefaultTimeToLiveMs(keyspace) is > 0 and var timeToLive ? _clockMs + timeToLive : 0;
 

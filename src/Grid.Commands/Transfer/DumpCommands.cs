@@ -131,8 +131,8 @@ internal static class DumpCommands
         {
             if (expiryUnixMs != 0)
                 throw new CommandException("ERR the payload has fields or members with their own expiry, which Grid does not support");
-            if (items.Length > Transaction.MaxWrittenBytes)
-                throw CommandException.Limit($"a call can write at most {Transaction.MaxWrittenBytes >> 20} MiB");
+            if (items.Length > Transaction.MaxCreatedBytes)
+                throw CommandException.ResultTooLarge();
             item.Write(items);
         }
     }

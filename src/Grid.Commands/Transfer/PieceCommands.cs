@@ -1,8 +1,11 @@
+using System.IO.Hashing;
+using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Commands.Transfer;
 
@@ -13,6 +16,7 @@ internal static class PieceCommands
     [
         new("GRID.PIECE", 3, KeyAccess.Read, Read),
         new("GRID.LOAD", 3, KeyAccess.Write, Load),
+        new("GRID.UNLOAD", 3, KeyAccess.Write, Unload),
     ];
 
     /// <summary><c>GRID.PIECE key rank</c> replies with the piece that starts at a rank, or with null if there is no such item.</summary>
@@ -46,16 +50,72 @@ internal static class PieceCommands
     }
 
     /// <summary>
-    /// <c>GRID.LOAD key piece</c> adds a piece from a <see cref="PieceBuilder"/>. The first replaces the entry, and the last sets its expiry,
-    /// so that it cannot expire in between. Repeating the latest piece changes nothing.
+    /// <c>GRID.LOAD key piece</c> adds a piece from a <see cref="PieceBuilder"/>. The pieces are collected in a staged entry, with which the
+    /// last one replaces the key's entry. Repeating the latest piece changes nothing.
     /// </summary>
     private static void Load(CommandContext context, CommandArguments arguments)
     {
         CollectionPiece piece = CollectionPiece.Read(arguments[2]);
+        Entry entry = context.Open(arguments[1]);
+        context.Reply.Ok();
+        if (FindStaged(context, entry, piece) is not { } staged)
+        {
+            Add(context, entry, entry.Key, piece);
+            if (piece.IsLast && piece.ExpiryUnixMs != 0)
+                entry.SetExpiry(piece.ExpiryUnixMs);
+            return;
+        }
+
+        // A string in place of the staged collection records that the load is complete.
+        if (piece.IsLast && staged.Type == EntryType.String)
+            return;
+        Add(context, staged, entry.Key, piece);
+        if (piece.IsLast)
+        {
+            entry.TakeCollection(staged);
+            Transaction transaction = context.Transaction;
+            entry.SetExpiry(piece.ExpiryUnixMs != 0 ? piece.ExpiryUnixMs : transaction.ToWall(transaction.DefaultExpiry(entry.Keyspace)));
+            staged.SetString([]);
+        }
+
+        staged.SetExpiry(context.NowMs + Transaction.StagedLifetimeMs);
+    }
+
+    /// <summary>
+    /// <c>GRID.UNLOAD key load</c> frees the staged pieces of an abandoned load at once. It replies with whether loads are staged; if not,
+    /// the pieces are in the key's entry.
+    /// </summary>
+    private static void Unload(CommandContext context, CommandArguments arguments)
+    {
+        bool wasStaged = OpenStaged(context, context.Open(arguments[1]), (ulong)arguments.Integer(2)).Delete();
+        context.Reply.Integer(wasStaged || context.HasFormatLevel(FormatLevels.Extended));
+    }
+
+    /// <returns>Null if the piece goes to the entry itself, because it is the only one or older silos cannot stage.</returns>
+    private static Entry? FindStaged(CommandContext context, Entry entry, in CollectionPiece piece)
+    {
+        if (piece is { IsFirst: true, IsLast: true } || context.Transaction.IsReplay)
+            return null;
+        Entry staged = OpenStaged(context, entry, load: piece.Version);
+        return staged.Exists || context.HasFormatLevel(FormatLevels.Extended)
+            || (piece.IsFirst && context.DemandFormatLevelIfPossible(FormatLevels.Extended, "Loading a large collection"))
+            ? staged
+            : null;
+    }
+
+    private static Entry OpenStaged(CommandContext context, Entry entry, ulong load)
+    {
+        XxHash128 hash = new((long)load);
+        hash.Append(Encoding.UTF8.GetBytes($"{context.Principal} {entry.Keyspace} "));
+        hash.Append(entry.Key);
+        return context.Transaction.OpenStaged(hash.GetCurrentHash());
+    }
+
+    private static void Add(CommandContext context, Entry entry, ReadOnlySpan<byte> key, in CollectionPiece piece)
+    {
         long added = 0;
         for (SpanReader items = new(piece.Items); items.Remaining > 0;)
             added += PieceBuilder.StoredItems(piece.Type, Item.Read(ref items));
-        Entry entry = context.Open(arguments[1]);
         Collection? collection = piece.IsFirst ? CollectionLoader.Create(entry, piece.Type) : entry.Find(piece.Type);
         if (collection?.Count == piece.TotalItems - added)
         {
@@ -64,11 +124,8 @@ internal static class PieceCommands
         else if (piece.IsFirst || collection?.Count != piece.TotalItems)
         {
             throw new CommandException(
-                $"ERR the collection '{CommandException.Quote(entry.Key)}' was changed, deleted or evicted while it was being loaded");
+                $"ERR the load of the collection '{CommandException.Quote(key)}' was interrupted: its earlier pieces have expired, or " +
+                "were changed during an upgrade. Load it again");
         }
-
-        if (piece.IsLast && piece.ExpiryUnixMs != 0)
-            entry.SetExpiry(piece.ExpiryUnixMs);
-        context.Reply.Ok();
     }
 }

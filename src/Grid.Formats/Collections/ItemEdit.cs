@@ -29,6 +29,9 @@ internal readonly ref struct ItemEdit
     /// <summary>The item to insert, or the replacement value with an empty key.</summary>
     public Item Item { get; private init; }
 
+    /// <summary>An upper bound on the encoded size, which is exact for an insert.</summary>
+    public int MaxLength => 1 + LengthOf(Rank) + (Kind == ItemEditKind.Remove ? LengthOf(Count) : Item.PackedLength);
+
     public static ItemEdit Insert(long rank, Item item) => new() { Kind = ItemEditKind.Insert, Rank = rank, Item = item };
 
     public static ItemEdit Replace(long rank, ReadOnlySpan<byte> value) => new() { Kind = ItemEditKind.Replace, Rank = rank, Item = new([], value) };
@@ -70,4 +73,6 @@ internal readonly ref struct ItemEdit
         else if (Kind == ItemEditKind.Replace)
             buffer.WriteBytes(Item.Value);
     }
+
+    private static int LengthOf(long number) => 1 + (int)(ulong.Log2((ulong)number) / 7);
 }

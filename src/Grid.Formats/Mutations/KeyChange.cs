@@ -21,9 +21,19 @@ internal enum KeyChangeKind : byte
 
     /// <summary>Replaces an entry of any type with an empty collection, and edits that.</summary>
     Create = 5,
+
+    /// <summary>Overwrites parts of an existing string, and extends it with zeros as needed. It requires format level 3.</summary>
+    Patch = 6,
+
+    /// <summary>Removes a collection's entry, and keeps its items for the next change. It requires format level 3.</summary>
+    MoveFrom = 7,
+
+    /// <summary>Replaces an entry of any type with the collection of the preceding <see cref="MoveFrom"/>.</summary>
+    MoveTo = 8,
 }
 
-/// <summary>The net effect of a <see cref="MutationKind.Compound"/> mutation on one key. A key occurs at most once in a mutation.</summary>
+/// <summary>The effect of a <see cref="MutationKind.Compound"/> mutation on one key.</summary>
+/// <remarks>The changes apply in order. Apart from moves, a key occurs at most once in a mutation.</remarks>
 internal readonly ref struct KeyChange
 {
     public KeyChangeKind Kind { get; init; }
@@ -38,14 +48,14 @@ internal readonly ref struct KeyChange
     /// <summary>The entry's expiry after the change, in Unix milliseconds; 0 for never.</summary>
     public long ExpiryUnixMs { get; init; }
 
-    /// <summary>The string value, or one or more <see cref="ItemEdit"/> records.</summary>
+    /// <summary>The string value, or one or more <see cref="ItemEdit"/> or <see cref="StringPart"/> records.</summary>
     public ReadOnlySpan<byte> Body { get; init; }
 
     /// <exception cref="MalformedException">The change is incomplete or of an unknown kind.</exception>
     public static KeyChange Read(scoped ref SpanReader reader)
     {
         var kind = (KeyChangeKind)reader.ReadByte();
-        if (kind is 0 or > KeyChangeKind.Create)
+        if (kind is 0 or > KeyChangeKind.MoveTo)
             throw new MalformedException($"Key change kind {(byte)kind} is not known to this version.");
         KeyChange change = new()
         {
@@ -53,7 +63,7 @@ internal readonly ref struct KeyChange
             Keyspace = reader.ReadVarInt(),
             Key = reader.ReadBytes(),
             Type = kind == KeyChangeKind.Create ? (EntryType)reader.ReadByte() : default,
-            ExpiryUnixMs = kind == KeyChangeKind.Delete ? 0 : reader.ReadVarLong(),
+            ExpiryUnixMs = HasExpiry(kind) ? reader.ReadVarLong() : 0,
             Body = HasBody(kind) ? reader.ReadBytes() : default,
         };
         return kind == KeyChangeKind.Create && change.Type is EntryType.String or > EntryType.Stream
@@ -68,11 +78,13 @@ internal readonly ref struct KeyChange
         buffer.WriteBytes(Key);
         if (Kind == KeyChangeKind.Create)
             buffer.WriteByte((byte)Type);
-        if (Kind != KeyChangeKind.Delete)
+        if (HasExpiry(Kind))
             buffer.Advance(BufferFields.WriteVarLong(buffer.GetSpan(BufferFields.VarLongBytesMax), ExpiryUnixMs));
         if (HasBody(Kind))
             buffer.WriteBytes(Body);
     }
 
-    private static bool HasBody(KeyChangeKind kind) => kind is not (KeyChangeKind.Delete or KeyChangeKind.Expire);
+    private static bool HasExpiry(KeyChangeKind kind) => kind is not (KeyChangeKind.Delete or KeyChangeKind.MoveFrom);
+
+    private static bool HasBody(KeyChangeKind kind) => HasExpiry(kind) && kind is not (KeyChangeKind.Expire or KeyChangeKind.MoveTo);
 }

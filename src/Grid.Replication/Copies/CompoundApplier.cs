@@ -61,11 +61,26 @@ internal static class CompoundApplier
     private static void ApplyToEntry(Keyspace keyspace, in KeyChange change, ulong version)
     {
         ulong hash = KeyHash.Compute(change.Key);
-        if (change.Kind == KeyChangeKind.Set)
-            keyspace.Set(change.Key, hash, change.Body, change.ExpiryUnixMs, version);
-        else if (change.Kind == KeyChangeKind.Delete)
-            keyspace.Delete(change.Key, hash, version);
-        else
-            keyspace.SetExpiry(change.Key, hash, change.ExpiryUnixMs, version);
+        switch (change.Kind)
+        {
+            case KeyChangeKind.Set:
+                keyspace.Set(change.Key, hash, change.Body, change.ExpiryUnixMs, version);
+                break;
+            case KeyChangeKind.Delete:
+                keyspace.Delete(change.Key, hash, version);
+                break;
+            case KeyChangeKind.Patch:
+                keyspace.Patch(change.Key, hash, change.Body, change.ExpiryUnixMs, version);
+                break;
+            case KeyChangeKind.MoveFrom:
+                keyspace.MoveFrom(change.Key, hash, version);
+                break;
+            case KeyChangeKind.MoveTo:
+                keyspace.MoveTo(change.Key, hash, change.ExpiryUnixMs, version);
+                break;
+            default:
+                keyspace.SetExpiry(change.Key, hash, change.ExpiryUnixMs, version);
+                break;
+        }
     }
 }

@@ -7,6 +7,7 @@ using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
+using Grid.Storage;
 
 namespace Grid.Replication.Primary;
 
@@ -23,6 +24,9 @@ internal sealed class ChangePoll
     /// <summary>The maximum log bytes scanned at once. At this limit the poll is answered, even if only with a new position.</summary>
     private const int LookedAtMax = 1 << 20;
 
+    /// <summary>The size up to which a page takes the values of patched strings.</summary>
+    private const int MaxPatchedPageBytes = 65 << 20;
+
     private readonly string _keyspace;
     private readonly byte[] _prefix;
     private readonly bool _withValues;
@@ -30,6 +34,7 @@ internal sealed class ChangePoll
     private readonly int _bytesMax;
     private long _mark;
     private ulong _position;
+    private bool _hasMissed;
 
     /// <summary>Copies the parameters of the poll from an operation.</summary>
     public ChangePoll(in Operation operation)
@@ -50,6 +55,13 @@ internal sealed class ChangePoll
     /// <summary>The result of <see cref="ShardKeyCheck.Check"/>.</summary>
     public OperationStatus Routed { get; init; }
 
+    /// <summary>Records the poll's keys if it asks for values.</summary>
+    public void NoteIn(ValueWatches watches, Instant now)
+    {
+        if (_withValues && !IsRefused)
+            watches.Note(_keyspace, _prefix, now);
+    }
+
     /// <summary>Advances to the next matching change and returns whether there is anything to report.</summary>
     /// <param name="copy">The primary's copy.</param>
     /// <param name="committed">The highest offset that may be reported.</param>
@@ -69,19 +81,19 @@ internal sealed class ChangePoll
     {
         PooledBuffer buffer = PooledBuffer.Rent(256);
         ChangePageWriter page = new(buffer, _withValues);
-        bool missed = false;
+        _hasMissed = false;
         if (IsInReach(copy, committed, record))
         {
             Walk(copy, committed, now, page);
         }
         else
         {
-            missed = _position != 0;
+            _hasMissed = _position != 0;
             _position = EntryVersion.Pack(copy.History.EpochAt(committed), committed);
         }
 
         _mark = record.Mark;
-        page.End(_position, _mark, missed);
+        page.End(_position, _mark, _hasMissed);
         new OperationResult { HasValue = true, Value = buffer.Span }.Write(reply);
         buffer.Release();
     }
@@ -128,7 +140,7 @@ internal sealed class ChangePoll
                 {
                     if (page is null || (page.Count > 0 && (page.Count >= _entriesMax || page.Length + mutation.Length > _bytesMax)))
                         return true;
-                    Add(page, mutation, keyspace, version, now);
+                    Add(page, copy.Store, mutation, keyspace, version, now);
                 }
 
                 _position = version;
@@ -158,7 +170,7 @@ internal sealed class ChangePoll
     private bool Concerns(in KeyChange change, int keyspace) => change.Keyspace == keyspace && change.Key.StartsWith(_prefix);
 
     /// <summary>Adds a mutation's changes. Those of a compound mutation share its version and are never split between pages.</summary>
-    private void Add(ChangePageWriter page, in Mutation mutation, int keyspace, ulong version, Instant now)
+    private void Add(ChangePageWriter page, ShardStore store, in Mutation mutation, int keyspace, ulong version, Instant now)
     {
         if (mutation.Kind != MutationKind.Compound)
         {
@@ -178,20 +190,37 @@ internal sealed class ChangePoll
             KeyChange change = KeyChange.Read(ref changes);
             if (!Concerns(change, keyspace))
                 continue;
+            ReadOnlySpan<byte> value = change.Body;
+            if (change.Kind == KeyChangeKind.Patch && _withValues
+                && !(TryGetPatched(store, change, version, out value) && page.Length + value.Length <= MaxPatchedPageBytes))
+            {
+                _hasMissed = true;
+                continue;
+            }
+
             page.Add(new EntryChange
             {
                 Kind = change.Kind switch
                 {
-                    KeyChangeKind.Set => MutationKind.Set,
-                    KeyChangeKind.Delete => MutationKind.Delete,
+                    KeyChangeKind.Set or KeyChangeKind.Patch => MutationKind.Set,
+                    KeyChangeKind.Delete or KeyChangeKind.MoveFrom => MutationKind.Delete,
                     _ => MutationKind.Expire,
                 },
-                IsOfCollection = change.Kind is KeyChangeKind.Edit or KeyChangeKind.Create,
+                IsOfCollection = change.Kind is KeyChangeKind.Edit or KeyChangeKind.Create or KeyChangeKind.MoveTo,
                 Version = version,
                 Key = change.Key,
-                Value = change.Body,
+                Value = value,
                 ExpiryUnixMs = now.ToWall(change.ExpiryUnixMs),
             });
         }
+    }
+
+    /// <summary>Gets the value that a patch produced. Only the store has it, and only until the entry changes again.</summary>
+    private static bool TryGetPatched(ShardStore store, scoped in KeyChange patch, ulong version, out ReadOnlySpan<byte> value)
+    {
+        EntryView entry = default;
+        store.Find(patch.Keyspace)?.Lookup(patch.Key, KeyHash.Compute(patch.Key), nowMs: 0, out entry);
+        value = entry.Value;
+        return entry.Version == version;
     }
 }

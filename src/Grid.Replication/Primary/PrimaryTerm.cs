@@ -20,6 +20,8 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
 
     public long Epoch { get; } = inSync.Record.Epoch;
 
+    public ValueWatches ValueWatches { get; } = new();
+
     public required PrimaryOptions Options { get; set; }
 
     /// <summary>The offset of the term's barrier.</summary>

@@ -31,6 +31,8 @@ internal sealed class Watchers(PrimaryTerm term)
     public void Watch(object token, PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck, Instant now)
     {
         ChangePoll[] polls = ReadQuestions(request, header, operations, keyCheck);
+        foreach (ChangePoll poll in polls)
+            poll.NoteIn(term.ValueWatches, now);
         Watcher watcher = new(token, header.Client, now.MonotonicMs + Math.Min(header.TimeoutMs, WatchMsMax), polls);
 
         // A client's new batch replaces its previous one: the earlier reply may have been lost, or the client has added watches.

@@ -19,6 +19,9 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
     /// <summary>The minimum time between two background attempts, each of which reads the membership table.</summary>
     private static readonly TimeSpan BackgroundInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a refusal is taken for the present state of the cluster.</summary>
+    private static readonly TimeSpan ObstacleLifetime = TimeSpan.FromSeconds(3);
+
     private readonly Lock _lock = new();
     private readonly Attempt[] _attempts = new Attempt[FormatLevels.Supported + 1];
     private volatile int _announcedLevel;
@@ -40,17 +43,17 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
     }
 
     /// <summary>Starts raising the level unless that was tried a moment ago. It never blocks, so a primary can call it.</summary>
-    /// <returns>The reason why the last completed attempt was refused, if that needs an operator, and otherwise null.</returns>
+    /// <returns>The reason why a recent attempt was refused, if that needs an operator, and otherwise null.</returns>
     public string? RaiseInBackground(int level)
     {
         lock (_lock)
         {
             ref Attempt attempt = ref _attempts[level];
             if (attempt.Task is { IsCompletedSuccessfully: true } last)
-                attempt.Obstacle = last.Result is { IsTransient: false } refusal ? refusal.Reason : null;
+                (attempt.Obstacle, attempt.ObstacleAt) = (last.Result is { IsTransient: false } ? last.Result.Reason : null, attempt.StartedAt);
             if (attempt.Task is null || time.GetElapsedTime(attempt.StartedAt) >= BackgroundInterval)
                 _ = RaiseAsync(level);
-            return attempt.Obstacle;
+            return time.GetElapsedTime(attempt.ObstacleAt) < ObstacleLifetime ? attempt.Obstacle : null;
         }
     }
 
@@ -137,5 +140,6 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         public Task<FormatLevelRefusal?>? Task;
         public long StartedAt;
         public string? Obstacle;
+        public long ObstacleAt;
     }
 }

@@ -46,7 +46,7 @@ internal sealed class ExportGrain(
         _reading = new CopyReading(host, Shard, () => options.Value.SnapshotKeptBytesMax);
         try
         {
-            _scan = await _reading.BeginAsync(_reading.Scan);
+            _scan = await _reading.BeginAsync(copy => _reading.Scan(copy).OmitStaging());
             return new ExportStart(Shard, host.Silo, _reading.IsPrimary, _scan.Entries);
         }
         catch

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
@@ -36,12 +37,17 @@ internal sealed class CopyBackup(
     /// <summary>Fixes the backup point and chooses the content.</summary>
     /// <param name="request">What the caller already has.</param>
     /// <param name="branches">The branches in the shard's record; null if it is unavailable, which forces a full backup.</param>
+    /// <param name="formatLevel">The cluster's format level.</param>
     /// <exception cref="InvalidOperationException">There is no complete copy, or it has uncommitted data.</exception>
-    public async Task<BackupStart> BeginAsync(BackupRequest request, BranchHistory? branches)
+    public async Task<BackupStart> BeginAsync(BackupRequest request, BranchHistory? branches, int formatLevel)
     {
+        // An older tool can read neither the new mutations nor staged collections. It gets a checkpoint that no later backup continues.
+        bool isForOlderTool = formatLevel > Math.Max(request.SupportedFormatLevel, FormatLevels.Commands);
+        if (isForOlderTool)
+            branches = null;
         SnapshotCodec codec = (SnapshotCodec)request.Codec;
         BackupPoint? known = request.Since is { } point && branches?.Contains(request.SinceBranch, point.Epoch) == true ? point : null;
-        Moment at = await _reading.BeginAsync(copy => Fix(copy, known, codec));
+        Moment at = await _reading.BeginAsync(copy => Fix(copy, known, codec, isForOlderTool));
         if (at.Plan is { } plan)
         {
             _producer = new SnapshotProducer(plan, shard, PieceBytes, step => Task.Run(() => _reading.Use(_ => step())), headRoom: 0);
@@ -98,7 +104,7 @@ internal sealed class CopyBackup(
     }
 
     /// <summary>Chooses the content under the copy's lock. Returns null while the copy is behind the previous backup.</summary>
-    private Moment? Fix(ShardCopy copy, BackupPoint? since, SnapshotCodec codec)
+    private Moment? Fix(ShardCopy copy, BackupPoint? since, SnapshotCodec codec, bool omitsStaging)
     {
         LogPosition at = new(copy.History.EpochAt(copy.Applied), copy.Applied);
         BackupPoint point = new(copy.Lineage, at.Epoch, at.Offset);
@@ -113,7 +119,10 @@ internal sealed class CopyBackup(
                 return new Moment(BackupContent.Mutations, point, copy.Store.Entries, null);
         }
 
-        return new Moment(BackupContent.Base, point, copy.Store.Entries, _reading.Plan(copy, codec));
+        SnapshotPlan plan = _reading.Plan(copy, codec);
+        if (omitsStaging)
+            plan.Scan.OmitStaging();
+        return new Moment(BackupContent.Base, point, copy.Store.Entries, plan);
     }
 
     private sealed record Moment(BackupContent Content, BackupPoint Point, long Entries, SnapshotPlan? Plan);

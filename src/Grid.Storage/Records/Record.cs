@@ -185,6 +185,14 @@ internal readonly unsafe ref struct Record
         value.CopyTo(array.AsSpan(LargeHeaderBytes + key.Length));
     }
 
+    /// <summary>Sets the length, expiry and version of a string in a dedicated array, and returns its value for writing.</summary>
+    public static Span<byte> ResizeLarge(byte[] array, int valueLength, long expiry, ulong version)
+    {
+        MemoryMarshal.Write(array.AsSpan(24), valueLength);
+        WriteLargeStamp(array, expiry, version);
+        return array.AsSpan(LargeHeaderBytes + new Record(ref array[0]).KeyLength, valueLength);
+    }
+
     /// <summary>Rewrites the version and expiry of a record in a dedicated array.</summary>
     public static void WriteLargeStamp(byte[] array, long expiry, ulong version, uint flags = 0)
     {

@@ -20,8 +20,8 @@ internal sealed class SnapshotPart(Keyspace keyspace, KeyspaceContents? contents
 
     public Keyspace Keyspace { get; } = keyspace;
 
-    /// <summary>Whether the keyspace was already removed and remained in the list only because of an older snapshot.</summary>
-    public bool IsRemoved { get; } = keyspace.IsRemoved;
+    /// <summary>Whether the keyspace is left out. A removed one remained in the list only because of an older snapshot.</summary>
+    public bool IsOmitted { get; set; } = keyspace.IsRemoved;
 
     /// <summary>The contents, or null if there were none or the snapshot has finished reading them.</summary>
     public KeyspaceContents? Contents { get; set; } = contents;

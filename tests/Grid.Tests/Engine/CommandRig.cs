@@ -93,6 +93,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
         }
     }
 
+    public void Clear(string keyspace) => Store.Find(keyspace)?.Clear(++Version);
+
     public void Dispose() => Store.Dispose();
 
     bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => !Ascii.Equals(key[..Math.Min(key.Length, ForeignPrefix.Length)], ForeignPrefix);
@@ -109,8 +111,7 @@ internal sealed class CommandRig : IShardRules, IDisposable
     private void Commit(Transaction transaction)
     {
         PooledBuffer changes = PooledBuffer.Rent(64);
-        foreach (Entry entry in transaction.Entries.Where(static entry => entry.Change is not null))
-            entry.WriteChange(changes, (Store.Find(entry.Keyspace) ?? Store.GetOrCreate(Store.NextId, entry.Keyspace)).Id);
+        transaction.WriteChanges(changes, name => (Store.Find(name) ?? Store.GetOrCreate(Store.NextId, name)).Id);
         byte[] log = new byte[Mutation.LengthMax(0, changes.Length)];
         LastMutation = log[..Mutation.WriteCompound(log, keyspace: 0, routingHash: 0, Take(changes), origin: default, result: 0, reply: [])];
         MutationApplier.Apply(Store, new SessionTable(), Mutation.Read(LastMutation), ++Version);

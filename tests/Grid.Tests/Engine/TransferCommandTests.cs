@@ -64,19 +64,6 @@ public sealed class TransferCommandTests : IDisposable
         Assert.Equal("nil", Run("DUMP", "k"));
     }
 
-    [Fact]
-    public void A_piece_can_be_repeated_but_does_not_continue_a_collection_that_has_changed()
-    {
-        string[] pieces = Pieces(EntryType.List, [.. Enumerable.Range(0, 3 * PieceBuilder.MaxItems).Select(static i => ("", $"{i}"))]);
-        Assert.All(new[] { pieces[0], pieces[0], pieces[1], pieces[1] }, piece => Assert.Equal("OK", Run("GRID.LOAD", "k", piece)));
-        Assert.Equal($"{2 * PieceBuilder.MaxItems}", Run("LLEN", "k"));
-
-        Run("LPOP", "k");
-        Assert.Contains("was changed, deleted or evicted", Run("GRID.LOAD", "k", pieces[2]), StringComparison.Ordinal);
-        Run("DEL", "k");
-        Assert.Contains("was changed, deleted or evicted", Run("GRID.LOAD", "k", pieces[2]), StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData(EntryType.List, "key", "v")]
     [InlineData(EntryType.Set, "member", "v")]

@@ -39,6 +39,9 @@ public sealed record BackupRequest
 
     /// <summary>The <see cref="BackupStart.Branch"/> that came with <see cref="Since"/>.</summary>
     [Id(2)] internal long SinceBranch { get; init; }
+
+    /// <summary>The highest format level that the caller can read; 0 from version 0.2.0 and earlier.</summary>
+    [Id(10)] internal int SupportedFormatLevel { get; init; }
 }
 
 /// <summary>A point in a shard's history.</summary>

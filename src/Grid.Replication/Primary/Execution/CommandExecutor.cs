@@ -6,6 +6,7 @@ using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Sessions;
+using Grid.Replication.Time;
 using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
@@ -22,7 +23,10 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
     private readonly ReusableBuffer _reply = new();
     private readonly ReusableBuffer _changes = new();
     private readonly List<PrimaryKeyspace> _written = [];
+    private readonly CollectionStager _stager = new(term, entries);
     private CommandContext? _context;
+    private Func<string, int>? _idOf;
+    private Instant _now;
 
     public CommandHost Host { get; set; } = CommandHost.Default;
 
@@ -32,6 +36,7 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
     {
         CommandContext context = _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch });
         Transaction transaction = context.Transaction;
+        _now = run.Now;
         transaction.Begin(run.Now.UnixMs, run.Now.WallAheadMs, isReadOnly: operation.Kind == OperationKind.ReadCommand);
         try
         {
@@ -63,6 +68,8 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => term.Options.Keyspaces.GetValueOrDefault(keyspace)?.TimeToLiveMs ?? 0;
 
+    bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => term.ValueWatches.Covers(keyspace, key, _now);
+
     /// <summary>Returns the filter of the keys that a command opened besides its routing key, or null if there are none.</summary>
     private static long? OtherKeysOf(Transaction transaction, PrimaryKeyspace routing, ulong routingHash)
     {
@@ -81,8 +88,11 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
     {
         foreach (Entry entry in transaction.Entries)
         {
-            if (KeyCheck!.Check(version, entry.Keyspace, operation with { Key = entry.Key }) == OperationStatus.RoutingChanged)
+            if (entry.Keyspace != StagingKeyspace.Name
+                && KeyCheck!.Check(version, entry.Keyspace, operation with { Key = entry.Key }) == OperationStatus.RoutingChanged)
+            {
                 return true;
+            }
         }
 
         return false;
@@ -125,7 +135,7 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
 
     private void Commit(ref BatchRun run, PrimaryKeyspace? routed, in Operation operation, Transaction transaction)
     {
-        if (!TryEncodeChanges(ref run, transaction))
+        if (!TryCreateKeyspaces(ref run, transaction))
             return;
         foreach (PrimaryKeyspace keyspace in _written)
         {
@@ -139,34 +149,50 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
         ReadOnlySpan<byte> recorded = (result == ShortReply.None || OtherKeys.IsFilter(result)) && operation.Number != 0 ? reply : [];
         if (!sessions.TryRemember(ref run, operation.Number, recorded.Length, out MutationOrigin origin))
             return;
-        long offset = entries.AppendCompound(routing, hash, _changes.Buffer.Span, origin, result, recorded);
+        long offset = TryEncodeChanges(transaction)
+            ? entries.AppendCompound(routing, hash, _changes.Buffer.Span, origin, result, recorded)
+            : PrimaryTerm.NoMemory;
         if (run.IsRefused(offset))
+        {
+            if (transaction.NeedsStaging)
+                _stager.Discard(keyspaces.Find(StagingKeyspace.Name)!, transaction);
             return;
+        }
+
         foreach (Entry entry in transaction.Entries)
         {
-            if (entry.Change == KeyChangeKind.Delete)
-                entries.NoteDeleted(Find(entry)!, entry.Hash, offset);
-            else if (entry.Change is not null)
+            if (!entry.IsChanged)
+                continue;
+            if (entry.Exists)
                 Find(entry)!.Data.TouchWritten(entry.Hash);
+            else
+                entries.NoteDeleted(Find(entry)!, entry.Hash, offset);
         }
 
         run.Wrote(offset);
         run.AnswerCommand(reply, EntryVersion.Pack(term.Epoch, offset));
     }
 
-    /// <summary>Creates the keyspaces that the transaction writes to and encodes its changes, or writes a rejection.</summary>
-    private bool TryEncodeChanges(ref BatchRun run, Transaction transaction)
+    /// <summary>Encodes the changes, after staging those that do not fit in one mutation. Returns false if memory ran out.</summary>
+    private bool TryEncodeChanges(Transaction transaction)
+    {
+        if (transaction.NeedsStaging && !_stager.TryStage(keyspaces.Find(StagingKeyspace.Name)!, transaction, _now.UnixMs))
+            return false;
+        transaction.WriteChanges(_changes.Buffer, _idOf ??= name => keyspaces.Find(name)!.Data.Id);
+        return true;
+    }
+
+    /// <summary>Creates the keyspaces that the transaction writes to, or writes a rejection.</summary>
+    private bool TryCreateKeyspaces(ref BatchRun run, Transaction transaction)
     {
         foreach (Entry entry in transaction.Entries)
         {
-            if (entry.Change is null)
-                continue;
-            if ((Find(entry) ?? CreateKeyspace(ref run, entry.Keyspace)) is not { } keyspace)
+            if (entry.IsChanged && !TryAddWritten(ref run, entry.Keyspace))
                 return false;
-            if (!_written.Contains(keyspace))
-                _written.Add(keyspace);
-            entry.WriteChange(_changes.Buffer, keyspace.Data.Id);
         }
+
+        if (transaction.NeedsStaging && !TryAddWritten(ref run, StagingKeyspace.Name))
+            return false;
 
         // At the limit, a new keyspace replaces an empty one, which may be one that this transaction was about to write to.
         foreach (PrimaryKeyspace keyspace in _written)
@@ -177,6 +203,15 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
             return false;
         }
 
+        return true;
+    }
+
+    private bool TryAddWritten(ref BatchRun run, string name)
+    {
+        if ((keyspaces.Find(name) ?? CreateKeyspace(ref run, name)) is not { } keyspace)
+            return false;
+        if (!_written.Contains(keyspace))
+            _written.Add(keyspace);
         return true;
     }
 

@@ -67,7 +67,7 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
             return term.TakeBack(offset);
         }
 
-        if (expired)
+        if (expired && keyspace.Data.Name != StagingKeyspace.Name)
             term.Output.CountExpired(keyspace.Data);
         NoteDeleted(keyspace, hash, offset);
         return offset;

@@ -60,6 +60,9 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
             keyspace.TrackIdle(0);
             Bound(Add(keyspace));
         }
+
+        if (term.Copy.Store.Staging is { } staging)
+            Add(staging);
     }
 
     /// <returns>The keyspace, or null if the limit is reached and no keyspace is empty.</returns>

@@ -160,7 +160,13 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
             {
                 IBackupGrain grain = await source.OpenAsync(shard, again: attempt > 1, cancellation);
                 isOpen = true;
-                BackupRequest request = new() { Codec = (int)settings.Codec, Since = since, SinceBranch = last?.Branch ?? 0 };
+                BackupRequest request = new()
+                {
+                    Codec = (int)settings.Codec,
+                    Since = since,
+                    SinceBranch = last?.Branch ?? 0,
+                    SupportedFormatLevel = Formats.Operations.FormatLevels.Supported,
+                };
                 BackupStart start = await grain.BeginAsync(request).WaitAsync(cancellation);
                 DateTimeOffset at = time.GetUtcNow();
                 BackupFile? file = start.Content == BackupContent.Unchanged ? null : await WriteAsync(grain, start, number, progress, cancellation);

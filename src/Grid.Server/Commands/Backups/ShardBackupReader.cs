@@ -1,7 +1,9 @@
+using Grid.Client;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Formats.Snapshots;
+using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -17,7 +19,7 @@ internal interface IBackupHandler
 /// <summary>Counts the entries of a backup by keyspace.</summary>
 internal sealed class EntryCounter : IBackupHandler
 {
-    public Transfer.ImportReport Report { get; } = new();
+    public ImportReport Report { get; } = new();
 
     public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) => Report.CountEntry(keyspace);
 
@@ -30,7 +32,7 @@ internal sealed class EntryCounter : IBackupHandler
 
 /// <summary>
 /// Reads a shard's state from a backup: first the surviving checkpoint entries, then the values written by later mutations. Each key is
-/// returned once.
+/// returned once. Collections that were still being loaded are left out.
 /// </summary>
 internal sealed class ShardBackupReader(BackupFileReader files)
 {
@@ -49,6 +51,10 @@ internal sealed class ShardBackupReader(BackupFileReader files)
         await files.ReadBaseAsync(shard, entries, between, cancellation);
         foreach ((int id, string name) in changes.Named)
             entries.Names[id] = name;
+
+        // The keyspace to which a collection moved may be named only after the collection, so those need another pass.
+        if (entries.BeginMoved())
+            await files.ReadBaseAsync(shard, entries, between, cancellation);
         for (int i = 1; i < shard.Files.Count; i++)
             await files.ReadMutationsAsync(shard, i, entries.OnMutation, between, cancellation);
         await entries.AddCreatedAsync(between);
@@ -68,8 +74,11 @@ internal sealed class ShardBackupReader(BackupFileReader files)
 
         private PieceBuilder? _pieces;
         private EditedItemsReader? _edits;
-        private bool _keepsCollection;
         private int _keyspace;
+        private int _destination;
+
+        /// <summary>In the second pass over the checkpoint, where its moved collections end up, by their keyspace and key in it.</summary>
+        private Dictionary<int, Dictionary<byte[], (int Keyspace, byte[] Key, EntryChanges Changes)>>? _moved;
 
         public Dictionary<int, string> Names { get; } = [];
 
@@ -78,7 +87,7 @@ internal sealed class ShardBackupReader(BackupFileReader files)
         private PieceBuilder Pieces => _pieces ??= new PieceBuilder((in piece) =>
         {
             Count += piece.IsLast ? 1 : 0;
-            handler.OnPiece(NameOf(_keyspace), piece);
+            handler.OnPiece(NameOf(_destination), piece);
         });
 
         public void OnMetadata(SnapshotMetadata metadata)
@@ -93,39 +102,55 @@ internal sealed class ShardBackupReader(BackupFileReader files)
         public void OnKeyspace(int database, string name)
         {
             _keyspace = database;
-            Names[database] = name;
+            if (_moved is null)
+                Names[database] = name;
         }
 
         public void OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
         {
-            if (changes.Keeps(_keyspace, key, ref expiryUnixMs, out EditedItems? edits))
-                AddString(_keyspace, key, value, edits is null ? expiryUnixMs : throw new MalformedException("An edit refers to a string."));
+            if (_moved is null && changes.Keeps(_keyspace, key, expiryUnixMs, out EntryChanges changed))
+                AddString(_keyspace, key, value, changed.Edits is null ? changed : throw new MalformedException("An edit refers to a string."));
         }
 
         public void OnCollection(in CollectionPiece piece)
         {
-            if (piece.IsFirst)
+            if (piece.IsFirst && _moved is null)
             {
-                long expiryUnixMs = piece.ExpiryUnixMs;
-                _keepsCollection = changes.Keeps(_keyspace, piece.Key, ref expiryUnixMs, out EditedItems? edits);
-                Pieces.Begin(piece.Key, piece.Type, ToWall(expiryUnixMs));
-                _edits = new EditedItemsReader(edits ?? Unedited, Pieces);
+                bool isKept = changes.Keeps(_keyspace, piece.Key, piece.ExpiryUnixMs, out EntryChanges changed);
+                _edits = isKept ? BeginCollection(_keyspace, piece.Key, piece.Type, changed) : null;
+            }
+            else if (piece.IsFirst)
+            {
+                _edits = _moved!.TryGetValue(_keyspace, out var byKey) && byKey.TryGetValue(piece.Key.ToArray(), out var moved)
+                    ? BeginCollection(moved.Keyspace, moved.Key, piece.Type, moved.Changes)
+                    : null;
             }
 
-            for (SpanReader items = new(piece.Items); _keepsCollection && items.Remaining > 0;)
-                _edits!.Add(Item.Read(ref items));
-            if (_keepsCollection && piece.IsLast)
-                _edits!.End();
+            for (SpanReader items = new(piece.Items); _edits is not null && items.Remaining > 0;)
+                _edits.Add(Item.Read(ref items));
+            if (piece.IsLast)
+                _edits?.End();
+        }
+
+        /// <summary>Restricts the next pass over the checkpoint to its moved collections. Returns whether there are any.</summary>
+        public bool BeginMoved()
+        {
+            _moved = changes.All
+                .Where(static entry => entry.Changes.MovedFrom is not null)
+                .GroupBy(static entry => entry.Changes.MovedFrom!.Value.Keyspace)
+                .ToDictionary(
+                    static group => group.Key,
+                    static group => group.ToDictionary(static entry => entry.Changes.MovedFrom!.Value.Key, ByteKeys.Comparer));
+            return _moved.Count > 0;
         }
 
         /// <summary>Passes on the collections that the mutations created.</summary>
         public async ValueTask AddCreatedAsync(Func<ValueTask> between)
         {
-            foreach ((int keyspace, byte[] key, EntryType type, long expiryUnixMs, EditedItems items) in changes.Created)
+            foreach ((int keyspace, byte[] key, EntryChanges created) in changes.All)
             {
-                _keyspace = keyspace;
-                Pieces.Begin(key, type, ToWall(expiryUnixMs));
-                EditedItemsReader reader = new(items, Pieces);
+                if (created.Type == EntryType.String || BeginCollection(keyspace, key, created.Type, created) is not { } reader)
+                    continue;
                 while (reader.TryAddInserted())
                     await between();
                 reader.End();
@@ -146,20 +171,46 @@ internal sealed class ShardBackupReader(BackupFileReader files)
 
         public void OnMutation(in Mutation mutation, LogPosition at)
         {
-            if (mutation.Kind == MutationKind.Set && changes.IsLeft(mutation.Keyspace, mutation.Key, at.Offset, out long expiryUnixMs))
-                AddString(mutation.Keyspace, mutation.Key, mutation.Value, expiryUnixMs);
+            if (mutation.Kind == MutationKind.Set && changes.IsLeft(mutation.Keyspace, mutation.Key, at.Offset, out EntryChanges changed))
+                AddString(mutation.Keyspace, mutation.Key, mutation.Value, changed);
             for (SpanReader compound = new(mutation.Changes); compound.Remaining > 0;)
             {
                 KeyChange change = KeyChange.Read(ref compound);
-                if (change.Kind == KeyChangeKind.Set && changes.IsLeft(change.Keyspace, change.Key, at.Offset, out expiryUnixMs))
-                    AddString(change.Keyspace, change.Key, change.Body, expiryUnixMs);
+                if (change.Kind == KeyChangeKind.Set && changes.IsLeft(change.Keyspace, change.Key, at.Offset, out changed))
+                    AddString(change.Keyspace, change.Key, change.Body, changed);
             }
         }
 
-        private void AddString(int keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
+        private static byte[] Patched(ReadOnlySpan<byte> value, List<byte[]> patches)
         {
+            int length = value.Length;
+            foreach (byte[] patch in patches)
+                length = StringPart.LengthAfter(patch, length, GridLimits.ValueBytesMax);
+            byte[] patched = new byte[length];
+            value.CopyTo(patched);
+            foreach (byte[] patch in patches)
+                StringPart.Apply(patch, patched, length);
+            return patched;
+        }
+
+        /// <returns>Null if the collection is left out.</returns>
+        private EditedItemsReader? BeginCollection(int keyspace, ReadOnlySpan<byte> key, EntryType type, in EntryChanges changed)
+        {
+            if (changed.Patches is not null)
+                throw new MalformedException("A patch refers to a collection.");
+            if (NameOf(keyspace) == StagingKeyspace.Name)
+                return null;
+            _destination = keyspace;
+            Pieces.Begin(key, type, ToWall(changed.ExpiryUnixMs));
+            return new EditedItemsReader(changed.Edits ?? Unedited, Pieces);
+        }
+
+        private void AddString(int keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in EntryChanges changed)
+        {
+            if (NameOf(keyspace) == StagingKeyspace.Name)
+                return;
             Count++;
-            handler.OnString(NameOf(keyspace), key, value, ToWall(expiryUnixMs));
+            handler.OnString(NameOf(keyspace), key, changed.Patches is { } patches ? Patched(value, patches) : value, ToWall(changed.ExpiryUnixMs));
         }
 
         private long ToWall(long expiryUnixMs) =>

@@ -6,24 +6,42 @@ using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 
+/// <summary>The net effect of mutations on one entry.</summary>
+/// <param name="SetAt">The offset of the mutation that wrote the entry, 0 if it is from the checkpoint, or -1 if it was deleted.</param>
+/// <param name="ExpiryUnixMs">The expiry time, or 0 for none.</param>
+/// <param name="Type">The type of a collection that a mutation created; otherwise a string.</param>
+/// <param name="Edits">The edits of a collection since it was created, or since the checkpoint.</param>
+internal readonly record struct EntryChanges(long SetAt, long ExpiryUnixMs, EntryType Type = default, EditedItems? Edits = null)
+{
+    public const long NotSet = 0;
+
+    public static EntryChanges Deleted => new(-1, 0);
+
+    /// <summary>The patches of a string since it was set, or since the checkpoint, in order.</summary>
+    public List<byte[]>? Patches { get; init; }
+
+    /// <summary>Where the checkpoint has a collection that was moved.</summary>
+    public (int Keyspace, byte[] Key)? MovedFrom { get; init; }
+}
+
 /// <summary>
-/// Computes the net effect of a sequence of mutations: which checkpoint entries survive, with which expiry, and which mutations wrote the
-/// final value of a key. Stores the changed keys and the surviving edits of collections, but never strings.
+/// Computes the net effect of a sequence of mutations: which checkpoint entries survive, where and with which expiry, and which mutations
+/// wrote the final value of a key. Stores the changed keys and the surviving edits and patches, but never whole strings.
 /// </summary>
 /// <remarks>Not thread-safe.</remarks>
 internal sealed class ShardChanges
 {
     private readonly Dictionary<int, Keyspace> _keyspaces = [];
+    private EntryChanges? _moving;
 
     /// <summary>The keyspaces that the mutations created or recreated.</summary>
     public IEnumerable<(int Id, string Name)> Named => _keyspaces.Where(static pair => pair.Value.Name is not null).Select(static pair => (pair.Key, pair.Value.Name!));
 
-    /// <summary>The surviving collections that the mutations created.</summary>
-    public IEnumerable<(int Keyspace, byte[] Key, EntryType Type, long ExpiryUnixMs, EditedItems Items)> Created =>
+    /// <summary>The changed entries, including the deleted ones.</summary>
+    public IEnumerable<(int Keyspace, byte[] Key, EntryChanges Changes)> All =>
         from keyspace in _keyspaces
         from entry in keyspace.Value.Changes
-        where entry.Value.Type != EntryType.String
-        select (keyspace.Key, entry.Key, entry.Value.Type, entry.Value.ExpiryUnixMs, entry.Value.Edits!);
+        select (keyspace.Key, entry.Key, entry.Value);
 
     /// <summary>Records the next mutation.</summary>
     /// <exception cref="MalformedException">The mutation is invalid.</exception>
@@ -45,7 +63,7 @@ internal sealed class ShardChanges
                 keyspace.Name = Encoding.UTF8.GetString(mutation.Key);
                 break;
             case MutationKind.Set:
-                keyspace.Put(mutation.Key, new Change(at.Offset, mutation.ExpiryUnixMs));
+                keyspace.Put(mutation.Key, new EntryChanges(at.Offset, mutation.ExpiryUnixMs));
                 break;
             case MutationKind.Delete when mutation.Key.IsEmpty:
                 // The empty keyspace is dropped, and its ID may be reused.
@@ -53,7 +71,7 @@ internal sealed class ShardChanges
                 keyspace.Name = null;
                 break;
             case MutationKind.Delete:
-                keyspace.Put(mutation.Key, Change.Deleted);
+                keyspace.Put(mutation.Key, EntryChanges.Deleted);
                 break;
             case MutationKind.Expire:
                 keyspace.Expire(mutation.Key, mutation.ExpiryUnixMs);
@@ -64,31 +82,22 @@ internal sealed class ShardChanges
         }
     }
 
-    /// <summary>Returns whether a checkpoint entry survives the mutations, and updates its expiry.</summary>
+    /// <summary>Returns whether a checkpoint entry survives the mutations under its own key.</summary>
     /// <param name="keyspace">The entry's keyspace.</param>
     /// <param name="key">The entry's key.</param>
-    /// <param name="expiryUnixMs">The entry's expiry.</param>
-    /// <param name="edits">The edits of a collection, or null if it has none.</param>
-    public bool Keeps(int keyspace, ReadOnlySpan<byte> key, ref long expiryUnixMs, out EditedItems? edits)
+    /// <param name="expiryUnixMs">The entry's expiry in the checkpoint.</param>
+    /// <param name="changes">Its final expiry, and any edits or patches.</param>
+    public bool Keeps(int keyspace, ReadOnlySpan<byte> key, long expiryUnixMs, out EntryChanges changes)
     {
-        edits = null;
-        if (!_keyspaces.TryGetValue(keyspace, out Keyspace? changed))
-            return true;
-        if (!changed.TryGet(key, out Change change))
-            return !changed.IsCleared;
-        if (change.SetAt != Change.NotSet)
-            return false;
-        (expiryUnixMs, edits) = (change.ExpiryUnixMs, change.Edits);
-        return true;
+        if (_keyspaces.TryGetValue(keyspace, out Keyspace? changed) && changed.TryGet(key, out changes))
+            return changes is { SetAt: EntryChanges.NotSet, MovedFrom: null };
+        changes = new EntryChanges(EntryChanges.NotSet, expiryUnixMs);
+        return changed is not { IsCleared: true };
     }
 
-    /// <summary>Returns whether the mutation at <paramref name="offset"/> wrote the final value of a key, and the final expiry.</summary>
-    public bool IsLeft(int keyspace, ReadOnlySpan<byte> key, long offset, out long expiryUnixMs)
-    {
-        bool isLeft = _keyspaces[keyspace].TryGet(key, out Change change) && change.SetAt == offset;
-        expiryUnixMs = change.ExpiryUnixMs;
-        return isLeft;
-    }
+    /// <summary>Returns whether the mutation at <paramref name="offset"/> was the last to write a whole string to a key.</summary>
+    public bool IsLeft(int keyspace, ReadOnlySpan<byte> key, long offset, out EntryChanges changes) =>
+        _keyspaces[keyspace].TryGet(key, out changes) && changes.SetAt == offset && changes.Type == EntryType.String;
 
     private void Add(in KeyChange change, long offset)
     {
@@ -96,17 +105,31 @@ internal sealed class ShardChanges
         switch (change.Kind)
         {
             case KeyChangeKind.Set:
-                keyspace.Put(change.Key, new Change(offset, change.ExpiryUnixMs));
+                keyspace.Put(change.Key, new EntryChanges(offset, change.ExpiryUnixMs));
                 break;
             case KeyChangeKind.Delete:
-                keyspace.Put(change.Key, Change.Deleted);
+                keyspace.Put(change.Key, EntryChanges.Deleted);
                 break;
             case KeyChangeKind.Expire:
                 keyspace.Expire(change.Key, change.ExpiryUnixMs);
                 break;
             case KeyChangeKind.Create:
-                keyspace.Put(change.Key, new Change(offset, change.ExpiryUnixMs, change.Type, new EditedItems(hasOriginal: false)));
+                keyspace.Put(change.Key, new EntryChanges(offset, change.ExpiryUnixMs, change.Type, new EditedItems(hasOriginal: false)));
                 keyspace.Edit(change);
+                break;
+            case KeyChangeKind.Patch:
+                keyspace.Patch(change);
+                break;
+            case KeyChangeKind.MoveFrom:
+                EntryChanges source = keyspace.Existing(change.Key);
+                bool isInPlace = source is { SetAt: EntryChanges.NotSet, MovedFrom: null };
+                _moving = isInPlace ? source with { MovedFrom = (change.Keyspace, change.Key.ToArray()) } : source;
+                keyspace.Put(change.Key, EntryChanges.Deleted);
+                break;
+            case KeyChangeKind.MoveTo:
+                EntryChanges moved = _moving ?? throw new MalformedException("A move has no source.");
+                keyspace.Put(change.Key, moved with { ExpiryUnixMs = change.ExpiryUnixMs });
+                _moving = null;
                 break;
             default:
                 keyspace.Edit(change);
@@ -123,21 +146,21 @@ internal sealed class ShardChanges
 
     private sealed class Keyspace
     {
-        private readonly Dictionary<byte[], Change> _changes = new(ByteKeys.Comparer);
-        private Dictionary<byte[], Change>.AlternateLookup<ReadOnlySpan<byte>> _byBytes;
+        private readonly Dictionary<byte[], EntryChanges> _changes = new(ByteKeys.Comparer);
+        private Dictionary<byte[], EntryChanges>.AlternateLookup<ReadOnlySpan<byte>> _byBytes;
 
         public Keyspace() => _byBytes = _changes.GetAlternateLookup<ReadOnlySpan<byte>>();
 
-        public IReadOnlyDictionary<byte[], Change> Changes => _changes;
+        public IReadOnlyDictionary<byte[], EntryChanges> Changes => _changes;
 
         public string? Name { get; set; }
 
-        /// <summary>Whether the keyspace was cleared, so that none of its checkpoint entries survive.</summary>
+        /// <summary>Whether the keyspace was cleared, so that none of its checkpoint entries survive in it.</summary>
         public bool IsCleared { get; private set; }
 
-        public bool TryGet(ReadOnlySpan<byte> key, out Change change) => _byBytes.TryGetValue(key, out change);
+        public bool TryGet(ReadOnlySpan<byte> key, out EntryChanges changes) => _byBytes.TryGetValue(key, out changes);
 
-        public void Put(ReadOnlySpan<byte> key, Change change) => _byBytes[key] = change;
+        public void Put(ReadOnlySpan<byte> key, EntryChanges changes) => _byBytes[key] = changes;
 
         public void Clear()
         {
@@ -145,38 +168,35 @@ internal sealed class ShardChanges
             IsCleared = true;
         }
 
+        /// <summary>Returns the changes so far of an entry that must exist.</summary>
+        public EntryChanges Existing(ReadOnlySpan<byte> key) =>
+            (TryGet(key, out EntryChanges changes) ? changes != EntryChanges.Deleted : !IsCleared)
+                ? changes
+                : throw new MalformedException("A change refers to a missing entry.");
+
         public void Edit(in KeyChange edit)
         {
-            bool isOriginal = TryGet(edit.Key, out Change change) ? change.SetAt == Change.NotSet : !IsCleared;
-            EditedItems edits = change.Edits
-                ?? (isOriginal ? new EditedItems(hasOriginal: true) : throw new MalformedException("An edit refers to a missing collection."));
+            EntryChanges changes = Existing(edit.Key);
+            EditedItems edits = changes.Edits ?? (changes.SetAt == EntryChanges.NotSet
+                ? new EditedItems(hasOriginal: true)
+                : throw new MalformedException("An edit refers to a string."));
             edits.Apply(edit.Body);
-            Put(edit.Key, change with { ExpiryUnixMs = edit.ExpiryUnixMs, Edits = edits });
+            Put(edit.Key, changes with { ExpiryUnixMs = edit.ExpiryUnixMs, Edits = edits });
+        }
+
+        public void Patch(in KeyChange patch)
+        {
+            EntryChanges changes = Existing(patch.Key);
+            List<byte[]> patches = changes.Patches ?? [];
+            patches.Add(patch.Body.ToArray());
+            Put(patch.Key, changes with { ExpiryUnixMs = patch.ExpiryUnixMs, Patches = patches });
         }
 
         /// <summary>Records a new expiry. Has no effect on a deleted entry.</summary>
         public void Expire(ReadOnlySpan<byte> key, long expiryUnixMs)
         {
-            if (!TryGet(key, out Change change))
-            {
-                if (!IsCleared)
-                    Put(key, new Change(Change.NotSet, expiryUnixMs));
-            }
-            else if (change != Change.Deleted)
-            {
-                Put(key, change with { ExpiryUnixMs = expiryUnixMs });
-            }
+            if (TryGet(key, out EntryChanges changes) ? changes != EntryChanges.Deleted : !IsCleared)
+                Put(key, changes with { ExpiryUnixMs = expiryUnixMs });
         }
-    }
-
-    /// <param name="SetAt">The offset of the mutation that wrote the entry, 0 if it is from the checkpoint, or -1 if it was deleted.</param>
-    /// <param name="ExpiryUnixMs">The expiry time, or 0 for none.</param>
-    /// <param name="Type">The type of a collection that a mutation created; otherwise a string.</param>
-    /// <param name="Edits">The edits of a collection since it was created, or since the checkpoint.</param>
-    private readonly record struct Change(long SetAt, long ExpiryUnixMs, EntryType Type = default, EditedItems? Edits = null)
-    {
-        public const long NotSet = 0;
-
-        public static Change Deleted => new(-1, 0);
     }
 }

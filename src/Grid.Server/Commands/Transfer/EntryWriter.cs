@@ -13,6 +13,13 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     // Redis accepts expiry times beyond the range of DateTimeOffset, so they are clamped.
     private static readonly long LatestMs = new DateTimeOffset(2899, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
+    private static readonly TimeSpan UnloadTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Keeps this writer's staged collections apart from those of a concurrent import of the same keys.</summary>
+    private readonly long _load = Random.Shared.NextInt64();
+
+    /// <summary>The collections of several pieces whose last piece has not been acknowledged, in order.</summary>
+    private readonly List<(string Keyspace, byte[] Key)> _unfinished = [];
     private readonly Queue<Pending> _pending = new();
     private readonly CancellationTokenSource _stop = new();
     private long _pendingBytes;
@@ -44,11 +51,29 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     {
         PooledBuffer bytes = PooledBuffer.Rent((2 * piece.Key.Length) + piece.Items.Length + 64);
         bytes.Write(piece.Key);
-        (piece with { ExpiryUnixMs = Math.Min(piece.ExpiryUnixMs, LatestMs) }).Write(bytes);
-        Pending write = new(keyspace, bytes, piece.Key.Length, Expiry: null, piece.IsLast ? WriteKind.LastPiece : WriteKind.Piece);
+        (piece with { ExpiryUnixMs = Math.Min(piece.ExpiryUnixMs, LatestMs), Version = (ulong)_load }).Write(bytes);
+        if (piece is { IsFirst: true, IsLast: false })
+            _unfinished.Add((keyspace, piece.Key.ToArray()));
+        Pending write = new(keyspace, bytes, piece.Key.Length, Expiry: null, piece.IsLast ? WriteKind.LastPiece : WriteKind.Piece)
+        {
+            FinishesLoad = piece is { IsFirst: false, IsLast: true },
+        };
         _lastPiece = LoadAsync(write, piece.IsFirst ? Task.CompletedTask : _lastPiece);
         _pending.Enqueue(write with { Task = new ValueTask(_lastPiece) });
         _pendingBytes += bytes.Length;
+    }
+
+    /// <summary>Discards the collection whose first pieces were written last. The key keeps its old value if the cluster stages loads.</summary>
+    public async Task DropUnfinishedAsync()
+    {
+        await DrainAsync(0, 0);
+        foreach ((string keyspace, byte[] key) in _unfinished)
+        {
+            if (!await RetryAsync(() => target.UnloadAsync(keyspace, key, _load, _stop.Token)))
+                Delete(keyspace, key);
+        }
+
+        _unfinished.Clear();
     }
 
     /// <summary>Reads a string after all pending writes have completed.</summary>
@@ -92,6 +117,8 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
             _pendingBytes -= write.Bytes.Length;
             report.Bytes += write.Kind == WriteKind.Delete ? 0 : write.Bytes.Length;
             report.Written += write.CompletesEntry ? 1 : 0;
+            if (write.FinishesLoad)
+                _unfinished.RemoveAt(0);
             write.Bytes.Release();
         }
     }
@@ -99,7 +126,7 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     /// <summary>Cancels all pending and future writes.</summary>
     public void Stop() => _stop.Cancel();
 
-    /// <summary>Cancels and awaits the pending writes after the import has failed, ignoring their errors.</summary>
+    /// <summary>Cancels and awaits the pending writes after the import has failed, ignoring their errors, and frees unfinished loads.</summary>
     public async Task AbandonAsync()
     {
         await _stop.CancelAsync();
@@ -114,6 +141,17 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
             {
                 report.Abandoned++;
             }
+        }
+
+        using CancellationTokenSource timeout = new(UnloadTimeout);
+        try
+        {
+            foreach ((string keyspace, byte[] key) in _unfinished)
+                await target.UnloadAsync(keyspace, key, _load, timeout.Token);
+        }
+        catch (Exception failure) when (failure is GridException or OperationCanceledException)
+        {
+            // The staged pieces expire.
         }
     }
 
@@ -191,6 +229,9 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     private readonly record struct Pending(string Keyspace, PooledBuffer Bytes, int KeyLength, DateTimeOffset? Expiry, WriteKind Kind)
     {
         public bool CompletesEntry => Kind is WriteKind.Set or WriteKind.LastPiece;
+
+        /// <summary>Whether this is the last of several pieces.</summary>
+        public bool FinishesLoad { get; init; }
 
         public ValueTask Task { get; init; }
     }

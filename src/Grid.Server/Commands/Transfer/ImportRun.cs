@@ -277,23 +277,19 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
         _store?.Note(database, piece.Key, piece.Type);
     }
 
-    /// <summary>Deletes the part of the current collection that has been written, if any.</summary>
+    /// <summary>Discards the part of the current collection that has been written, if any.</summary>
     private void DropIncompleteCollection()
     {
         if (!_pieces.IsIncomplete)
             return;
-        (string keyspace, int database, Destination destination, byte[] key) = (_keyspace, _database, _collectionDestination, _pieces.Key.ToArray());
+        (int database, Destination destination, byte[] key) = (_database, _collectionDestination, _pieces.Key.ToArray());
         _steps.Enqueue(async () =>
         {
             _isInsideCollection = false;
             if (destination == Destination.Store)
-            {
                 _store!.Engine.Delete(database, key);
-                return;
-            }
-
-            await _writer.DrainAsync(0, 0);
-            _writer.Delete(keyspace, key);
+            else
+                await _writer.DropUnfinishedAsync();
         });
     }
 

@@ -91,12 +91,7 @@ internal sealed class LocalEngine : IShardRules, IDisposable
 
     private void Commit(Transaction transaction)
     {
-        foreach (Entry entry in transaction.Entries)
-        {
-            if (entry.Change is not null)
-                entry.WriteChange(_changes.Buffer, Keyspace(entry.Keyspace).Id);
-        }
-
+        transaction.WriteChanges(_changes.Buffer, name => Keyspace(name).Id);
         Span<byte> log = _mutation.Buffer.GetSpan(Mutation.LengthMax(0, _changes.Buffer.Length));
         Mutation.WriteCompound(log, keyspace: 0, routingHash: 0, _changes.Buffer.Span, origin: default, result: 0, reply: []);
         MutationApplier.Apply(_store, _sessions, Mutation.Read(log), ++_version);

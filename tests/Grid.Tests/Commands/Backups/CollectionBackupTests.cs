@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Mutations;
 using Grid.Silo.Disks;
+using Grid.Tests.Engine;
 using Grid.Tests.Simulation;
 using Xunit;
 
@@ -44,6 +45,52 @@ public sealed class CollectionBackupTests
         Assert.Equal([BackupContent.Base, BackupContent.Mutations, BackupContent.Mutations], contents[..3]);
         foreach ((int number, string[] lines) in expected)
             Assert.Equal(lines, await BackupTesting.RestoreAsync(folder, number));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Incremental_backups_follow_patches_moves_and_staged_loads(int seed)
+    {
+        SimFolder folder = new(new SimRandom((ulong)seed));
+        using MemoryCluster cluster = new(shards: 1);
+        LargeValueCommands commands = new(seed);
+        cluster.Write(0, static log => Mutation.WriteCreateKeyspace(log, 1, StagingKeyspace.Name));
+        cluster.Write(0, static log => Mutation.WriteCreateKeyspace(log, 2, LargeValueCommands.OtherKeyspace));
+        for (int i = 0; i < 40; i++)
+            cluster.Set(0, $"ballast{i}", new Random(i).GetHexString(50_000));
+        Dictionary<int, string[]> expected = [];
+        List<BackupContent> contents = [];
+        for (int round = 1; round <= 8; round++)
+        {
+            for (int i = round == 1 ? -100 : 0; i < 15; i++)
+                cluster.Run(0, commands.Next("all"));
+            contents.Add((await cluster.BackUpAsync(folder)).Starts[0].Content);
+            expected[round] = [.. cluster.Lines()];
+        }
+
+        Assert.Equal([BackupContent.Base, BackupContent.Mutations, BackupContent.Mutations], contents[..3]);
+        foreach ((int number, string[] lines) in expected)
+            Assert.Equal(lines, await BackupTesting.RestoreAsync(folder, number));
+    }
+
+    [Fact]
+    public async Task An_older_tool_gets_checkpoints_without_staged_pieces_which_no_backup_continues()
+    {
+        SimFolder folder = new(new SimRandom(1));
+        using MemoryCluster cluster = new(shards: 1) { IsToolOld = true };
+        cluster.Write(0, static log => Mutation.WriteCreateKeyspace(log, 1, StagingKeyspace.Name));
+        cluster.Set(0, "ballast", new Random(1).GetHexString(90_000));
+        string[] pieces = LargeValueCommands.ListPieces("list", 600);
+        cluster.Run(0, ["GRID.LOAD", "list", pieces[0]]);
+        await cluster.BackUpAsync(folder);
+        Assert.Equal(BackupContent.Base, (await cluster.BackUpAsync(folder)).Starts[0].Content);
+
+        cluster.IsToolOld = false;
+        cluster.Run(0, ["GRID.LOAD", "list", pieces[1]]);
+        Assert.Equal(BackupContent.Base, (await cluster.BackUpAsync(folder)).Starts[0].Content);
+        Assert.Equal(cluster.Lines(), await BackupTesting.RestoreAsync(folder, 3));
     }
 
     /// <summary>The folder has a snapshot with every type, and compound mutations with every kind of change and edit.</summary>

@@ -6,6 +6,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
@@ -48,6 +49,9 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
     /// <summary>The branches in every shard's record; null while the record store is unavailable.</summary>
     public BranchHistory? Branches { get; set; } = BranchHistory.Empty;
 
+    /// <summary>Whether the requests are those of version 0.2.0.</summary>
+    public bool IsToolOld { get; set; }
+
     /// <summary>Called when a shard is opened.</summary>
     public Action<int>? Opening { get; set; }
 
@@ -59,7 +63,7 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
         {
             _host.Find(shard)!.Use(copy =>
             {
-                using ShardSnapshot all = copy.Store.BeginSnapshot(copy.Store.LastVersion);
+                using ShardSnapshot all = copy.Store.BeginSnapshot(copy.Store.LastVersion).OmitStaging();
                 while (all.Next(contents, 1000, int.MaxValue))
                 {
                 }
@@ -91,8 +95,7 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
             transaction.Begin(clockMs: 1_800_000_000_000, wallAheadMs: 0, isReadOnly: false);
             RespWriter reply = new(PooledBuffer.Rent(64), isResp3: true);
             new CommandContext(transaction).Run(new CommandCall(CommandHost.Default, "all", 0), CommandRig.Encode(command), reply, seed: 0);
-            foreach (Entry entry in transaction.Entries.Where(static entry => entry.Change is not null))
-                entry.WriteChange(changes, keyspaceId: 0);
+            transaction.WriteChanges(changes, name => copy.Store.Find(name)!.Id);
             transaction.End();
             reply.Buffer.Release();
             return true;
@@ -130,7 +133,7 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
     public Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {
         Opening?.Invoke(shard);
-        return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System), Branches));
+        return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System), Branches, IsToolOld));
     }
 
     public void Dispose()
@@ -143,11 +146,11 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => 0;
 
-    private sealed class Reading(CopyBackup backup, BranchHistory? branches) : IBackupGrain
+    private sealed class Reading(CopyBackup backup, BranchHistory? branches, bool isOldTool) : IBackupGrain
     {
         public async Task<BackupStart> BeginAsync(BackupRequest request)
         {
-            BackupStart start = await backup.BeginAsync(request, branches);
+            BackupStart start = await backup.BeginAsync(isOldTool ? request with { SupportedFormatLevel = 0 } : request, branches, FormatLevels.Supported);
             if (start.Content == BackupContent.Unchanged)
                 await backup.DisposeAsync();
             return start;

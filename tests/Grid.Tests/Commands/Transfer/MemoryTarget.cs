@@ -71,10 +71,15 @@ internal sealed class MemoryTarget : IImportTarget
         {
             if (Run(keyspace, "GRID.LOAD", Split(name).Key, text) is { IsError: true } error)
                 throw CommandErrors.Of(error.Text!, keyspace);
+            if (!CollectionPiece.Read(Encoding.Latin1.GetBytes(text)).IsLast)
+                return;
             _entries.Remove(name);
             _collections.Add(name);
         }
     }
+
+    public ValueTask<bool> UnloadAsync(string keyspace, byte[] key, long load, CancellationToken cancellation) =>
+        new(Run(keyspace, "GRID.UNLOAD", Encoding.Latin1.GetString(key), $"{load}").ToPlainText() == "1");
 
     public ValueTask<byte[]?> ReadPieceAsync(string keyspace, ReadOnlySpan<byte> key, long rank, CancellationToken cancellation) =>
         new(ReadPiece(Name(keyspace, key), rank));
