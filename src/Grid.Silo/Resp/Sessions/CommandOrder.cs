@@ -2,8 +2,9 @@ namespace Grid.Silo.Resp.Sessions;
 
 /// <summary>Tracks a connection's calls in flight, and decides whether the next one can start without overtaking any of them.</summary>
 /// <remarks>
-/// Calls reach a shard in order, but across a retry the client keeps only the order of calls with the same routing key. A call therefore
-/// waits only if it shares a key with an earlier one that has another routing key, or if it is a barrier. Not thread-safe.
+/// Calls reach a shard in order. All connections share one client, so a call states only its routing key as its scope: a wider one would
+/// hold up other connections while it waits for a retry. A call therefore waits here if it shares a key with an earlier one that has
+/// another routing key, or if it is a barrier. Not thread-safe.
 /// </remarks>
 internal sealed class CommandOrder
 {
