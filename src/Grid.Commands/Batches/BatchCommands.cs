@@ -1,15 +1,17 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Commands.Batches;
 
-/// <summary>Commands for optimistic transactions: two read a version, and one runs other commands if conditions hold.</summary>
+/// <summary>Commands for optimistic transactions: two read a version, and two run other commands if conditions hold.</summary>
 internal static class BatchCommands
 {
-    private const int FirstCondition = 3;
     private const int ArgumentsPerCondition = 4;
+    private const int PrefixBytesPerStep = 1024;
 
     public static CommandSpec[] All =>
     [
@@ -18,6 +20,7 @@ internal static class BatchCommands
 
         // The keys are in several keyspaces and in nested commands, so the sender chooses the shard.
         new("GRID.BATCH", -3, KeyAccess.None, Batch) { CanWrite = true, Keys = (0, 0, 1) },
+        new("GRID.MULTI", -3, KeyAccess.None, Multi) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
     ];
 
     /// <summary><c>GRID.WATCH key</c> is like <c>GRID.VERSION</c>, but a missing key also gets a version, which any write ends.</summary>
@@ -38,29 +41,62 @@ internal static class BatchCommands
     private static void Batch(CommandContext context, CommandArguments arguments)
     {
         bool isAtomic = arguments.Choice(1, "ATOMIC"u8, "MULTI"u8);
-        long conditions = arguments.NonNegative(2);
-        if (conditions > (arguments.Count - FirstCondition) / ArgumentsPerCondition || (arguments.Count - FirstCondition) % 2 != 0)
-            throw CommandException.Syntax();
+        if (!TryStart(context, arguments.From(2), argumentsPerCommand: 2, out CommandArguments commands))
+            return;
         (string keyspace, RespWriter reply) = (context.Keyspace, context.Reply);
-        int next = FirstCondition;
-        for (int index = 0; index < conditions; index++, next += ArgumentsPerCondition)
+        for (int next = 0; next < commands.Count; next += 2)
+        {
+            keyspace = commands.Keyspace(next, keyspace);
+            if (isAtomic)
+                context.Call(keyspace, commands[next + 1], reply);
+            else
+                CallUnlessDenied(context, keyspace, commands[next + 1], reply);
+        }
+    }
+
+    /// <summary><c>GRID.MULTI prefixes [prefix]... conditions [keyspace key kind version]... [keyspace index remainder]...</c></summary>
+    private static void Multi(CommandContext context, CommandArguments arguments)
+    {
+        long prefixes = arguments.NonNegative(1);
+        if (prefixes > arguments.Count - 3)
+            throw CommandException.Syntax();
+        if (!TryStart(context, arguments.From(2 + (int)prefixes), argumentsPerCommand: 3, out CommandArguments commands))
+            return;
+        (string keyspace, RespWriter reply, ArrayBufferWriter<byte> command) = (context.Keyspace, context.Reply, new());
+        for (int next = 0; next < commands.Count; next += 3)
+        {
+            keyspace = commands.Keyspace(next, keyspace);
+            long index = commands.NonNegative(next + 1);
+            ReadOnlySpan<byte> prefix = index < prefixes ? arguments[2 + (int)index] : throw CommandException.Syntax();
+            context.Transaction.Spend(prefix.Length / PrefixBytesPerStep);
+            command.ResetWrittenCount();
+            command.Write(prefix);
+            command.Write(commands[next + 2]);
+            CallUnlessDenied(context, keyspace, command.WrittenSpan, reply);
+        }
+    }
+
+    /// <summary>Evaluates the counted conditions, and replies with the index of one that fails, or starts the array of replies.</summary>
+    private static bool TryStart(CommandContext context, CommandArguments arguments, int argumentsPerCommand, out CommandArguments commands)
+    {
+        long conditions = arguments.NonNegative(0);
+        if (conditions > (arguments.Count - 1) / ArgumentsPerCondition)
+            throw CommandException.Syntax();
+        commands = arguments.From(1 + ((int)conditions * ArgumentsPerCondition));
+        if (commands.Count % argumentsPerCommand != 0)
+            throw CommandException.Syntax();
+        string keyspace = context.Keyspace;
+        for (int index = 0, next = 1; index < conditions; index++, next += ArgumentsPerCondition)
         {
             keyspace = arguments.Keyspace(next, keyspace);
             if (Holds(context, keyspace, arguments.From(next + 1)))
                 continue;
-            reply.Integer(index);
-            return;
+            context.Reply.Integer(index);
+            return false;
         }
 
-        reply.Array((arguments.Count - next) / 2);
-        for (; next < arguments.Count; next += 2)
-        {
-            keyspace = arguments.Keyspace(next, keyspace);
-            if (isAtomic)
-                context.Call(keyspace, arguments[next + 1], reply);
-            else
-                CallUnlessDenied(context, keyspace, arguments[next + 1], reply);
-        }
+        context.Reply.Array(commands.Count / argumentsPerCommand);
+        return true;
     }
 
     /// <summary>Runs a command of a MULTI batch. Its error is its reply, except that a missing permission ends the batch.</summary>

@@ -38,20 +38,24 @@ internal sealed class RespRig : IRespData, IDisposable
     {
         AuditLog audit = new(NullLoggerFactory.Instance);
         ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions());
-        SiloFormat format = new(copiesFolder: null);
-        format.Adopt(FormatLevels.Commands);
-        SiloCommands commands = new([scripts], _callers, audit, format);
+        Format.Adopt(FormatLevels.Commands);
+        SiloCommands commands = new([scripts], _callers, audit, Format);
         Array.ForEach(_shards, shard => shard.Host = commands.Host);
         _topics = new TopicHub(network: null, Time);
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
         Server = new RespServer(
-            RespCommands.Create(commands.Table, scripts), this, _topics, settings, _callers, audit, Time, NullLogger<RespServer>.Instance)
+            RespCommands.Create(commands.Table, scripts), this, _topics, settings, Format, _callers, audit, Time, NullLogger<RespServer>.Instance)
         {
             Buffers = new RespBuffers(maxBufferBytes),
         };
     }
 
     public VirtualTime Time { get; } = new();
+
+    public SiloFormat Format { get; } = new(copiesFolder: null);
+
+    /// <summary>The last operation that the port sent.</summary>
+    public (byte[] Command, int FormatLevel) LastSent { get; private set; }
 
     public RespServer Server { get; }
 
@@ -99,6 +103,7 @@ internal sealed class RespRig : IRespData, IDisposable
             OperationKind.Set => CommandRig.Encode("SET", key, value),
             _ => operation.Value.ToArray(),
         };
+        LastSent = (command, call.FormatLevel);
         _inFlight.Add((call, command, operation.Principal));
     }
 
@@ -120,7 +125,9 @@ internal sealed class RespRig : IRespData, IDisposable
     private static string Summary(byte[] command)
     {
         CommandArguments arguments = CommandArguments.Parse(command, []);
-        return arguments.Is(0, "GRID.BATCH"u8) ? "EXEC" : $"{Encoding.Latin1.GetString(arguments[0])} {Encoding.Latin1.GetString(arguments[1])}";
+        return arguments.Is(0, "GRID.BATCH"u8) || arguments.Is(0, "GRID.MULTI"u8)
+            ? "EXEC"
+            : $"{Encoding.Latin1.GetString(arguments[0])} {Encoding.Latin1.GetString(arguments[1])}";
     }
 
     /// <summary>One connection.</summary>

@@ -33,12 +33,17 @@ internal static class ScriptLoading
         Traits = CommandTraits.Barrier,
         Translator = (session, request) => RespRequest.Build(command =>
         {
-            command.Add(evaluate.Name).Add(session.Server.Scripts.Find(CommandException.Quote(request.Arguments[1]))
-                ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL."));
+            command.Add(evaluate.Name).Add(Find(session, request));
             for (int i = 2; i < request.Arguments.Count; i++)
                 command.Add(request.Arguments[i]);
         }),
     };
+
+    /// <summary>Returns the script of an EVALSHA.</summary>
+    /// <exception cref="CommandException">The script is not loaded.</exception>
+    public static byte[] Find(RespSession session, RespRequest request) =>
+        session.Server.Scripts.Find(CommandException.Quote(request.Arguments[1]))
+            ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
 
     /// <summary>Loads the script of an EVAL, which clients then call by its hash.</summary>
     public static RespRequest Remember(RespSession session, RespRequest request)

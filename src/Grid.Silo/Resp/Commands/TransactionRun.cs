@@ -92,7 +92,9 @@ internal sealed class TransactionRun
     {
         try
         {
-            return new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace);
+            return command.Name is "EVALSHA" or "EVALSHA_RO"
+                ? new Step(command, request, keyspace) { Script = ScriptLoading.Find(_session, request) }
+                : new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace);
         }
         catch (CommandException error)
         {
@@ -112,18 +114,19 @@ internal sealed class TransactionRun
     {
         (string keyspace, byte[] key, int shard) = _route!.Value;
         bool isWrite = _steps.Exists(static step => step.IsAtShard && step.Command.Spec!.CanWrite);
-        int level = _steps.Select(static step => step.IsAtShard ? step.Command.Spec!.FormatLevel : 0).DefaultIfEmpty().Max();
-        ShardCall call = new(_session, keyspace, shard, key, isWrite) { IsBarrier = true, FormatLevel = level };
-        return ShardCommands.CallAsync(_session, call, key, RespRequest.Build(Encode));
-    }
-
-    private void Encode(CommandWriter batch)
-    {
-        batch.Add("GRID.BATCH").Add("MULTI").Add(_watched?.Versions.Count ?? 0);
-        foreach (((string keyspace, string key), byte[] version) in _watched?.Versions ?? [])
-            batch.Add(keyspace).Add(Encoding.Latin1.GetBytes(key)).Add("VERSION").Add(version);
+        TransactionBatch batch = new(_watched);
         foreach (Step step in _steps.Where(static step => step.IsAtShard))
-            batch.Add(step.Keyspace).Add(step.Request.Encoded);
+        {
+            if (step.Script is { } script)
+                batch.Add(step.Keyspace, step.Request, step.Command.Spec!.Name, script);
+            else
+                batch.Add(step.Keyspace, step.Request);
+        }
+
+        (RespRequest request, int level) = batch.Encode(_session.Server.FormatLevel);
+        level = _steps.Select(static step => step.IsAtShard ? step.Command.Spec!.FormatLevel : 0).Append(level).Max();
+        ShardCall call = new(_session, keyspace, shard, key, isWrite) { IsBarrier = true, FormatLevel = level };
+        return ShardCommands.CallAsync(_session, call, key, request);
     }
 
     private async Task RunAtPortAsync(Step step, RespWriter reply)
@@ -150,6 +153,9 @@ internal sealed class TransactionRun
     /// <param name="Error">The reply, if the command cannot run.</param>
     private sealed record Step(RespCommand Command, RespRequest Request, string Keyspace, string? Error = null)
     {
+        /// <summary>The script of an EVALSHA, which is not translated.</summary>
+        public byte[]? Script { get; init; }
+
         public bool IsAtShard => Error is null && Command.Spec is not null;
     }
 }

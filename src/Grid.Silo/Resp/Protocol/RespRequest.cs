@@ -20,6 +20,9 @@ internal sealed class RespRequest
 
     public CommandArguments Arguments => new(Encoded, CollectionsMarshal.AsSpan(_ranges));
 
+    /// <summary>Returns the encoded arguments that follow one.</summary>
+    public ReadOnlyMemory<byte> EncodedAfter(int index) => Encoded.AsMemory(_ranges[index].Start + _ranges[index].Length);
+
     /// <summary>Creates the command that <paramref name="write"/> encodes.</summary>
     public static RespRequest Build(Action<CommandWriter> write)
     {

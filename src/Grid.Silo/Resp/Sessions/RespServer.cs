@@ -3,6 +3,7 @@ using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Silo.Metadata;
 using Grid.Silo.Resp.Protocol;
 using Grid.Silo.Security;
 using Grid.Silo.Topics;
@@ -17,6 +18,7 @@ internal sealed partial class RespServer(
     IRespData data,
     TopicHub topics,
     GridSettings settings,
+    SiloFormat format,
     Callers callers,
     AuditLog audit,
     TimeProvider time,
@@ -42,6 +44,9 @@ internal sealed partial class RespServer(
     public KeyspaceEvents Events => _events ?? Interlocked.CompareExchange(ref _events, new KeyspaceEvents(this), null) ?? _events;
 
     public GridOptions Options => settings.Current;
+
+    /// <summary>The format level of the cluster, as far as this silo knows.</summary>
+    public int FormatLevel => format.Level;
 
     public UserTable Users => callers.Users;
 
