@@ -75,7 +75,7 @@ internal sealed partial class HostedStart(
         while (await Task.WhenAny(ready, Task.Delay(RejectionLogPeriod, cancellation)) != ready)
         {
             cancellation.ThrowIfCancellationRequested();
-            string why = await bootstrap.WhyNotYetAsync() ?? "its shards are waiting for primaries";
+            string why = await WhyNotYetAsync() ?? "its shards are waiting for primaries";
             LogNotYet(why);
         }
 
@@ -88,8 +88,21 @@ internal sealed partial class HostedStart(
         }
         catch (GridUnavailableException missing)
         {
-            string why = await bootstrap.WhyNotYetAsync() ?? "shards have no primary";
+            string why = await WhyNotYetAsync() ?? "shards have no primary";
             LogLate(missing.Message, why);
+        }
+    }
+
+    /// <summary>The reason is only logged, so a failure to read it must not end the startup.</summary>
+    private async Task<string?> WhyNotYetAsync()
+    {
+        try
+        {
+            return await bootstrap.WhyNotYetAsync();
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            return $"the metadata store is unavailable ({failure.Message.TrimEnd('.')})";
         }
     }
 

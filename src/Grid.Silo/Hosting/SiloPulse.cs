@@ -26,7 +26,7 @@ internal sealed class SiloPulse(IGridSiloServiceClient silos, CopyHost host, Ini
     /// <summary>The time since the last successful call; zero before the silo is active and once it is stopping.</summary>
     public TimeSpan Stall => Volatile.Read(ref _last) is var last && last != 0 && !Stopping.IsCancellationRequested ? time.GetElapsedTime(last) : TimeSpan.Zero;
 
-    protected override Task PrepareAsync()
+    protected override Task PrepareAsync(CancellationToken cancellation)
     {
         Beat();
         return Task.CompletedTask;

@@ -43,9 +43,13 @@ internal sealed partial class ShardSupervisor(
     private readonly TaskCompletionSource _prepared = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
-    /// Completes when the silo has loaded the format level and the keyspace settings, and is canceled if it cannot start. Other silos see
-    /// this one as active slightly earlier, and it must not host a primary or replica until then.
+    /// Completes when the silo has loaded the format level and the keyspace settings. Other silos see this one as active slightly
+    /// earlier, and it must not host a primary or replica until then.
     /// </summary>
+    /// <remarks>
+    /// It never completes if the silo cannot start, and the shutdown cancels the waiting activations. If they failed at once, every retry
+    /// of every caller would start another one, and Orleans would log each.
+    /// </remarks>
     public Task Prepared => _prepared.Task;
 
     /// <inheritdoc/>
@@ -66,22 +70,10 @@ internal sealed partial class ShardSupervisor(
     /// <summary>Triggers the takeover of a shard whose primary has surrendered. The periodic check handles failures.</summary>
     public void Wake(int shard) => _ = Task.Run(() => EnsureAsync(shard, Stopping).AsTask(), CancellationToken.None);
 
-    protected override async Task PrepareAsync()
+    protected override async Task PrepareAsync(CancellationToken cancellation)
     {
-        try
-        {
-            await bootstrap.CheckAsync();
-
-            // With only its local configuration, this silo might evict entries that it must keep, or accept keys of another shard.
-            if (services.GetService<ClusterKeyspaces>() is { } keyspaces)
-                await keyspaces.LookAsync();
-            _prepared.SetResult();
-        }
-        finally
-        {
-            _prepared.TrySetCanceled();
-        }
-
+        await StartupRetry.RunAsync(LoadMetadataAsync, services.GetRequiredService<ILogger<ClusterBootstrap>>(), time, cancellation);
+        _prepared.SetResult();
         await promise.TellAsync();
     }
 
@@ -89,6 +81,15 @@ internal sealed partial class ShardSupervisor(
     {
         await bootstrap.RunAsync(stopping);
         await RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync, _watch.RunAsync);
+    }
+
+    private async Task LoadMetadataAsync()
+    {
+        await bootstrap.CheckAsync();
+
+        // With only its local configuration, this silo might evict entries that it must keep, or accept keys of another shard.
+        if (services.GetService<ClusterKeyspaces>() is { } keyspaces)
+            await keyspaces.LookAsync();
     }
 
     private async Task WatchAsync(CancellationToken stopping)

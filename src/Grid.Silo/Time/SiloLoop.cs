@@ -36,7 +36,7 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
     }
 
     /// <summary>Runs during silo startup. An exception fails the startup.</summary>
-    protected virtual Task PrepareAsync() => Task.CompletedTask;
+    protected virtual Task PrepareAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>Runs the loop until it is canceled. Called again after a failure.</summary>
     protected abstract Task RunAsync(CancellationToken stopping);
@@ -56,7 +56,7 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
 
     private async Task StartAsync(CancellationToken cancellation)
     {
-        await PrepareAsync();
+        await PrepareAsync(cancellation);
         CancellationToken stopping = Stopping;
         _running = Task.Run(() => WatchOverAsync(stopping), CancellationToken.None);
     }
