@@ -7,7 +7,7 @@ namespace Grid.Client;
 /// <remarks>See <see cref="GridCollection"/> for the guarantees. Fields are compared by their serialized bytes.</remarks>
 /// <typeparam name="TField">The type of the fields, each at most 1 MiB when serialized.</typeparam>
 /// <typeparam name="TValue">The type of the values, each at most 32 MiB when serialized.</typeparam>
-public sealed class GridHash<TField, TValue> : GridCollection
+public sealed partial class GridHash<TField, TValue> : GridCollection
     where TField : notnull
 {
     private static readonly ReplyReader<KeyValuePair<TField, TValue>> ReadPair = static (ref reply, state) =>
@@ -109,8 +109,12 @@ public sealed class GridHash<TField, TValue> : GridCollection
         Write(Command("HSETNX"u8, field).AddElement(_values, value), Replies.Flag, null, options, cancellationToken);
 
     /// <summary>
-    /// Adds to an integer field, which is stored as decimal text like a <see cref="long"/> value. A missing field starts at 0.
+    /// Adds to an integer field. A missing field starts at 0, and is stored as decimal text like a <see cref="long"/> value.
     /// </summary>
+    /// <remarks>
+    /// A number that was set in its serializer's format, such as a <see cref="double"/>, keeps that format. Incrementing it takes several
+    /// requests and the read permission, later calls that do not await it can overtake it, and it fails in a batch.
+    /// </remarks>
     /// <param name="field">The field.</param>
     /// <param name="delta">The amount to add. It can be negative.</param>
     /// <param name="options">The options for this call.</param>
@@ -119,10 +123,10 @@ public sealed class GridHash<TField, TValue> : GridCollection
     /// <exception cref="GridCounterException">The value is not an integer, or the result would overflow 64 bits.</exception>
     public ValueTask<long> IncrementAsync(
         TField field, long delta = 1, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("HINCRBY"u8, field).Add(delta), Replies.Counter, null, options, cancellationToken);
+        Increment(field, new Addition<long>(delta, AddToInteger, static (value, delta) => Number!.Add(value, delta)), options, cancellationToken);
 
-    /// <summary>Adds to a floating-point field. A missing field starts at 0.</summary>
-    /// <remarks>The value is stored as decimal text, so read it through a hash of <see cref="string"/> values.</remarks>
+    /// <summary>Adds to a floating-point field. A missing field starts at 0, and is stored as decimal text.</summary>
+    /// <inheritdoc cref="IncrementAsync(TField, long, CallOptions, CancellationToken)" path="/remarks"/>
     /// <param name="field">The field.</param>
     /// <param name="delta">The finite amount to add. It can be negative.</param>
     /// <param name="options">The options for this call.</param>
@@ -132,7 +136,7 @@ public sealed class GridHash<TField, TValue> : GridCollection
     public ValueTask<double> IncrementAsync(
         TField field, double delta, CallOptions options = default, CancellationToken cancellationToken = default) =>
         double.IsFinite(delta)
-            ? Write(Command("HINCRBYFLOAT"u8, field).Add(delta), Replies.FloatCounter, null, options, cancellationToken)
+            ? Increment(field, new Addition<double>(delta, AddToFloat, static (value, delta) => Number!.Add(value, delta)), options, cancellationToken)
             : throw new ArgumentOutOfRangeException(nameof(delta), delta, "The amount must be a finite number.");
 
     /// <summary>Removes a field.</summary>

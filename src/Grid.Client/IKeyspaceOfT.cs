@@ -110,6 +110,10 @@ public interface IKeyspace<TKey, TValue>
         TKey key, TState state, Func<TState, CancellationToken, ValueTask<TValue>> factory, TimeSpan? timeToLive = null, CallOptions options = default, CancellationToken cancellationToken = default);
 
     /// <summary>Atomically adds to a counter, which is stored as decimal text. A missing counter starts at 0.</summary>
+    /// <remarks>
+    /// A number that was set in its serializer's format, such as a <see cref="double"/>, keeps that format. Incrementing it takes three
+    /// requests and the read permission, and later calls that do not await it can overtake it.
+    /// </remarks>
     /// <param name="key">The key, from 1 byte to 64 KiB when serialized.</param>
     /// <param name="delta">The amount to add. It can be negative.</param>
     /// <param name="timeToLive">

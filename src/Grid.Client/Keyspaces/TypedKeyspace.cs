@@ -117,7 +117,10 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     public ValueTask<long> IncrementAsync(TKey key, long delta, TimeSpan? timeToLive, CallOptions options, CancellationToken cancellationToken)
     {
         using Written written = WriteKey(key);
-        return _calls.Increment(written.Key, delta, timeToLive, options, cancellationToken);
+        ValueTask<long> increment = _calls.Increment(written.Key, delta, timeToLive, options, cancellationToken);
+        return NumberType<TValue>.Instance is null
+            ? increment
+            : OrIncrementSerializedAsync(increment, key, delta, timeToLive, options, cancellationToken);
     }
 
     public ValueTask<GridValue<TValue>[]> GetManyAsync(ReadOnlySpan<TKey> keys, CallOptions options, CancellationToken cancellationToken)
@@ -176,6 +179,36 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
 
     public ValueTask<KeyspaceCounts> GetStatisticsAsync(CallOptions options, CancellationToken cancellationToken) =>
         Bytes.GetStatisticsAsync(options, cancellationToken);
+
+    private async ValueTask<long> OrIncrementSerializedAsync(
+        ValueTask<long> increment, TKey key, long delta, TimeSpan? timeToLive, CallOptions options, CancellationToken token)
+    {
+        try
+        {
+            return await increment.ConfigureAwait(false);
+        }
+        catch (GridCounterException)
+        {
+            byte[] bytes = BytesOf(key);
+            SerializedCounter<TValue> counter = new(
+                Name,
+                _values,
+                async () =>
+                {
+                    CallOptions latest = options with { ReadMode = ReadMode.Linearizable };
+                    GridEntry<byte[]> entry = await Bytes.GetEntryAsync(bytes, latest, token).ConfigureAwait(false);
+                    return (entry.Value, entry.Version);
+                },
+                async (sum, version) =>
+                {
+                    SetOptions ifUnchanged = SetOptions.IfVersion(version) with { KeepTimeToLive = true };
+                    return (await SetAsync(key, sum, ifUnchanged, options, token).ConfigureAwait(false)).Applied;
+                });
+            TimeSpan timeout = TimeSpan.FromMilliseconds(_calls.Settings(options).TimeoutMs);
+            return await counter.TryIncrementAsync(bytes, value => NumberType<TValue>.Instance!.Add(value, delta), timeout, token).ConfigureAwait(false)
+                ?? await _calls.Increment(bytes, delta, timeToLive, options, token).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Handles a miss. This is a separate method so that a hit allocates no closures.</summary>
     private ValueTask<GetOrAddResult<TValue>> MakeAsync<TState>(

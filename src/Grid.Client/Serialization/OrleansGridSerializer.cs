@@ -65,5 +65,10 @@ internal sealed class CodecForm<T>(Serializer<T> serializer) : Form<T>
         }
     }
 
-    public override T Read(ReadOnlySpan<byte> source) => source.IsEmpty || OrleansGridSerializer.IsOrleans(source) ? serializer.Deserialize(source)! : _json.Value.Read(source);
+    public override T Read(ReadOnlySpan<byte> source) => source.IsEmpty || (OrleansGridSerializer.IsOrleans(source) && !IsCounter(source))
+        ? serializer.Deserialize(source)!
+        : _json.Value.Read(source);
+
+    /// <summary>An increment writes decimal text, whose digits 0 and 8 look like an Orleans header, though never like that of a number.</summary>
+    private static bool IsCounter(ReadOnlySpan<byte> source) => source[0] is (byte)'0' or (byte)'8' && NumberType<T>.Instance is not null;
 }

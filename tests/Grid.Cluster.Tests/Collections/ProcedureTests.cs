@@ -18,6 +18,15 @@ public sealed class Greeting() : GridProcedure<string, string>("greeting")
 public sealed class ProcedureTests() : InProcessTest(static options => (options.MaxProcedureOperations, options.MaxProcedureBytes) = (30, 4096))
 {
     [Fact]
+    public async Task A_procedure_increments_a_serialized_number()
+    {
+        GridHash<string, double> prices = Keys.GetHash<string, double>("{a}prices");
+        await prices.SetAsync("tea", 2);
+        Assert.Equal(3, await RunAsync(async context => await context.GetHash<string, double>("{a}prices").IncrementAsync("tea")));
+        Assert.Equal(Found(3.0), await prices.GetAsync("tea"));
+    }
+
+    [Fact]
     public async Task A_procedure_reads_its_own_writes_in_any_keyspace_and_collection()
     {
         ulong version = (await Grid.GetKeyspace<string, long>("keys").SetAsync("{a}n", 1, SetOptions.ExpireAfter(Hour))).Version;

@@ -1,0 +1,91 @@
+using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
+using Grid.Client.Serialization;
+
+namespace Grid.Client;
+
+/// <content>Increments fields: decimal text at the shard, and serialized numbers with a <see cref="SerializedCounter{T}"/>.</content>
+public sealed partial class GridHash<TField, TValue>
+{
+    private delegate ValueTask<T> ShardIncrement<T>(GridHash<TField, TValue> hash, TField field, T delta, CallOptions options, CancellationToken token);
+
+    private static NumberType<TValue>? Number => NumberType<TValue>.Instance;
+
+    private static ValueTask<long> AddToInteger(GridHash<TField, TValue> hash, TField field, long delta, CallOptions options, CancellationToken token) =>
+        hash.Write(hash.Command("HINCRBY"u8, field).Add(delta), Replies.Counter, null, options, token);
+
+    private static ValueTask<double> AddToFloat(GridHash<TField, TValue> hash, TField field, double delta, CallOptions options, CancellationToken token) =>
+        hash.Write(hash.Command("HINCRBYFLOAT"u8, field).Add(delta), Replies.FloatCounter, null, options, token);
+
+    private ValueTask<T> Increment<T>(TField field, Addition<T> addition, CallOptions options, CancellationToken token)
+        where T : struct => (Number, Channel) switch
+        {
+            (not null, ClusterChannel) => IncrementInClusterAsync(addition.AtShard(this, field, addition.Delta, options, token), field, addition, options, token),
+            (not null, ShardChannel) => IncrementInProcedure(field, addition),
+            _ => addition.AtShard(this, field, addition.Delta, options, token),
+        };
+
+    private async ValueTask<T> IncrementInClusterAsync<T>(
+        ValueTask<T> increment, TField field, Addition<T> addition, CallOptions options, CancellationToken token)
+        where T : struct
+    {
+        try
+        {
+            return await increment.ConfigureAwait(false);
+        }
+        catch (GridCounterException)
+        {
+            SerializedCounter<TValue> counter = CounterOf(field, options, token, async (sum, version) =>
+            {
+                GridBatch batch = new();
+                batch.RequireVersion(this, version);
+                batch.Add(this, hash => hash.SetAsync(field, sum));
+                return (await batch.ExecuteAsync(options, token).ConfigureAwait(false)).Applied;
+            });
+            TimeSpan timeout = TimeSpan.FromMilliseconds(((ClusterChannel)Channel).Calls.Settings(options).TimeoutMs);
+            return await counter.TryIncrementAsync(Key, addition.InClient, timeout, token).ConfigureAwait(false)
+                ?? await addition.AtShard(this, field, addition.Delta, options, token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The commands of a procedure complete synchronously, and no other writer runs between them.</summary>
+    private ValueTask<T> IncrementInProcedure<T>(TField field, Addition<T> addition)
+        where T : struct
+    {
+        try
+        {
+            return addition.AtShard(this, field, addition.Delta, default, default);
+        }
+        catch (GridCounterException)
+        {
+            SerializedCounter<TValue> counter = CounterOf(field, default, default, async (sum, _) =>
+            {
+                await SetAsync(field, sum).ConfigureAwait(false);
+                return true;
+            });
+            if (counter.AttemptAsync(addition.InClient).AsTask().GetAwaiter().GetResult().Result is { } result)
+                return new(result);
+            throw;
+        }
+    }
+
+    private SerializedCounter<TValue> CounterOf(TField field, CallOptions options, CancellationToken token, Func<TValue, ulong, ValueTask<bool>> tryWrite)
+    {
+        CallOptions latest = options with { ReadMode = ReadMode.Linearizable };
+        return new SerializedCounter<TValue>(KeyspaceName, _values, ReadAsync, tryWrite);
+
+        async ValueTask<(byte[]?, ulong)> ReadAsync()
+        {
+            ulong version = await GetVersionAsync(latest, token).ConfigureAwait(false);
+            GridValue<byte[]> stored =
+                await Read(Command("HGET"u8, field), ValueReplies<byte[]>.Optional, Form<byte[]>.BuiltIn, latest, token).ConfigureAwait(false);
+            return (stored.Value, version);
+        }
+    }
+
+    /// <summary>An amount, and the two ways to add it.</summary>
+    private readonly record struct Addition<T>(T Delta, ShardIncrement<T> AtShard, Func<TValue, T, (TValue, T)> ToValue)
+    {
+        public (TValue Sum, T Result) InClient(TValue value) => ToValue(value, Delta);
+    }
+}

@@ -1,0 +1,90 @@
+using System.Numerics;
+using Grid.Client;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Collections;
+
+/// <summary>Tests increments of numbers that are stored in the serializer's format.</summary>
+public sealed class SerializedNumberTests : InProcessTest
+{
+    [Fact]
+    public async Task Every_numeric_type_is_incremented_after_a_set_and_read_after_an_increment()
+    {
+        await CheckAsync<sbyte>();
+        await CheckAsync<byte>();
+        await CheckAsync<short>();
+        await CheckAsync<ushort>();
+        await CheckAsync<int>();
+        await CheckAsync<uint>();
+        await CheckAsync<ulong>();
+        await CheckAsync<Int128>();
+        await CheckAsync<Half>();
+        await CheckAsync<float>();
+        await CheckAsync<double>();
+        await CheckAsync<decimal>();
+    }
+
+    [Fact]
+    public async Task A_field_keeps_its_format()
+    {
+        GridHash<string, double> prices = Keys.GetHash<string, double>("prices");
+        await prices.SetAsync("set", 0.25);
+        Assert.Equal((0.5, 0.5), (await prices.IncrementAsync("set", 0.25), await prices.IncrementAsync("new", 0.5)));
+        Assert.Equal((Found(0.5), Found(0.5)), (await prices.GetAsync("set"), await prices.GetAsync("new")));
+
+        // Version 0.2.0 writes these bytes for 0.5, and cannot read the text as a double.
+        Assert.Equal(Convert.FromHexString("80000000000000E03F"), (await Keys.GetHash<string, byte[]>("prices").GetAsync("set")).Value);
+        Assert.Equal(Found("0.5"), await Keys.GetHash<string, string>("prices").GetAsync("new"));
+    }
+
+    [Fact]
+    public async Task Concurrent_increments_and_sets_of_other_fields_lose_nothing()
+    {
+        GridHash<string, decimal?> sums = Keys.GetHash<string, decimal?>("sums");
+        await sums.SetAsync("total", 0);
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(i => Task.Run(async () =>
+        {
+            await sums.SetAsync($"other {i}", i);
+            await sums.IncrementAsync("total", 0.1);
+        })));
+        Assert.Equal(Found<decimal?>(10), await sums.GetAsync("total"));
+    }
+
+    [Fact]
+    public async Task A_sum_that_the_type_cannot_hold_changes_nothing()
+    {
+        await RejectsAsync<byte>(255, static hash => hash.IncrementAsync("f").AsTask());
+        await RejectsAsync<uint>(0, static hash => hash.IncrementAsync("f", -1).AsTask());
+        await RejectsAsync<short>(1, static hash => hash.IncrementAsync("f", 0.5).AsTask());
+        await RejectsAsync(2.5, static hash => hash.IncrementAsync("f").AsTask());
+        await RejectsAsync(16_777_216f, static hash => hash.IncrementAsync("f").AsTask());
+        await RejectsAsync(double.MaxValue, static hash => hash.IncrementAsync("f", double.MaxValue).AsTask());
+        await RejectsAsync<double?>(null, static hash => hash.IncrementAsync("f", 1.0).AsTask());
+        await Keys.GetHash<string, string>("hash").SetAsync("f", "text");
+        await Assert.ThrowsAsync<GridCounterException>(() => Keys.GetHash<string, double>("hash").IncrementAsync("f", 1.0).AsTask());
+    }
+
+    private async Task RejectsAsync<T>(T value, Func<GridHash<string, T>, Task> increment)
+    {
+        GridHash<string, T> hash = Keys.GetHash<string, T>("hash");
+        await hash.SetAsync("f", value);
+        await Assert.ThrowsAsync<GridCounterException>(() => increment(hash));
+        Assert.Equal(Found(value), await hash.GetAsync("f"));
+    }
+
+    private async Task CheckAsync<T>()
+        where T : INumber<T>
+    {
+        (T nine, GridValue<T> eight) = (T.CreateChecked(9), Found(T.CreateChecked(8)));
+        IKeyspace<string, T> keyspace = Grid.GetKeyspace<string, T>(typeof(T).Name);
+        await keyspace.SetAsync("set", nine, SetOptions.ExpireAfter(Hour));
+        Assert.Equal((8, 8), (await keyspace.IncrementAsync("set", -1), await keyspace.IncrementAsync("new", 8)));
+        Assert.Equal((eight, eight), (await keyspace.GetAsync("set"), await keyspace.GetAsync("new")));
+        Assert.Equal(Time.GetUtcNow() + Hour, (await keyspace.GetExpiryAsync("set")).ExpiresAt);
+
+        GridHash<string, T> hash = keyspace.Bytes.GetHash<string, T>("hash");
+        await hash.SetAsync("set", nine);
+        Assert.Equal((7, 8.0, 8), (await hash.IncrementAsync("set", -2), await hash.IncrementAsync("set", 1.0), await hash.IncrementAsync("new", 8)));
+        Assert.Equal((eight, eight), (await hash.GetAsync("set"), await hash.GetAsync("new")));
+    }
+}
