@@ -20,8 +20,10 @@ internal static class SignalRScenarios
 
     public static async Task GridAsync(LibraryRun run)
     {
-        // A subscriber to a pattern must not count as the server of a connection.
-        await using ITopicSubscription<byte[]> monitor = await run.Grids[0].GetTopic<byte[]>("*:connection:*").SubscribePatternAsync();
+        // A subscriber to a pattern must not count as the server of a connection. The Redis backplane, which shares the cluster and has
+        // other topics, does count one.
+        await using ITopicSubscription<byte[]> monitor =
+            await run.Grids[0].GetTopic<byte[]>($"{new GridSignalROptions().TopicPrefix}*").SubscribePatternAsync();
         await RunAsync(run, (signalR, server) => signalR.AddGridBackplane().Services.AddSingleton(run.Grids[server]));
     }
 
