@@ -74,6 +74,9 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Commits and releases the physical memory of slabs.</summary>
     internal HugePages SystemPages { get; init; } = HugePages.OfSystem;
 
+    /// <summary>Limits the pool's part of the managed heap, or is null if the pool may fill it.</summary>
+    internal HeapGuard? Heap { get; init; }
+
     /// <summary>The total size of all slabs, including unused and recently freed ones, in bytes.</summary>
     public long SlabBytesHeld
     {
@@ -328,6 +331,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     {
         try
         {
+            Heap?.Demand(length);
             return GC.AllocateUninitializedArray<byte>(length, pinned);
         }
         catch (OutOfMemoryException)

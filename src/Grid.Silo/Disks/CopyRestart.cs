@@ -34,6 +34,8 @@ internal sealed partial class CopyRestart(
     /// <summary>After the silo's connections start, and before other silos see it.</summary>
     private const int Stage = ServiceLifecycleStage.RuntimeServices;
 
+    private const long AmpleBytes = 16L * PagePool.SlabBytes;
+
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>How long shutdown waits for a canceled checkpoint to stop.</summary>
@@ -174,7 +176,7 @@ internal sealed partial class CopyRestart(
 
     private ShardCopy Restore(JournaledCopy found)
     {
-        found.Ahead = () => pages.Prepare();
+        found.Ahead = PrepareIfAmple;
         ShardCopy? copy = found.Restore(id => host.MakeCopy(found.Shard, id ?? Guid.NewGuid()), settings.Current.ToReplicaOptions());
         if (found.Flaw is { } flaw)
         {
@@ -187,6 +189,13 @@ internal sealed partial class CopyRestart(
         copy.NoteRestored(new DiskOrigin(found.CopyId, found.Flaw), settings.Current.LeaseMs, _heldSinceMs);
         host.Restore(copy);
         return copy;
+    }
+
+    /// <summary>Near the heap's limit, a spare slab of one page size could take the memory that the data needs for another.</summary>
+    private void PrepareIfAmple()
+    {
+        if (pages.Heap?.HasRoomFor(AmpleBytes) != false)
+            pages.Prepare();
     }
 
     private static long SizeOf(JournaledCopy copy) => copy.LogBytes + (copy.Base?.Bytes ?? 0);
