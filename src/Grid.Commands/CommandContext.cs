@@ -22,6 +22,7 @@ internal sealed class CommandContext(Transaction transaction)
     private int _depth;
     private int _commands;
     private ulong _random;
+    private LimitExemption? _exemption;
 
     public Transaction Transaction => transaction;
 
@@ -37,6 +38,9 @@ internal sealed class CommandContext(Transaction transaction)
     /// <summary>The format level for whose raise the last call failed, so that running it again later can succeed; otherwise 0.</summary>
     public int AwaitedFormatLevel { get; private set; }
 
+    /// <summary>How far the changes of the last call may exceed a memory limit.</summary>
+    public LimitExemption Exemption => _exemption ?? LimitExemption.None;
+
     /// <inheritdoc cref="Transaction.NowMs"/>
     public long NowMs => transaction.NowMs;
 
@@ -48,6 +52,7 @@ internal sealed class CommandContext(Transaction transaction)
     public void Run(in CommandCall call, ReadOnlySpan<byte> command, RespWriter reply, long seed)
     {
         (_call, Keyspace, _commands, AwaitedFormatLevel) = (call, call.Keyspace, 0, 0);
+        _exemption = null;
         _random += (ulong)seed;
         try
         {
@@ -90,7 +95,10 @@ internal sealed class CommandContext(Transaction transaction)
             if (spec.FormatLevel != 0)
                 DemandFormatLevel(spec.FormatLevel, spec.Name);
             (Keyspace, Reply) = (keyspace, reply);
+            long written = transaction.WrittenBytes;
             spec.Handler(this, arguments);
+            if ((spec.Access & (KeyAccess.Write | KeyAccess.Delete)) != 0)
+                _exemption = LimitExemptions.After(_exemption, spec.Exemption, hasWritten: transaction.WrittenBytes != written);
         }
         finally
         {

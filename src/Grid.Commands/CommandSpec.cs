@@ -37,6 +37,9 @@ internal sealed record CommandSpec(string Name, int Arity, KeyAccess Access, Com
     /// </summary>
     public int FormatLevel { get; init; }
 
+    /// <summary>How far a call may exceed a memory limit because it runs this command.</summary>
+    public LimitExemption Exemption { get; } = LimitExemptions.Of(Name);
+
     /// <summary>The indexes of the first and last key, and the distance between keys. A negative index counts from the end.</summary>
     public (int First, int Last, int Step) Keys { get; init; } = (1, 1, 1);
 

@@ -78,14 +78,14 @@ public sealed partial class GridOptions
         static pair => pair.Key,
         pair => new KeyspaceBounds
         {
-            EntriesMax = PartOf(pair.Key, pair.Value.EntriesMax),
-            BytesMax = PartOf(pair.Key, pair.Value.BytesMax),
+            EntriesMax = LimitOf(pair.Value.EntriesMax),
+            BytesMax = LimitOf(pair.Value.BytesMax),
             Eviction = pair.Value.Eviction,
             TimeToLiveMs = pair.Value.TimeToLiveMs,
             IdleMs = pair.Value.IdleMs,
+            IsSingleShard = Routing.IsSingleShard(pair.Key),
         },
         StringComparer.Ordinal);
 
-    private long PartOf(string keyspace, long limit) =>
-        limit == 0 ? long.MaxValue : Routing.IsSingleShard(keyspace) ? limit : ((limit - 1) / ShardCount) + 1;
+    private static long LimitOf(long setting) => setting == 0 ? long.MaxValue : setting;
 }

@@ -27,6 +27,7 @@ using Grid.Silo.Snapshots;
 using Grid.Silo.Time;
 using Grid.Silo.Topics;
 using Grid.Storage;
+using Grid.Storage.Pages;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -62,7 +63,7 @@ public static class GridSiloExtensions
         services.AddOptions<GridOptions>().ValidateOnStart();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridOptions>, GridOptionsValidator>());
 
-        services.AddSingleton(static sp => new PagePool(FreedMemory.Kept, sp.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(static sp => new PagePool(FreedMemory.Kept, sp.GetRequiredService<TimeProvider>()) { Heap = HeapGuard.OfProcess() });
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, MemoryLimit>();
         services.AddSingleton<CopyHost>();
         services.AddSingleton<CopyClock>();
@@ -121,6 +122,7 @@ public static class GridSiloExtensions
         services.AddLoop<FreedMemory>();
         services.AddLoop<PreparedMemory>();
         services.AddLoop<MemoryWarning>();
+        services.AddLoop<UsageExchange>();
         services.AddSingleton<InitialCopiesReadiness>();
         services.AddSingleton(static sp => new GridDrain(sp.GetRequiredService<Drainer>()));
         services.AddSingleton(static sp => new GridHealth(

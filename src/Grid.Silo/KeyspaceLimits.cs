@@ -10,15 +10,15 @@ public sealed record KeyspaceLimits
     private const long TimeToLiveMsMax = 36_500L * 24 * 3600 * 1000;
 
     /// <summary>
-    /// The maximum number of entries in the cluster, not counting replicas. The limit is divided among the shards, so it is approximate
-    /// below a few hundred entries per shard. 0 = no limit.
+    /// The maximum number of entries in the cluster, not counting replicas, however they are spread over the shards. 0 = no
+    /// limit.
     /// </summary>
     [Setting(Least = 1, OrZero = true)]
     public long EntriesMax { get; set; }
 
     /// <summary>
-    /// The maximum memory for the entries in the cluster, in bytes, not counting indexes and replicas. The limit is divided among the
-    /// shards, and a shard rejects an entry that is larger than its share. 0 = no limit.
+    /// The maximum memory for the entries in the cluster, in bytes, not counting indexes and replicas. A single entry can take all
+    /// of it. 0 = no limit.
     /// </summary>
     [Setting(Least = 1 << 20, OrZero = true)]
     public long BytesMax { get; set; }

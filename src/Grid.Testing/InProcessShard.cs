@@ -3,6 +3,7 @@ using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Queries;
+using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
@@ -18,20 +19,22 @@ namespace Grid.Testing;
 /// </summary>
 internal sealed class InProcessShard : IPrimaryOutput, IDisposable
 {
-    private const string Silo = "in-process";
+    public const string Silo = "in-process";
 
     private readonly ShardCopy _copy;
     private readonly ShardPrimary _primary;
     private ShardRecord? _recordToWrite;
     private int _heldRequests;
 
-    public InProcessShard(int shard, PagePool pages, PrimaryOptions options, GridSettings settings, CommandHost commands, Instant now)
+    public InProcessShard(
+        int shard, PagePool pages, PrimaryOptions options, GridSettings settings, CommandHost commands, CapacityLedger ledger, Action wake, Instant now)
     {
         Guid lineage = Guid.NewGuid();
         _copy = new ShardCopy(shard, new CopyName(Silo, Guid.NewGuid()), pages) { State = CopyState.Complete, Lineage = lineage };
         ShardRecord record = ShardRecord.Fresh(shard, lineage, Guid.NewGuid()).WithPrimary(_copy.Name, 1, [], Guid.NewGuid());
         _primary = new ShardPrimary(_copy, _copy.TakeOwnership(), record, options, SiloEntropy.Instance, this) { CommandHost = commands };
         _primary.ServeOnlyOwnKeys(settings.Current.ShardCount, ShardHash.Shard, () => settings.Current.Routing);
+        _primary.ShareLimits(ledger, wake);
         _primary.Start([Silo], now);
         CompleteEffects(now);
     }

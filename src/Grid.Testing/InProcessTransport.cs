@@ -5,6 +5,7 @@ using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Formats.Queries;
+using Grid.Replication.Capacity;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo;
@@ -23,12 +24,17 @@ internal sealed class InProcessTransport : IGridTransport
 
     private readonly Lock _lock = new();
     private readonly PagePool _pages = new();
+    private readonly CapacityLedger _ledger;
+
+    /// <summary>The shards that the ledger has asked to evict, or to retry their writes.</summary>
+    private readonly Queue<int> _woken = new();
     private readonly GridSettings _settings;
     private readonly CommandHost _commands;
     private readonly EngineClock _clock;
     private readonly InProcessShard?[] _shards;
     private readonly ITimer _timer;
     private PrimaryOptions _options;
+    private long _allTickedAtMs;
     private bool _isTicking;
     private bool _isDisposed;
 
@@ -36,6 +42,7 @@ internal sealed class InProcessTransport : IGridTransport
     {
         _settings = settings;
         _commands = commands;
+        _ledger = new CapacityLedger(InProcessShard.Silo, _pages.Memory);
         _clock = new EngineClock(time);
         _shards = new InProcessShard?[settings.Current.ShardCount];
         _options = ToPrimaryOptions(settings.Current);
@@ -69,9 +76,14 @@ internal sealed class InProcessTransport : IGridTransport
             Instant now = _clock.Read();
             ObjectDisposedException.ThrowIf(_isDisposed, typeof(InProcessGrid));
             _shards[shard]?.BuildIndexes(Indexes);
-            InProcessShard target = _shards[shard] ??= new InProcessShard(shard, _pages, _options, _settings, _commands, now);
+
+            // Under a limit, a write also depends on the entries that have expired in other shards.
+            if (now.UnixMs != _allTickedAtMs && (_ledger.HasKeyspaces || _pages.Memory.Pressure != MemoryPressure.None))
+                TickAll(now);
+            InProcessShard target = _shards[shard] ??= CreateShard(shard, now);
             Task<PooledBuffer> reply = target.ExecuteAsync(request, now);
             request.ReleaseReceived();
+            TickWoken(now);
             if (!reply.IsCompleted && !_isTicking)
                 SetTicking(true);
             return new ValueTask<PooledBuffer>(reply);
@@ -105,6 +117,7 @@ internal sealed class InProcessTransport : IGridTransport
             _pages.Memory.BytesMax = options.MemoryBytesMax;
             foreach (InProcessShard? shard in _shards)
                 shard?.Reconfigure(_options, now);
+            TickWoken(now);
         }
     }
 
@@ -114,11 +127,26 @@ internal sealed class InProcessTransport : IGridTransport
         {
             if (_isDisposed)
                 return;
-            Instant now = _clock.Read();
-            foreach (InProcessShard? shard in _shards)
-                shard?.Tick(now);
+            TickAll(_clock.Read());
             SetTicking(Array.Exists(_shards, static shard => shard is { HoldsRequests: true }));
         }
+    }
+
+    private InProcessShard CreateShard(int shard, Instant now) =>
+        new(shard, _pages, _options, _settings, _commands, _ledger, wake: () => _woken.Enqueue(shard), now);
+
+    private void TickAll(Instant now)
+    {
+        _allTickedAtMs = now.UnixMs;
+        foreach (InProcessShard? shard in _shards)
+            shard?.Tick(now);
+        TickWoken(now);
+    }
+
+    private void TickWoken(Instant now)
+    {
+        while (_woken.TryDequeue(out int shard))
+            _shards[shard]!.Tick(now);
     }
 
     private void SetTicking(bool isTicking)

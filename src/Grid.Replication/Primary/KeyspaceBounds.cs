@@ -2,13 +2,13 @@ using Grid.Storage;
 
 namespace Grid.Replication.Primary;
 
-/// <summary>The limits and eviction policy for one shard's part of a keyspace.</summary>
+/// <summary>The limits and eviction policy of a keyspace. The limits apply to all of its shards together.</summary>
 public sealed record KeyspaceBounds
 {
     /// <summary>The maximum number of entries.</summary>
     public long EntriesMax { get; init; } = long.MaxValue;
 
-    /// <summary>The maximum value of <see cref="Keyspace.EntryBytes"/>.</summary>
+    /// <summary>The maximum sum of <see cref="Keyspace.EntryBytes"/>.</summary>
     public long BytesMax { get; init; } = long.MaxValue;
 
     /// <summary>
@@ -23,4 +23,7 @@ public sealed record KeyspaceBounds
     /// The time in milliseconds without a read or write at the primary after which an entry is removed, or 0 to disable this.
     /// </summary>
     public long IdleMs { get; init; }
+
+    /// <summary>Whether one shard has all entries, so that its primary needs no other silo to enforce the limits.</summary>
+    internal bool IsSingleShard { get; init; }
 }

@@ -1,6 +1,5 @@
 using Grid.Replication.Links;
 using Grid.Replication.Records;
-using Grid.Storage;
 
 namespace Grid.Replication.Primary;
 
@@ -60,9 +59,6 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     public long PersistAsked { get; set; }
 
     public long KeptBytes { get; set; }
-
-    /// <summary>The memory pressure last reported by the replica's silo.</summary>
-    public MemoryPressure Memory { get; set; }
 
     /// <summary>The remaining capacity of the buffer in which the replica holds mutations while it loads.</summary>
     public long KeptBytesLeft { get; set; } = request.KeptBytesMax > 0 ? request.KeptBytesMax : long.MaxValue;

@@ -1,3 +1,4 @@
+using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
 using Grid.Replication.Time;
 
@@ -23,6 +24,12 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     public ValueWatches ValueWatches { get; } = new();
 
     public required PrimaryOptions Options { get; set; }
+
+    /// <summary>The limits that the shard shares with others. Unless the host provides a ledger, the shard is the only one.</summary>
+    public CapacityLedger Ledger { get; set; } = new(copy.Name.Silo, copy.Store.Memory);
+
+    /// <summary>The shard's place in the ledger. Until the term starts, the ledger ignores it.</summary>
+    public ShardAccount Account { get; set; } = new(copy.Shard, inSync.Record.Epoch, copy.Name.Silo) { Owner = null };
 
     /// <summary>The offset of the term's barrier.</summary>
     public long EpochStart { get; set; }

@@ -1,6 +1,7 @@
 using Grid.Replication.Links;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
+using Grid.Storage;
 
 namespace Grid.Replication.Primary;
 
@@ -21,12 +22,8 @@ public sealed partial class ShardPrimary
             return;
         link.HeardAtMs = now.MonotonicMs;
         link.KeptBytes = acknowledgement.Kept;
-        if (link.Memory != acknowledgement.Memory)
-        {
-            link.Memory = acknowledgement.Memory;
-            _executor.Limits.NoteReplicasMemory();
-        }
-
+        if (acknowledgement.Memory != MemoryPressure.None || _term.Ledger.HasCrowdedPeer)
+            _term.Ledger.NotePressure(link.Silo, acknowledgement.Memory);
         link.AskedAtMs = Math.Max(link.AskedAtMs, acknowledgement.SentAtMs);
         if (acknowledgement.Offset < 0 || link.Copy != acknowledgement.Copy || !link.Pins)
             return;

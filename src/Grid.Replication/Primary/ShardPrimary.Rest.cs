@@ -17,6 +17,7 @@ public sealed partial class ShardPrimary
         && LogEnd == _logEndAtTick
         && Committed == LogEnd
         && RepliesWaiting == 0
+        && _executor.Waiting.IsEmpty
         && _handOver is null
         && !_clients.HasHoles
         && _term.Options.LeaseMs >= 4 * Ticks.RestMs

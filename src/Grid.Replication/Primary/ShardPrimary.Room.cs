@@ -1,3 +1,4 @@
+using Grid.Replication.Capacity;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Time;
 
@@ -7,6 +8,7 @@ namespace Grid.Replication.Primary;
 public sealed partial class ShardPrimary : IWriteAdmission
 {
     private readonly LogRetention _retention;
+    private Action _wake = static () => { };
 
     /// <summary>The silos whose replicas cannot keep up with the writes, whether or not they are currently linked.</summary>
     public IReadOnlyCollection<string> Laggards => _retention.Laggards;
@@ -16,6 +18,17 @@ public sealed partial class ShardPrimary : IWriteAdmission
     bool IWriteAdmission.EnoughToWrite(Instant now) => EnoughToWrite(now);
 
     bool IWriteAdmission.HasRoom(Instant now) => HasRoom(now);
+
+    /// <summary>Makes the shard share its limits with the others in a ledger. Call this before <see cref="Start"/>.</summary>
+    /// <param name="ledger">The silo's ledger.</param>
+    /// <param name="wake">Schedules a <see cref="Tick"/> without waiting for it. Any thread can call it.</param>
+    internal void ShareLimits(CapacityLedger ledger, Action wake) => (_term.Ledger, _wake) = (ledger, wake);
+
+    private void JoinLedger(Instant now)
+    {
+        _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
+        _term.Account = _term.Ledger.Join(_copy.Shard, _epoch, _wake);
+    }
 
     /// <summary>
     /// Returns whether the log can take a write. First frees space by closing lagging links and aborting an oversized snapshot.
@@ -66,10 +79,18 @@ public sealed partial class ShardPrimary : IWriteAdmission
 
     private void EvictSlice(Instant now)
     {
-        _executor.Limits.NoteReplicasMemory();
         if (IsSealed || !_executor.Limits.EvictSlice(now))
             return;
         _isStirred = true;
+        AdvanceCommitted(now);
+        Flush(now);
+    }
+
+    private void ContinueWaiting(Instant now)
+    {
+        if (IsSealed || _executor.Waiting.IsEmpty)
+            return;
+        _executor.ContinueWaiting(now);
         AdvanceCommitted(now);
         Flush(now);
     }

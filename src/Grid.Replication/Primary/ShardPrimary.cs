@@ -108,6 +108,7 @@ public sealed partial class ShardPrimary
 
         _copy.Observe(_epoch, Record.Version);
         _copy.Lineage = Record.Lineage;
+        JoinLedger(now);
         _executor.Keyspaces.RestoreKeyspaces();
         _term.MakeRoomForBarrier();
         _term.EpochStart = _term.Append(Mutation.WriteBarrier(_copy.Log.Reserve(_epoch, 1)));
@@ -130,6 +131,7 @@ public sealed partial class ShardPrimary
         if (!IsStillPrimary())
             return;
         _isStirred = false;
+        _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
         if (now.MonotonicMs - _tickedAtMs >= _term.Options.ReplicaTimeoutMs / 2)
             _inSync.ResetMemberTimeouts(now.MonotonicMs);
         NotePause(now);
@@ -153,6 +155,7 @@ public sealed partial class ShardPrimary
         {
             ExpireSlice(now);
             EvictSlice(now);
+            ContinueWaiting(now);
         }
 
         _fullSyncs.GiveUpWhenTooLarge(now);
@@ -173,6 +176,8 @@ public sealed partial class ShardPrimary
         _down = true;
         _clients.RefuseAll((token, _) => _output.Reply(token, ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, reason)));
         _replies.RefuseAll(reason);
+        _executor.Waiting.RefuseAll(reason);
+        _term.Ledger.Leave(_term.Account);
         _watchers.RefuseAll(reason);
         EndHandOver(reason);
 

@@ -91,6 +91,10 @@ internal interface IGridSiloService : IGrainService
     [Alias("NoteFacts")]
     ValueTask NoteFactsAsync(SiloFacts facts);
 
+    /// <summary>Receives another silo's usage and returns this one's. Only silos that support format level 3 have this method.</summary>
+    [Alias("ExchangeUsage")]
+    ValueTask<UsageMessage> ExchangeUsageAsync(UsageMessage usage);
+
     /// <summary>Returns the placement of the shards whose primaries are on the silo.</summary>
     [Alias("GetPlaces")]
     ValueTask<SiloPlaces> GetPlacesAsync();

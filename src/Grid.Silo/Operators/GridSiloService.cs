@@ -61,6 +61,7 @@ internal sealed class GridSiloService(
     ClientNumbers numbers,
     ClusterUsers users,
     SiloFormat format,
+    UsageExchange exchange,
     ClusterKeyspaces keyspaces) : GrainService(id, silo, loggers), IGridSiloService
 {
     private const int DigestSliceEntries = 2048;
@@ -71,6 +72,8 @@ internal sealed class GridSiloService(
     public ValueTask<CopyPoll> PollAsync(int shard) => new(CopyReports.Poll(host, shard));
 
     public ValueTask<string> FindUserAsync(string client) => new(callers.Find(client)?.User ?? numbers.FindOwner(client) ?? "");
+
+    public ValueTask<UsageMessage> ExchangeUsageAsync(UsageMessage usage) => new(exchange.Respond(usage));
 
     public ValueTask LearnUsersAsync() => new(users.LookAsync());
 

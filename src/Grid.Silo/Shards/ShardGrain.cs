@@ -9,6 +9,7 @@ using Grid.Silo.Commands;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Disks;
+using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
 using Grid.Silo.Requests;
 using Grid.Silo.Shards;
@@ -40,6 +41,7 @@ internal sealed partial class ShardGrain(
     PrimaryReports reports,
     SiloCommands commands,
     SiloFormat format,
+    UsageExchange usage,
     ShardSupervisor supervisor,
     GridSettings settings,
     TimeProvider time) : Grain, IShardGrain, IShardReplicationGrain, IPrimaryTurns, IDisposable

@@ -109,7 +109,7 @@ public sealed class PrimaryCommandTests
         Assert.Equal(OperationStatus.Ok, rig.Do(Op.Get("a")).Done.Only.Status);
     }
 
-    private static Op Write(params string[] arguments) =>
+    internal static Op Write(params string[] arguments) =>
         new(OperationKind.WriteCommand, arguments[1]) { Encoded = CommandRig.Encode(arguments) };
 
     private Result Numbered(PrimaryRig rig, long number, Op operation, bool repeats = false) =>

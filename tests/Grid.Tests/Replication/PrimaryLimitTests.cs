@@ -191,7 +191,7 @@ public sealed class PrimaryLimitTests
 
     [Theory]
     [InlineData(Cache, 5 << 20, OperationStatus.Overloaded)]
-    [InlineData(Cache, 3 << 20, OperationStatus.Ok)]
+    [InlineData(Cache, 3 << 20, OperationStatus.Overloaded)]
     [InlineData(Data, 3 << 20, OperationStatus.Overloaded)]
     [InlineData(Data, 1 << 20, OperationStatus.Ok)]
     public void A_large_value_is_rejected_without_evictions_if_it_cannot_fit(string keyspace, int bytes, OperationStatus expected)
@@ -203,6 +203,20 @@ public sealed class PrimaryLimitTests
 
         Assert.Equal(expected, In(rig, keyspace, Op.Set("large", new string('v', bytes))).Status);
         Assert.Equal(expected == OperationStatus.Ok ? 2 : 1, rig.Copy.Store.Find(keyspace)!.Entries);
+    }
+
+    [Fact]
+    public void A_large_value_is_accepted_if_evictions_can_make_room_for_it()
+    {
+        PrimaryRig rig = new(Options with { BacklogBytesMax = 64 << 10 });
+        for (int i = 0; i < 20; i++)
+            In(rig, Cache, Op.Set($"{i}", new string('v', 100_000)));
+        rig.Wait(50);
+        rig.Copy.Store.Memory.BytesMax = 4 << 20;
+
+        Assert.Equal(OperationStatus.Ok, In(rig, Data, Op.Set("large", new string('v', 3 << 20))).Status);
+        rig.Wait(500);
+        Assert.InRange(rig.Copy.Store.Find(Cache)!.EntryBytes, 0, 1 << 20);
     }
 
     [Fact]

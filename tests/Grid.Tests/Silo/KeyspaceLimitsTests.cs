@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Grid.Tests.Silo;
 
-/// <summary>Tests the parsing of limits and their division among the shards.</summary>
+/// <summary>Tests the parsing of limits.</summary>
 public sealed class KeyspaceLimitsTests
 {
     [Theory]
@@ -53,12 +53,12 @@ public sealed class KeyspaceLimitsTests
     }
 
     [Fact]
-    public void Each_shard_has_its_part_and_a_change_leaves_the_settings_before_as_they_were()
+    public void Primaries_get_the_whole_limit_and_a_change_leaves_the_settings_before_as_they_were()
     {
         GridSettings settings = new(Options.Create(new GridOptions { ShardCount = 64, Keyspaces = { ["carts"] = new() { EntriesMax = 65 } } }));
         GridOptions before = settings.Current;
         KeyspaceBounds bounds = before.ToPrimaryOptions().Keyspaces["carts"];
-        Assert.Equal((2, long.MaxValue, EvictionPolicy.None), (bounds.EntriesMax, bounds.BytesMax, bounds.Eviction));
+        Assert.Equal((65, long.MaxValue, EvictionPolicy.None), (bounds.EntriesMax, bounds.BytesMax, bounds.Eviction));
         Assert.Empty(settings.Change(static options => options.Keyspaces["carts"].EntriesMax = 6400));
         Assert.Equal((65, 6400), (before.Keyspaces["carts"].EntriesMax, settings.Current.Keyspaces["carts"].EntriesMax));
         Assert.Single(settings.Change(static options => options.Keyspaces["carts"].BytesMax = -1));

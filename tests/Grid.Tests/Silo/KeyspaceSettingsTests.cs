@@ -97,13 +97,13 @@ public sealed class KeyspaceSettingsTests
         Assert.Empty(settings.Replace(WithConfigured(entriesMax: 128)));
         Check();
         settings.Keep(new Dictionary<string, KeyspaceLimits>());
-        Assert.Equal(new KeyspaceBounds { EntriesMax = 2, Eviction = EvictionPolicy.LeastRecentlyUsed }, settings.Current.ToPrimaryOptions().Keyspaces[Pages]);
+        Assert.Equal(new KeyspaceBounds { EntriesMax = 128, Eviction = EvictionPolicy.LeastRecentlyUsed }, settings.Current.ToPrimaryOptions().Keyspaces[Pages]);
 
         void Check()
         {
             IReadOnlyDictionary<string, KeyspaceBounds> bounds = settings.Current.ToPrimaryOptions().Keyspaces;
-            Assert.Equal(new KeyspaceBounds { BytesMax = 1 << 20, TimeToLiveMs = 5 }, bounds[Pages]);
-            Assert.Equal(1, bounds["carts"].EntriesMax);
+            Assert.Equal(new KeyspaceBounds { BytesMax = 64 << 20, TimeToLiveMs = 5 }, bounds[Pages]);
+            Assert.Equal(64, bounds["carts"].EntriesMax);
         }
     }
 
@@ -117,14 +117,14 @@ public sealed class KeyspaceSettingsTests
             Assert.Equal(new KeyspaceSettings { EntriesMax = 64, Eviction = KeyspaceEviction.LeastRecentlyUsed, Version = 0 }, first.SettingsOf(Pages));
             KeyspaceAnswer answer = await first.ChangeAsync(Pages, first.SettingsOf(Pages) with { EntriesMax = 6400 });
             Assert.Equal((null, 6400, 1UL), (answer.Problem, answer.Settings.EntriesMax, answer.Settings.Version));
-            Assert.Equal(100, itsSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
+            Assert.Equal(6400, itsSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
 
             (ClusterKeyspaces second, GridSettings others) = KeyspacesOver(store);
             using (second)
             {
                 await second.LookAsync();
                 Assert.Equal(answer.Settings, second.SettingsOf(Pages));
-                Assert.Equal(100, others.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
+                Assert.Equal(6400, others.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
                 Assert.True((await second.ChangeAsync(Pages, Small with { Version = 0 })).IsConflict);
             }
 
@@ -132,7 +132,7 @@ public sealed class KeyspaceSettingsTests
             await first.LookAsync();
             Assert.Equal(6400, Assert.IsType<KeyspacesState>(store.Value).Keyspaces[Pages].EntriesMax);
             Assert.Equal(0UL, (await first.ChangeAsync(Pages, null)).Settings.Version);
-            Assert.Equal(1, itsSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
+            Assert.Equal(64, itsSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
         }
     }
 
@@ -164,8 +164,8 @@ public sealed class KeyspaceSettingsTests
                 Assert.Equal(changed.Settings, keyspaces.SettingsOf(Pages));
             }
 
-            Assert.Equal(100, othersSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
-            Assert.Equal(100, itsSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
+            Assert.Equal(6400, othersSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
+            Assert.Equal(6400, itsSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
         }
     }
 

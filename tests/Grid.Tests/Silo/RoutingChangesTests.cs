@@ -40,17 +40,17 @@ public sealed class RoutingChangesTests : IRoutingParticipants, IDisposable
     }
 
     [Fact]
-    public async Task A_single_shard_keyspace_has_a_fixed_shard_and_its_whole_limit()
+    public async Task A_single_shard_keyspace_has_a_fixed_shard_that_enforces_its_limit_alone()
     {
         await _keyspaces.ChangeAsync("a", new KeyspaceSettings { EntriesMax = 640 });
         Assert.Null(await _changes.SetAsync(["a"], isSingleShard: true));
         await _keyspaces.ChangeAsync("a", new KeyspaceSettings { EntriesMax = 6400 });
-        Assert.Equal((31, 6400), (Routing.HomeOf("a"), _settings.Current.ToPrimaryOptions().Keyspaces["a"].EntriesMax));
+        Assert.Equal((31, true), (Routing.HomeOf("a"), _settings.Current.ToPrimaryOptions().Keyspaces["a"].IsSingleShard));
 
         long before = Routing.Version;
         Assert.Null(await _changes.SetAsync(["a"], isSingleShard: false));
         Assert.Equal((false, true), (Routing.IsSingleShard("a"), Routing.HasChangedSince(before, "a")));
-        Assert.Equal(100, _settings.Current.ToPrimaryOptions().Keyspaces["a"].EntriesMax);
+        Assert.False(_settings.Current.ToPrimaryOptions().Keyspaces["a"].IsSingleShard);
     }
 
     [Fact]

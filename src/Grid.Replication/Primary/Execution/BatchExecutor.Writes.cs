@@ -132,7 +132,7 @@ internal sealed partial class BatchExecutor
 
         if (expiry == 0 && !(keepExpiry && found))
             expiry = DefaultExpiry(keyspace, run.Now);
-        if (!Limits.MayGrow(run, keyspace, hash, operation.Key, operation.Value.Length, expiry))
+        if (!Limits.MayGrow(ref run, keyspace, hash, operation.Key, operation.Value.Length, expiry))
             return;
         if (!_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
             return;
@@ -210,7 +210,7 @@ internal sealed partial class BatchExecutor
             expiry = entry.ExpiryUnixMs;
         Span<byte> digits = stackalloc byte[20];
         Utf8Formatter.TryFormat(counter, digits, out int length);
-        if (!Limits.MayGrow(run, keyspace, hash, operation.Key, length, expiry))
+        if (!Limits.MayGrow(ref run, keyspace, hash, operation.Key, length, expiry))
             return;
         if (!_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
             return;

@@ -38,7 +38,8 @@ internal sealed partial class BatchExecutor
         _sessions = new Deduplicator(term, RecordedReplies);
         Keyspaces = new KeyspaceTable(term);
         Entries = new EntryWriter(term, _sessions);
-        Limits = new MemoryLimits(term, links, Keyspaces, Entries, admission);
+        Limits = new MemoryLimits(term, links, Keyspaces, new Evictor(term, Keyspaces, Entries, admission));
+        Waiting = new WaitingWrites(term);
         _plainSets = new PlainSetWriter(term, Limits, admission);
         Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits);
         Expiry = new ActiveExpiry(term, Keyspaces, Entries);
@@ -53,6 +54,8 @@ internal sealed partial class BatchExecutor
 
     public MemoryLimits Limits { get; }
 
+    public WaitingWrites Waiting { get; }
+
     public CommandExecutor Commands { get; }
 
     public ActiveExpiry Expiry { get; }
@@ -65,6 +68,32 @@ internal sealed partial class BatchExecutor
         PooledBuffer reply = PooledBuffer.Rent(ReplyHeader.Length + OperationResult.OverheadMax + resultBytes);
         new ReplyHeader(BatchStatus.Ok, _term.Epoch, 0, operations).Write(reply);
         BatchRun run = new(reply, header, _term.Copy.Name.Silo, now);
+        if (Waiting.Holds(header.Client) || !TryFinish(token, request, operations, ref run))
+            Waiting.Add(token, request, run);
+    }
+
+    /// <summary>Continues the batches that wait for room.</summary>
+    public void ContinueWaiting(Instant now) => Waiting.Continue(
+        (object token, PooledBuffer request, ref BatchRun run) =>
+        {
+            (run.Now, run.MustWait, run.Appended, run.EnoughToWrite, run.HidesExpired) = (now, false, false, null, false);
+            try
+            {
+                return TryFinish(token, request, RequestHeader.ReadCount(request.Span), ref run);
+            }
+            catch (MalformedException malformed)
+            {
+                _term.Output.Reply(token, ReplyHeader.Refusal(BatchStatus.Malformed, _term.Epoch, malformed.Message));
+                return true;
+            }
+        },
+        now.MonotonicMs);
+
+    /// <summary>Executes the remaining operations of a batch and replies, unless one of them must wait.</summary>
+    private bool TryFinish(object token, PooledBuffer request, int operations, ref BatchRun run)
+    {
+        ref readonly RequestHeader header = ref run.Header;
+        (PooledBuffer reply, Instant now) = (run.Reply, run.Now);
         if (header.FirstOperation != 0)
             run.Session = _term.Copy.Sessions.Find(header.Client);
         if (header.Durability == WriteDurability.Persisted)
@@ -74,8 +103,16 @@ internal sealed partial class BatchExecutor
         try
         {
             OperationReader reader = new(request.Span, operations);
+            for (int skipped = 0; skipped < run.Executed; skipped++)
+                reader.TryRead(out _);
             while (TryExecutePlainSets(ref run, ref reader, out OperationRun executed) || TryExecuteNext(ref run, ref reader, out executed))
                 CountAlike(token, ref alike, executed);
+            if (run.MustWait)
+            {
+                run.Executed = operations - reader.Left - 1;
+                CountAlike(token, ref alike, default);
+                return false;
+            }
         }
         catch (MalformedException) when (!run.Writes)
         {
@@ -96,14 +133,12 @@ internal sealed partial class BatchExecutor
         _term.Output.NoteExecuted(token, run.Appended ? _term.LogEnd : 0);
         bool needsReplicas = run.Writes && header.Durability != WriteDurability.Primary;
         bool needsLease = !(run.Appended && needsReplicas) && (run.MeansToWrite || !header.Committed);
-
-        // Without operation numbers, a write that had no effect could succeed out of order when it is resent in a later term.
-        bool mayBeApplied = run.Writes || (run.MeansToWrite && header.FirstOperation == 0);
-        PendingReply pending = new(token, reply, mayBeApplied, needsReplicas, needsLease);
+        PendingReply pending = new(token, reply, run.MayBeApplied, needsReplicas, needsLease);
         if (run.NeedsDisks)
             _replies.ReplyWhenPersisted(pending, run.Observed, now);
         else
             _replies.ReplyWhenCommitted(pending, run.Observed, now);
+        return true;
     }
 
     private bool TryExecutePlainSets(ref BatchRun run, ref OperationReader reader, out OperationRun executed)
@@ -114,7 +149,7 @@ internal sealed partial class BatchExecutor
         return executed.Count > 0;
     }
 
-    /// <returns>False at the end of the batch.</returns>
+    /// <returns>False at the end of the batch, or if the operation must wait.</returns>
     private bool TryExecuteNext(ref BatchRun run, ref OperationReader reader, out OperationRun executed)
     {
         executed = default;
@@ -122,6 +157,8 @@ internal sealed partial class BatchExecutor
             return false;
         int at = run.Reply.Length;
         PrimaryKeyspace? keyspace = ExecuteOperation(ref run, operation);
+        if (run.MustWait)
+            return false;
         if (run.HidesExpired)
             run.RefuseToHide(at);
         executed = new OperationRun(keyspace?.Data, operation.Kind, (OperationStatus)run.Reply.Span[at], 1);
@@ -186,7 +223,9 @@ internal sealed partial class BatchExecutor
                 break;
             default:
                 ExecuteWrite(ref run, keyspace, operation);
-                return keyspace ?? Keyspaces.Find(operation.Keyspace);
+                keyspace ??= Keyspaces.Find(operation.Keyspace);
+                Limits.NoteChanged(keyspace, run.Now);
+                break;
         }
 
         return keyspace;

@@ -13,7 +13,19 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     public readonly PooledBuffer Reply = reply;
     public readonly RequestHeader Header = header;
     public readonly WriteDurability Durability = header.Durability;
-    public readonly Instant Now = now;
+    public Instant Now = now;
+
+    /// <summary>The number of operations that were answered before the batch had to wait.</summary>
+    public int Executed;
+
+    /// <summary>Whether the current operation has no result yet and had no effect. It runs again later, and the batch continues there.</summary>
+    public bool MustWait;
+
+    /// <summary>Whether the batch has waited too long, so that an operation must be rejected instead of waiting.</summary>
+    public bool IsOverdue;
+
+    /// <summary>The ledger's first round after the batch began to wait, or 0.</summary>
+    public long Round;
 
     /// <summary>The highest offset that the reply depends on.</summary>
     public long Observed;
@@ -26,7 +38,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether a write was rejected because too few copies are in sync.</summary>
     public bool LacksReplicas;
 
-    /// <summary>Whether enough copies are in sync, or null before the first write. The set does not change during a batch.</summary>
+    /// <summary>Whether enough copies are in sync, or null before the first write. The set changes only while a batch waits.</summary>
     public bool? EnoughToWrite;
 
     /// <summary>Whether the current operation found an expired entry and had no memory to delete it.</summary>
@@ -41,7 +53,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether an operation took effect, in this execution or an earlier one.</summary>
     public bool Writes;
 
-    /// <summary>Whether an operation took effect in this execution.</summary>
+    /// <summary>Whether an operation took effect in this execution, since its last wait.</summary>
     public bool Appended;
 
     /// <summary>The client's session, or null if it has none.</summary>
@@ -52,6 +64,9 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
 
     /// <summary>Whether the batch has reached a command that the format level does not allow.</summary>
     public bool IsAboveFormatLevel;
+
+    /// <summary>Whether a resend in a later term could apply a write twice or, without operation numbers, out of order.</summary>
+    public readonly bool MayBeApplied => Writes || (MeansToWrite && Header.FirstOperation == 0);
 
     public void Observe(long offset) => Observed = Math.Max(Observed, offset);
 

@@ -60,6 +60,8 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
             transaction.End();
             _reply.Clear();
             _changes.Clear();
+            foreach (PrimaryKeyspace written in _written)
+                limits.NoteChanged(written, run.Now);
             _written.Clear();
         }
     }
@@ -137,11 +139,8 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
     {
         if (!TryCreateKeyspaces(ref run, transaction))
             return;
-        foreach (PrimaryKeyspace keyspace in _written)
-        {
-            if (!limits.MayGrow(run, keyspace, transaction))
-                return;
-        }
+        if (!limits.MayGrow(ref run, _written, transaction, _context!.Exemption))
+            return;
 
         ReadOnlySpan<byte> reply = _reply.Buffer.Span;
         (PrimaryKeyspace routing, ulong hash) = (routed ?? _written[0], KeyHash.Compute(operation.Key));

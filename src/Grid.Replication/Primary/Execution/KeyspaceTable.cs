@@ -19,26 +19,14 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
 
     public IEnumerable<PrimaryKeyspace> All => _byHash.Values;
 
+    /// <summary>The keyspaces that the ledger counts: those with a limit or an eviction policy.</summary>
+    public List<PrimaryKeyspace> Tracked { get; } = [];
+
     /// <summary>The keyspaces that have an eviction policy.</summary>
     public List<PrimaryKeyspace> Evicting { get; } = [];
 
     /// <summary>The keyspaces that have an idle timeout.</summary>
     public List<PrimaryKeyspace> Idling { get; } = [];
-
-    /// <summary>
-    /// Returns the largest evicting keyspace that is smaller than <paramref name="below"/> bytes, or null if there is none.
-    /// </summary>
-    public PrimaryKeyspace? FindLargestEvicting(long below)
-    {
-        PrimaryKeyspace? largest = null;
-        foreach (PrimaryKeyspace keyspace in Evicting)
-        {
-            if (keyspace.Data.EntryBytes < below && (largest is null || keyspace.Data.EntryBytes > largest.Data.EntryBytes))
-                largest = keyspace;
-        }
-
-        return largest;
-    }
 
     public PrimaryKeyspace? Find(ReadOnlySpan<byte> name)
     {
@@ -93,6 +81,10 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
         keyspace.Bounds = term.Options.Keyspaces.GetValueOrDefault(keyspace.Data.Name);
         EvictionPolicy eviction = keyspace.Bounds?.Eviction ?? EvictionPolicy.None;
         keyspace.Data.TrackUses(eviction);
+        if (keyspace.IsLimited || eviction != EvictionPolicy.None)
+            Track(keyspace);
+        else
+            Untrack(keyspace);
         Evicting.Remove(keyspace);
         if (eviction != EvictionPolicy.None)
             Evicting.Add(keyspace);
@@ -102,6 +94,24 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
         if (idleMs != 0)
             Idling.Add(keyspace);
         return keyspace;
+    }
+
+    private void Track(PrimaryKeyspace keyspace)
+    {
+        if (keyspace.Published is null)
+            Tracked.Add(keyspace);
+
+        // A nominee's rank means nothing under another policy.
+        keyspace.Published = keyspace.UsageWith(keyspace.Published?.Policy == keyspace.Bounds!.Eviction ? keyspace.Published.Value.Nominee : null);
+        (keyspace.MayHaveNominee, keyspace.NominatedAt) = (true, (long.MinValue / 2, 0));
+        term.Ledger.Track(term.Account, keyspace.Published.Value, keyspace.Limit, keyspace.Bounds.IsSingleShard);
+    }
+
+    private void Untrack(PrimaryKeyspace keyspace)
+    {
+        if (Tracked.Remove(keyspace))
+            term.Ledger.Untrack(term.Account, keyspace.Data.Name);
+        (keyspace.Published, keyspace.Turnovers) = (null, null);
     }
 
     /// <summary>Returns the keyspace that has been empty the longest. Its removals must all be committed.</summary>
@@ -128,6 +138,7 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
     private void Remove(PrimaryKeyspace keyspace)
     {
         _byHash.Remove(XxHash3.HashToUInt64(keyspace.Name));
+        Untrack(keyspace);
         Evicting.Remove(keyspace);
         Idling.Remove(keyspace);
         _last = null;

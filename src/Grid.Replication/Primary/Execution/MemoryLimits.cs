@@ -1,198 +1,229 @@
 using System.Text;
+using Grid.Commands;
 using Grid.Commands.Transactions;
-using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Replication.Capacity;
 using Grid.Replication.Time;
 using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
 
 /// <summary>
-/// Enforces keyspace and silo memory limits. A write that needs space evicts entries if a policy allows it, and is otherwise rejected
-/// before it is applied. Only the primary evicts, and it logs each eviction as a delete so that all copies agree.
+/// Checks writes against the limits of their keyspaces and of the silos with a copy of the shard. A write that needs space evicts cold
+/// entries of this shard, or waits for other shards to evict colder ones. If neither is possible, it is rejected before it is applied.
 /// </summary>
-internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTable keyspaces, EntryWriter entries, IWriteAdmission admission)
+internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTable keyspaces, Evictor evictor)
 {
-    /// <summary>The maximum evictions for one write, at about 1 µs each. The ticks evict the rest for a larger value.</summary>
-    private const int EvictionsOfWriteMax = 1024;
-
-    /// <summary>
-    /// A tick evicts one in this many entries of a keyspace that is over its limit, up to <see cref="EvictionsOfTickMax"/>.
-    /// </summary>
-    private const int EntriesPerEvictionOfTick = 256;
-    private const int EvictionsOfTickMax = 256;
-
     /// <summary>Larger values are checked against the memory limit individually. The margin below the limit absorbs smaller ones.</summary>
     public const int LargeValueBytes = 64 << 10;
 
-    /// <summary>The highest memory pressure among the silos of the in-sync replicas.</summary>
-    private MemoryPressure _replicasMemory;
+    private readonly Overdraft _overdraft = new();
 
-    /// <summary>The transaction that evictions are making room for. The keys that it has opened must stay.</summary>
-    private Transaction? _protected;
+    /// <summary>The silos of the in-sync copies, each of which must store every write.</summary>
+    private SiloAccount[] _silos = [];
 
-    /// <summary>Whether every in-sync copy has memory to spare, so that a small write to a keyspace without limits is allowed.</summary>
-    public bool HasNoPressure => Pressure == MemoryPressure.None;
+    /// <summary>Whether every silo has memory to spare, so that a small write to a keyspace without limits is allowed.</summary>
+    public bool HasNoPressure => term.Copy.Store.Memory.Pressure == MemoryPressure.None && !Ledger.HasCrowdedPeer;
 
-    /// <summary>The highest memory pressure of any in-sync copy, since each must store every write.</summary>
-    private MemoryPressure Pressure => (MemoryPressure)Math.Max((int)term.Copy.Store.Memory.Pressure, (int)_replicasMemory);
+    private CapacityLedger Ledger => term.Ledger;
 
     /// <summary>
-    /// Returns whether a write that may grow the keyspace is allowed, and otherwise writes the rejection. Without limits this reads only
-    /// two fields.
+    /// Returns whether a write that may grow the keyspace is allowed. Otherwise writes the rejection or sets
+    /// <see cref="BatchRun.MustWait"/>. Without limits this reads only a few fields.
     /// </summary>
-    public bool MayGrow(in BatchRun run, PrimaryKeyspace keyspace, ulong hash, ReadOnlySpan<byte> key, int valueLength, long expiryUnixMs)
+    public bool MayGrow(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, ReadOnlySpan<byte> key, int valueLength, long expiryUnixMs)
     {
-        if (keyspace.Bounds is null && HasNoPressure && valueLength <= LargeValueBytes)
+        if (!keyspace.IsLimited && HasNoPressure && valueLength <= LargeValueBytes)
             return true;
-        EntryState there = keyspace.Data.Lookup(key, hash, run.Now.UnixMs, out EntryView entry);
-        long takes = Keyspace.BytesOf(key.Length, valueLength, expiryUnixMs != 0);
-        long more = there == EntryState.Missing ? takes : takes - Keyspace.BytesOf(key.Length, entry.Value.Length, entry.ExpiryUnixMs != 0);
-        return MayGrow(run, keyspace, hash, new Growth(valueLength, takes, more, there == EntryState.Missing ? 1 : 0));
+        long bytes = Keyspace.BytesOf(key.Length, valueLength, expiryUnixMs != 0);
+        long before = keyspace.Data.Lookup(key, hash, run.Now.UnixMs, out EntryView entry) == EntryState.Missing
+            ? 0
+            : Keyspace.BytesOf(key.Length, entry.Stored.Length, entry.ExpiryUnixMs != 0) + entry.ValueBytes - entry.Stored.Length;
+        Write write = new(new SparedKeys(hash, null), LimitExemption.None, new Amount(before == 0 ? 1 : 0, bytes - before), before);
+        long freed = 0;
+        return CanHold(ref run, write) && FitsKeyspace(ref run, keyspace, write, ref freed) && FitsSilos(ref run, write, freed);
     }
 
-    /// <summary>Returns whether a transaction may grow a keyspace, and otherwise writes the rejection.</summary>
-    public bool MayGrow(in BatchRun run, PrimaryKeyspace keyspace, Transaction transaction)
+    /// <summary>Like the other overload, for a transaction that changes the keyspaces in <paramref name="written"/>.</summary>
+    public bool MayGrow(ref BatchRun run, List<PrimaryKeyspace> written, Transaction transaction, LimitExemption exemption)
     {
-        if (keyspace.Bounds is null && HasNoPressure && transaction.WrittenBytes <= LargeValueBytes)
+        if (HasNoPressure && transaction.WrittenBytes <= LargeValueBytes && !written.Exists(static keyspace => keyspace.IsLimited))
             return true;
-        (long bytes, int newEntries) = transaction.GrowthOf(keyspace.Data.Name);
-        _protected = transaction;
-        bool mayGrow = MayGrow(run, keyspace, hash: 0, new Growth(bytes, bytes, bytes, newEntries));
-        _protected = null;
-        return mayGrow;
+        Write whole = new(new SparedKeys(0, transaction), exemption, default, 0);
+        foreach (PrimaryKeyspace keyspace in written)
+        {
+            Write part = PartOf(whole, keyspace);
+            whole = whole with { Growth = whole.Growth + part.Growth, StoredBytes = whole.StoredBytes + part.StoredBytes };
+        }
+
+        if (!CanHold(ref run, whole))
+            return false;
+        long freed = 0;
+        foreach (PrimaryKeyspace keyspace in written)
+        {
+            if (keyspace.IsLimited && !FitsKeyspace(ref run, keyspace, PartOf(whole, keyspace), ref freed))
+                return false;
+        }
+
+        return FitsSilos(ref run, whole, freed);
     }
 
-    private bool MayGrow(in BatchRun run, PrimaryKeyspace keyspace, ulong hash, Growth growth)
+    /// <inheritdoc cref="Evictor.NoteChanged"/>
+    public void NoteChanged(PrimaryKeyspace? keyspace, Instant now)
     {
-        (long valueLength, long takes, long more, int moreEntries) = growth;
-        if (more <= 0)
+        if (keyspace?.Bounds is not null)
+            evictor.NoteChanged(keyspace, now);
+    }
+
+    /// <inheritdoc cref="Evictor.EvictSlice"/>
+    public bool EvictSlice(Instant now)
+    {
+        if (HasNoPressure)
+            _overdraft.Reset();
+        if (keyspaces.Tracked.Count == 0)
+            return false;
+        UpdateSilos();
+        return evictor.EvictSlice(_silos, now);
+    }
+
+    private static Write PartOf(in Write whole, PrimaryKeyspace keyspace)
+    {
+        Transaction transaction = whole.Spared.Transaction!;
+        (long bytes, int entries) = transaction.GrowthOf(keyspace.Data.Name);
+        long stored = 0;
+        foreach (Entry entry in transaction.Entries)
+            stored += entry.IsChanged && entry.Keyspace == keyspace.Data.Name ? entry.StoredBytes : 0;
+        return whole with { Growth = new Amount(entries, bytes), StoredBytes = stored };
+    }
+
+    /// <summary>Returns whether a large write can fit on every silo, either now or after evictions. Evicts nothing.</summary>
+    private bool CanHold(ref BatchRun run, in Write write)
+    {
+        long bytes = write.Growth.Bytes;
+        if (bytes <= LargeValueBytes)
             return true;
-        MemoryPressure pressure = Pressure;
-        string? obstacle = null;
-        if (valueLength > LargeValueBytes && !CanHold(takes, more))
-            obstacle = $"a value of {valueLength} bytes does not fit within the memory limit of silo {term.Copy.Name.Silo} (Grid:MemoryMax): " +
-                "split the value, delete entries, or raise the limit";
-        else if (keyspace.Bounds is { } bounds && !FitsIn(bounds, keyspace, hash, takes, more, moreEntries, run.Now))
-            obstacle = $"the keyspace has reached its limit (Grid:Keyspaces:{keyspace.Data.Name}, or see 'grid keyspace list'; the limit is " +
-                "divided among the shards): delete entries, raise the limit, or enable eviction";
-        else if (pressure != MemoryPressure.None && !GiveWay(hash, more, run.Now) && pressure == MemoryPressure.Full)
-            obstacle = $"silo {FullSilo()} has reached its memory limit (Grid:MemoryMax) or is out of memory, and the shard has too little " +
-                "to evict: delete entries, add silos, or give them more memory";
-        if (obstacle is null)
+        UpdateSilos();
+        foreach (SiloAccount silo in _silos)
+        {
+            (long used, long limit, _) = silo.Usage;
+            if (limit == 0 || used + bytes <= limit)
+                continue;
+            long evictable = Math.Max(Ledger.EvictableBytes(silo) - write.StoredBytes, 0);
+            if ((evictable < Math.Min(bytes, used + bytes - limit) || MemoryBudget.IsFull(bytes, limit)) && !MayOverdraw(silo, write))
+                return Stop(ref run, Admission.Full, isShared: !silo.IsOwn, $"a value of {bytes} bytes does not fit within the memory limit " +
+                    $"of silo {silo.Silo} (Grid:MemoryMax)", "split the value, delete entries, or raise the limit");
+        }
+
+        return true;
+    }
+
+    /// <summary>Checks and reserves the write's growth under the keyspace's limit, and adds the bytes that it evicts to a total.</summary>
+    private bool FitsKeyspace(ref BatchRun run, PrimaryKeyspace keyspace, in Write write, ref long freedBytes)
+    {
+        if (!keyspace.IsLimited || !write.Growth.IsPositive)
             return true;
+        (string name, Amount growth) = (keyspace.Data.Name, write.Growth);
+        Admission admission = Ledger.Reserve(term.Account, name, growth, out Amount overflow);
+        bool canEverFit = write.StoredBytes + growth.Bytes <= keyspace.Limit.Bytes && growth.Entries <= keyspace.Limit.Entries;
+        if (admission == Admission.Full && canEverFit && keyspace.Bounds!.Eviction != EvictionPolicy.None)
+        {
+            Amount freed = evictor.MakeRoom(keyspace, overflow, write.Spared, run.Now);
+            freedBytes += freed.Bytes;
+            if (!(overflow - freed).IsPositive)
+                return true;
+            evictor.Publish(keyspace, keyspace.Published!.Value.Nominee);
+            admission = Ledger.ReserveBeyondLimit(term.Account, name, growth);
+        }
+
+        if (admission == Admission.Admitted)
+        {
+            keyspace.NoteReserved(growth);
+            keyspace.Overdraft?.Reset();
+            return true;
+        }
+
+        if (write.Exemption != LimitExemption.None
+            && (keyspace.Overdraft ??= new()).Allows(write.Exemption, growth, Ledger.UsageOf(name).Total, keyspace.Limit, Amount.Of(keyspace.Data)))
+        {
+            Ledger.RequestRound();
+            return true;
+        }
+
+        return Stop(ref run, admission, isShared: !keyspace.Bounds!.IsSingleShard,
+            $"the keyspace has reached its limit (Grid:Keyspaces:{name}, or see 'grid keyspace list')",
+            "delete entries, raise the limit, or enable eviction");
+    }
+
+    /// <summary>Checks the write against the memory of every silo. <paramref name="freed"/> bytes were already evicted for it.</summary>
+    private bool FitsSilos(ref BatchRun run, in Write write, long freed)
+    {
+        long bytes = write.Growth.Bytes - freed;
+        if (bytes <= 0 || HasNoPressure)
+            return true;
+        UpdateSilos();
+        foreach (SiloAccount silo in _silos)
+            bytes -= bytes > 0 && silo.Pressure != MemoryPressure.None ? evictor.MakeRoom(silo, bytes, write.Spared, run.Now) : 0;
+        if (bytes <= 0)
+            return true;
+        foreach (SiloAccount silo in _silos)
+        {
+            if (silo.Pressure != MemoryPressure.Full || MayOverdraw(silo, write))
+                continue;
+            Ledger.Measure(silo, run.Now.MonotonicMs);
+            return Stop(ref run, Ledger.NomineesOf(silo).IsEmpty ? Admission.Full : Admission.Later, isShared: true,
+                $"silo {silo.Silo} has reached its memory limit (Grid:MemoryMax) or is out of memory",
+                "delete entries, enable eviction, add silos, or give them more memory");
+        }
+
+        Ledger.AddDue(_silos, bytes);
+        return true;
+    }
+
+    private bool MayOverdraw(SiloAccount silo, in Write write)
+    {
+        if (write.Exemption == LimitExemption.None)
+            return false;
+        if (!silo.IsOwn)
+            Ledger.RequestRound();
+        (long used, long limit, _) = silo.Usage;
+        Amount own = new(0, keyspaces.All.Sum(static keyspace => keyspace.Data.EntryBytes));
+        return _overdraft.Allows(write.Exemption, new Amount(0, write.Growth.Bytes), new Amount(0, used), new Amount(0, limit), own);
+    }
+
+    /// <summary>Makes a write wait, or rejects it. A limit that depends on other silos counts as full only after they have been asked.</summary>
+    private bool Stop(ref BatchRun run, Admission admission, bool isShared, string problem, string remedy)
+    {
+        run.MustWait = !run.IsOverdue && (admission == Admission.Later || (isShared && !Ledger.IsCurrent(run.Round)));
+        if (run.MustWait)
+            return false;
+        string obstacle = admission == Admission.Full
+            ? $"{problem}: {remedy}"
+            : $"{problem}, and no room was made within {WaitingWrites.MaxWaitMs / 1000} s: retry later, and run 'grid status' to check the silos";
         new OperationResult { Status = OperationStatus.Overloaded, HasValue = true, Value = Encoding.UTF8.GetBytes(obstacle) }.Write(run.Reply);
         return false;
     }
 
-    /// <summary>Returns whether an entry fits within the silo's memory limit, either now or after evictions. Evicts nothing.</summary>
-    private bool CanHold(long takes, long more)
+    /// <summary>Brings <see cref="_silos"/> up to date. It allocates only if they have changed.</summary>
+    private void UpdateSilos()
     {
-        MemoryBudget memory = term.Copy.Store.Memory;
-        long limit = memory.BytesMax;
-        if (limit == 0 || memory.UsedBytes + more <= limit)
-            return true;
-        return !MemoryBudget.IsFull(takes, limit) && keyspaces.FindLargestEvicting(long.MaxValue) is not null;
-    }
-
-    /// <summary>
-    /// Evicts until the write fits in the keyspace's limits. After a limit is lowered, the ticks evict what one write cannot.
-    /// </summary>
-    private bool FitsIn(KeyspaceBounds bounds, PrimaryKeyspace keyspace, ulong hash, long takes, long more, int moreEntries, Instant now)
-    {
-        if (takes > bounds.BytesMax)
-            return false;
-        for (int evicted = 0; evicted < EvictionsOfWriteMax && IsBeyond(bounds, keyspace, more, moreEntries); evicted++)
-        {
-            if (!Evict(keyspace, hash, now))
-                return false;
-        }
-
-        return true;
-    }
-
-    private static bool IsBeyond(KeyspaceBounds bounds, PrimaryKeyspace keyspace, long moreBytes = 0, int moreEntries = 0) =>
-        keyspace.Data.Entries + moreEntries > bounds.EntriesMax || keyspace.Data.EntryBytes + moreBytes > bounds.BytesMax;
-
-    /// <summary>Frees the bytes that a write needs, starting with the largest evicting keyspace. Returns false if it cannot.</summary>
-    private bool GiveWay(ulong hash, long bytes, Instant now)
-    {
-        long freed = 0, below = long.MaxValue;
-        for (int evicted = 0; evicted < EvictionsOfWriteMax && freed < bytes; evicted++)
-        {
-            if (keyspaces.FindLargestEvicting(below) is not { } keyspace)
-                return false;
-            long before = keyspace.Data.EntryBytes;
-
-            // If this keyspace has no candidate, for example because no entry expires, continue with the smaller ones.
-            if (Evict(keyspace, hash, now))
-                freed += before - keyspace.Data.EntryBytes;
-            else
-                below = before;
-        }
-
-        return freed >= bytes;
-    }
-
-    private bool Evict(PrimaryKeyspace keyspace, ulong except, Instant now)
-    {
-        EvictionPolicy policy = keyspace.Bounds?.Eviction ?? EvictionPolicy.None;
-        if (policy == EvictionPolicy.None)
-            return false;
-        Predicate<ulong>? isProtected = _protected is null ? null : _protected.HasOpened;
-        if (!keyspace.Data.TryFindVictim(policy, except, isProtected, now.UnixMs, out ReadOnlySpan<byte> key, out ulong hash, out _))
-            return false;
-        if (entries.AppendDelete(keyspace, key, hash, why: EntryRemoval.Evicted) == PrimaryTerm.NoMemory)
-            return false;
-        term.Output.CountEvicted(keyspace.Data);
-        return true;
-    }
-
-    /// <summary>
-    /// Evicts a bounded slice in the background. This covers lowered limits, and memory used by a loading copy, by grown logs or by
-    /// keyspaces that do not evict.
-    /// </summary>
-    /// <returns>Whether an entry was evicted.</returns>
-    public bool EvictSlice(Instant now)
-    {
-        long end = term.LogEnd;
-        foreach (PrimaryKeyspace keyspace in keyspaces.Evicting)
-        {
-            long most = Math.Clamp(keyspace.Data.Entries / EntriesPerEvictionOfTick, 1, EvictionsOfTickMax);
-            while (most-- > 0 && (Pressure == MemoryPressure.Full || IsBeyond(keyspace.Bounds!, keyspace))
-                && admission.HasRoom(now) && Evict(keyspace, except: 0, now))
-            {
-            }
-        }
-
-        return term.LogEnd != end;
-    }
-
-    public void NoteReplicasMemory()
-    {
-        _replicasMemory = MemoryPressure.None;
+        int count = 1;
+        bool isSame = true;
         foreach (PrimaryLink link in links)
         {
-            if (link.Memory > _replicasMemory && link.Phase == LinkPhase.Online && term.InSync.IsRequired(link.Copy))
-                _replicasMemory = link.Memory;
-        }
-    }
-
-    private string FullSilo()
-    {
-        foreach (PrimaryLink link in links)
-        {
-            if (link.Memory == MemoryPressure.Full && term.Copy.Store.Memory.Pressure != MemoryPressure.Full)
-                return link.Silo;
+            if (IsInSync(link))
+                isSame &= count++ < _silos.Length && _silos[count - 1].Silo == link.Silo;
         }
 
-        return term.Copy.Name.Silo;
+        if (!isSame || count != _silos.Length)
+            _silos = Ledger.SetSilos(term.Account, [term.Copy.Name.Silo, .. links.ToArray().Where(IsInSync).Select(static link => link.Silo)]);
     }
 
-    /// <summary>The memory that a write needs.</summary>
-    /// <param name="ValueBytes">The size of the written value.</param>
-    /// <param name="TotalBytes">The memory that the written data takes.</param>
-    /// <param name="MoreBytes">That memory minus the memory that the write frees.</param>
-    /// <param name="MoreEntries">The number of new entries.</param>
-    private readonly record struct Growth(long ValueBytes, long TotalBytes, long MoreBytes, int MoreEntries);
+    private bool IsInSync(PrimaryLink link) => link.Phase == LinkPhase.Online && term.InSync.IsRequired(link.Copy);
+
+    /// <summary>A write that may need memory.</summary>
+    /// <param name="Spared">Its keys.</param>
+    /// <param name="Exemption">How far it may exceed a limit.</param>
+    /// <param name="Growth">What it adds, minus what it frees.</param>
+    /// <param name="StoredBytes">The size of the entries that it changes, which cannot be evicted for it.</param>
+    private readonly record struct Write(SparedKeys Spared, LimitExemption Exemption, Amount Growth, long StoredBytes);
 }

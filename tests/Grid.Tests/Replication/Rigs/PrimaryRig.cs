@@ -39,6 +39,11 @@ internal sealed class PrimaryRig : IPrimaryOutput
     private long _attaches;
 
     public PrimaryRig(PrimaryOptions? options = null, ShardCopy? copy = null, ShardRecord? record = null, params string[] others)
+        : this(options, copy, record, others, beforeStart: null)
+    {
+    }
+
+    public PrimaryRig(PrimaryOptions? options, ShardCopy? copy, ShardRecord? record, string[] others, Action<ShardPrimary>? beforeStart)
     {
         Options = options ?? new PrimaryOptions { Replicas = 2 };
         Copy = copy ?? NewCopy("a");
@@ -47,6 +52,7 @@ internal sealed class PrimaryRig : IPrimaryOutput
         Token = Copy.TakeOwnership();
         Core = new ShardPrimary(Copy, Token, record, Options, _random, this);
         Alive = ["a", .. others.Length == 0 ? ["b", "c", "d"] : others];
+        beforeStart?.Invoke(Core);
         Core.Start(Alive, Now);
         InTouch = true;
     }

@@ -1,0 +1,119 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+
+namespace Grid.Replication.Primary.Execution;
+
+/// <summary>The batches that have stopped at a write that waits for room, and the later batches of the same clients, in order.</summary>
+internal sealed class WaitingWrites(PrimaryTerm term)
+{
+    /// <summary>How long a client's writes wait without progress before they are rejected.</summary>
+    public const int MaxWaitMs = 5000;
+
+    private readonly List<Line> _lines = [];
+    private int _batches;
+    private long _bytes;
+
+    /// <summary>Continues a batch, and returns false if it must wait again.</summary>
+    public delegate bool Continuation(object token, PooledBuffer request, ref BatchRun run);
+
+    public bool IsEmpty => _lines.Count == 0;
+
+    /// <summary>Whether further requests must be rejected.</summary>
+    public bool IsFull => _batches >= term.Options.RepliesWaitingMax || _bytes > term.Options.UncommittedBytesMax;
+
+    /// <summary>Returns whether a client's next batch must queue behind an earlier one.</summary>
+    public bool Holds(ulong client) => !IsEmpty && Find(client) is not null;
+
+    /// <summary>Retains a batch until it can continue.</summary>
+    public void Add(object token, PooledBuffer request, in BatchRun run)
+    {
+        if (Find(run.Header.Client) is not { } line)
+            _lines.Add(line = new Line(run.Header.Client) { SinceMs = run.Now.MonotonicMs });
+        line.Batches.Enqueue(new Batch(token, request.Retain()) { Run = run with { Round = term.Ledger.NextRound } });
+        _batches++;
+        _bytes += request.Length;
+        term.Ledger.AwaitRoom(term.Account);
+    }
+
+    /// <summary>Continues the batches of each client until one must wait again.</summary>
+    public void Continue(Continuation next, long nowMs)
+    {
+        foreach (Line line in _lines)
+            Continue(line, next, nowMs);
+
+        // The first client has the best chance of the room, so it goes last next time.
+        _lines.Add(_lines[0]);
+        _lines.RemoveAt(0);
+        _lines.RemoveAll(static line => line.Batches.Count == 0);
+        if (!IsEmpty)
+            term.Ledger.AwaitRoom(term.Account);
+    }
+
+    /// <summary>Rejects all batches at the end of the term.</summary>
+    public void RefuseAll(string reason)
+    {
+        foreach (Batch batch in _lines.SelectMany(static line => line.Batches))
+        {
+            BatchStatus status = batch.IsRunning || batch.Run.MayBeApplied ? BatchStatus.Indeterminate : BatchStatus.NotPrimary;
+            batch.Request.Release();
+            if (!batch.IsRunning)
+                batch.Run.Reply.Release();
+            term.Output.Reply(batch.Token, ReplyHeader.Refusal(status, 0, reason));
+        }
+
+        _lines.Clear();
+        (_batches, _bytes) = (0, 0);
+    }
+
+    private void Continue(Line line, Continuation next, long nowMs)
+    {
+        while (line.Batches.TryPeek(out Batch? batch))
+        {
+            (int executed, bool isOverdue) = (batch.Run.Executed, nowMs - line.SinceMs >= MaxWaitMs);
+            (batch.Run.IsOverdue, batch.IsRunning) = (isOverdue, true);
+            bool isDone = next(batch.Token, batch.Request, ref batch.Run);
+            batch.IsRunning = false;
+            if (batch.Run.Appended || (!isOverdue && (isDone || batch.Run.Executed > executed)))
+                line.SinceMs = nowMs;
+            if (!isDone)
+                return;
+            line.Batches.Dequeue();
+            _batches--;
+            _bytes -= batch.Request.Length;
+            batch.Request.Release();
+        }
+    }
+
+    private Line? Find(ulong client)
+    {
+        foreach (Line line in _lines)
+        {
+            if (line.Client == client)
+                return line;
+        }
+
+        return null;
+    }
+
+    private sealed class Line(ulong client)
+    {
+        public ulong Client => client;
+
+        public Queue<Batch> Batches { get; } = new();
+
+        /// <summary>The time of the last progress.</summary>
+        public long SinceMs { get; set; }
+    }
+
+    private sealed class Batch(object token, PooledBuffer request)
+    {
+        public BatchRun Run;
+
+        public object Token => token;
+
+        public PooledBuffer Request => request;
+
+        /// <summary>Stays set if the batch throws, which leaves its effects and the owner of its reply unknown.</summary>
+        public bool IsRunning { get; set; }
+    }
+}
