@@ -102,6 +102,12 @@ public abstract class GridCollection
     internal ValueTask<T> Take<T>(CommandBuilder command, ReplyParser<T> parser, object? state, in CallOptions options, CancellationToken token) =>
         Channel.SendAsync(CommandEffect.Take, _key, command, parser, state, options, token);
 
+    /// <summary>Repeats a command whenever the collection changes, until it finds something. See <see cref="KeyWait.Line"/>.</summary>
+    internal ValueTask<GridValue<T>> Wait<T>(
+        string? line, TimeSpan timeout, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, in CallOptions options,
+        CancellationToken token) =>
+        Channel.WaitAsync(new KeyWait([_key], line, timeout), command, parser, state, options, token);
+
     private protected static ReadOnlySpan<byte> Choose(
         SetCombination combination, ReadOnlySpan<byte> union, ReadOnlySpan<byte> intersection, ReadOnlySpan<byte> difference) => combination switch
         {

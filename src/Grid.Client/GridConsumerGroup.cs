@@ -6,7 +6,7 @@ namespace Grid.Client;
 /// <remarks>
 /// Thread-safe. A consumer is created by its first read. If it fails, another one takes over its entries with <see cref="ReclaimAsync"/>, so
 /// every entry is processed at least once. Reads of a group that does not exist throw <see cref="GridCommandException"/> with the code
-/// <c>NOGROUP</c>. Once a read or claim has been sent, cancellation has no effect.
+/// <c>NOGROUP</c>. A read or claim that has run returns its entries even if it is canceled.
 /// </remarks>
 /// <typeparam name="T">The type of the values.</typeparam>
 public sealed class GridConsumerGroup<T>
@@ -64,8 +64,7 @@ public sealed class GridConsumerGroup<T>
     /// <returns>The entries, or an empty array if the timeout elapsed.</returns>
     public ValueTask<GridStreamEntry<T>[]> WaitAndReadAsync(
         string consumer, TimeSpan timeout, int count = 100, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        StreamEntries<T>.WaitAsync(
-            _stream, $"group {Name}", () => Read(consumer, null, count, options, CancellationToken.None), timeout, cancellationToken);
+        StreamEntries<T>.WaitAsync(_stream, $"group {Name}", timeout, ReadCommand(consumer, null, count), options, cancellationToken);
 
     /// <summary>Reads a consumer's own pending entries again, for example after it has restarted.</summary>
     /// <param name="consumer">The name of the consumer, which must not be empty.</param>
@@ -195,10 +194,10 @@ public sealed class GridConsumerGroup<T>
 
     private CommandBuilder Manage(ReadOnlySpan<byte> subcommand) => CommandBuilder.Start("XGROUP"u8).Add(subcommand).Add(_stream.Key.Span).Add(Name);
 
-    private ValueTask<GridStreamEntry<T>[]> Read(string consumer, StreamEntryId? pendingAfter, int count, in CallOptions options, CancellationToken token)
-    {
-        CommandBuilder command = CommandBuilder.Start("XREADGROUP"u8).Add("GROUP"u8).Add(Name).Add(Checked(consumer)).AddMaxCount(count)
+    private CommandBuilder ReadCommand(string consumer, StreamEntryId? pendingAfter, int count) =>
+        CommandBuilder.Start("XREADGROUP"u8).Add("GROUP"u8).Add(Name).Add(Checked(consumer)).AddMaxCount(count)
             .Add("STREAMS"u8).Add(_stream.Key.Span).AddId(pendingAfter, ">"u8);
-        return _stream.Take(command, StreamEntries<T>.OfOneStream, _stream.Values, options, token);
-    }
+
+    private ValueTask<GridStreamEntry<T>[]> Read(string consumer, StreamEntryId? pendingAfter, int count, in CallOptions options, CancellationToken token) =>
+        _stream.Take(ReadCommand(consumer, pendingAfter, count), StreamEntries<T>.OfOneStream, _stream.Values, options, token);
 }

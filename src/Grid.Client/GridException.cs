@@ -20,6 +20,15 @@ public class GridException : Exception
     /// <summary>The affected keyspace, or null if there is none.</summary>
     [Id(1)]
     public string? Keyspace { get; init; }
+
+    /// <summary>Whether the cause needs a change to the deployment or configuration, although the type suggests a retry.</summary>
+    [field: NonSerialized]
+    internal bool IsPermanent { get; init; }
+
+    /// <summary>Whether nothing was changed, and the same call can succeed once the cluster has recovered.</summary>
+    internal bool IsOutage => this is GridUnavailableException or GridTimeoutException or GridNotEnoughReplicasException
+        && !IsPermanent
+        && InnerException is not GridException { IsOutage: false };
 }
 
 /// <summary>The exception that is thrown when a read, or a write that was not applied, times out. It is safe to retry.</summary>

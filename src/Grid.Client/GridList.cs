@@ -20,8 +20,8 @@ public enum ListEnd
 /// See <see cref="GridCollection"/> for the guarantees. Indexes start at 0, and negative indexes count from the end: -1 is the last element.
 /// </para>
 /// <para>
-/// Cancellation never loses an element: a pop that has been sent runs to completion and returns what it removed. If the reply does not
-/// arrive within the call's timeout, the pop throws <see cref="GridIndeterminateException"/>.
+/// Cancellation never loses an element: a pop that has run returns what it removed. If the reply does not arrive in time, the pop throws
+/// <see cref="GridIndeterminateException"/>, and the client puts any removed elements back when the shard responds again.
 /// </para>
 /// </remarks>
 /// <typeparam name="T">The type of the elements, each at most 32 MiB when serialized.</typeparam>
@@ -93,7 +93,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The element, unless the list is empty.</returns>
     public ValueTask<GridValue<T>> PopAsync(
         ListEnd end = ListEnd.First, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Take(Command(At(end, "LPOP"u8, "RPOP"u8)), ValueReplies<T>.Optional, _elements, options, cancellationToken);
+        Take(PopCommand(end), ValueReplies<T>.Optional, _elements, options, cancellationToken);
 
     /// <summary>Removes and returns elements at an end.</summary>
     /// <param name="count">The maximum number of elements.</param>
@@ -103,10 +103,10 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The elements in the order of their removal.</returns>
     public ValueTask<T[]> PopManyAsync(
         int count, ListEnd end = ListEnd.First, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Take(Command(At(end, "LPOP"u8, "RPOP"u8)).AddCount(count), ValueReplies<T>.Many, _elements, options, cancellationToken);
+        Take(PopCommand(end).AddCount(count), ValueReplies<T>.Many, _elements, options, cancellationToken);
 
     /// <summary>Removes and returns the element at an end, and waits for one if the list is empty.</summary>
-    /// <remarks>The callers of one client are served in order of arrival. The wait continues across failovers.</remarks>
+    /// <remarks>The callers of one client are served in order of arrival. The wait continues through outages.</remarks>
     /// <param name="timeout">The maximum time to wait, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
     /// <param name="end">The end of the list.</param>
     /// <param name="options">The options for this call.</param>
@@ -114,7 +114,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The element, unless the timeout elapsed.</returns>
     public ValueTask<GridValue<T>> WaitAndPopAsync(
         TimeSpan timeout, ListEnd end = ListEnd.First, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Channel.WaitAsync([Key.Bytes], PopLine, () => PopAsync(end, options, CancellationToken.None), timeout, cancellationToken);
+        Wait(PopLine, timeout, PopCommand(end), ValueReplies<T>.Optional, _elements, options, cancellationToken);
 
     /// <summary>
     /// Removes and returns an element of the first list that is not empty, starting with this one, and waits if all are empty.
@@ -133,13 +133,9 @@ public sealed class GridList<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         GridList<T>[] lists = [.. others];
-        return Channel.WaitAsync([Key.Bytes, .. lists.Select(list => KeyOf(list).Bytes)], PopLine, PopAnyAsync, timeout, cancellationToken);
-
-        ValueTask<GridValue<KeyValuePair<GridKey, T>>> PopAnyAsync()
-        {
-            CommandBuilder command = AddKeys(CommandBuilder.Start("LMPOP"u8).Add(1 + lists.Length), lists).Add(NameOf(end));
-            return Take(command, KeyAndElement, _elements, options, CancellationToken.None);
-        }
+        KeyWait wait = new([Key.Bytes, .. lists.Select(list => KeyOf(list).Bytes)], PopLine, timeout);
+        CommandBuilder command = AddKeys(CommandBuilder.Start("LMPOP"u8).Add(1 + lists.Length), lists).Add(NameOf(end));
+        return Channel.WaitAsync(wait, command, KeyAndElement, _elements, options, cancellationToken);
     }
 
     /// <summary>Moves an element to another list in one step.</summary>
@@ -155,12 +151,7 @@ public sealed class GridList<T> : GridCollection
         ListEnd to = ListEnd.Last,
         CallOptions options = default,
         CancellationToken cancellationToken = default) =>
-        Take(
-            Command("LMOVE"u8).Add(KeyOf(destination)).Add(NameOf(from)).Add(NameOf(to)),
-            ValueReplies<T>.Optional,
-            _elements,
-            options,
-            cancellationToken);
+        Take(MoveCommand(destination, from, to), ValueReplies<T>.Optional, _elements, options, cancellationToken);
 
     /// <summary>Moves an element to another list in one step, and waits for one if this list is empty.</summary>
     /// <param name="destination">The list to add to, which can be this list. It must be in the same keyspace and shard.</param>
@@ -177,7 +168,7 @@ public sealed class GridList<T> : GridCollection
         ListEnd to = ListEnd.Last,
         CallOptions options = default,
         CancellationToken cancellationToken = default) =>
-        Channel.WaitAsync([Key.Bytes], PopLine, () => MoveAsync(destination, from, to, options, CancellationToken.None), timeout, cancellationToken);
+        Wait(PopLine, timeout, MoveCommand(destination, from, to), ValueReplies<T>.Optional, _elements, options, cancellationToken);
 
     /// <summary>Reads the element at an index.</summary>
     /// <param name="index">The index.</param>
@@ -302,6 +293,11 @@ public sealed class GridList<T> : GridCollection
     private static ReadOnlySpan<byte> At(ListEnd end, ReadOnlySpan<byte> first, ReadOnlySpan<byte> last) => IsFirst(end) ? first : last;
 
     private static ReadOnlySpan<byte> NameOf(ListEnd end) => At(end, "LEFT"u8, "RIGHT"u8);
+
+    private CommandBuilder PopCommand(ListEnd end) => Command(At(end, "LPOP"u8, "RPOP"u8));
+
+    private CommandBuilder MoveCommand(GridList<T> destination, ListEnd from, ListEnd to) =>
+        Command("LMOVE"u8).Add(KeyOf(destination)).Add(NameOf(from)).Add(NameOf(to));
 
     private ValueTask<bool> Insert(ReadOnlySpan<byte> side, T pivot, T element, in CallOptions options, CancellationToken token) =>
         Write(Command("LINSERT"u8).Add(side).AddElement(_elements, pivot).AddElement(_elements, element), Replies.Flag, null, options, token);

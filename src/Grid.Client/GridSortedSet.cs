@@ -164,7 +164,7 @@ public sealed partial class GridSortedSet<T> : GridCollection
     /// <returns>The member, unless the timeout elapsed.</returns>
     public ValueTask<GridValue<ScoredMember<T>>> WaitAndPopAsync(
         TimeSpan timeout, bool highest = false, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Channel.WaitAsync([Key.Bytes], "zset", () => PopAsync(highest, options, CancellationToken.None), timeout, cancellationToken);
+        Wait("zset", timeout, PopCommand(highest), OptionalMember, _members, options, cancellationToken);
 
     /// <summary>Reads the union, intersection or difference of this set and others.</summary>
     /// <param name="combination">How to combine the sets.</param>

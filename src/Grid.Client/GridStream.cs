@@ -69,11 +69,8 @@ public sealed class GridStream<T> : GridCollection
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<GridStreamEntry<T>[]> ReadAsync(
-        StreamEntryId after, int count = 100, CallOptions options = default, CancellationToken cancellationToken = default)
-    {
-        CommandBuilder command = CommandBuilder.Start("XREAD"u8).AddMaxCount(count).Add("STREAMS"u8).Add(Key.Span).AddId(after);
-        return Read(command, StreamEntries<T>.OfOneStream, Values, options, cancellationToken);
-    }
+        StreamEntryId after, int count = 100, CallOptions options = default, CancellationToken cancellationToken = default) =>
+        Read(ReadCommand(after, count), StreamEntries<T>.OfOneStream, Values, options, cancellationToken);
 
     /// <summary>
     /// Reads the entries after an ID, and waits for one if there are none. To read only new entries, start at
@@ -91,7 +88,7 @@ public sealed class GridStream<T> : GridCollection
         int count = 100,
         CallOptions options = default,
         CancellationToken cancellationToken = default) =>
-        StreamEntries<T>.WaitAsync(this, null, () => ReadAsync(after, count, options, cancellationToken), timeout, cancellationToken);
+        StreamEntries<T>.WaitAsync(this, null, timeout, ReadCommand(after, count), options, cancellationToken);
 
     /// <summary>Enumerates the entries page by page, until it reaches the end of the stream.</summary>
     /// <param name="after">The ID after which to start. The default value is the start of the stream.</param>
@@ -169,4 +166,7 @@ public sealed class GridStream<T> : GridCollection
         ArgumentException.ThrowIfNullOrEmpty(name);
         return new GridConsumerGroup<T>(this, name);
     }
+
+    private CommandBuilder ReadCommand(StreamEntryId after, int count) =>
+        CommandBuilder.Start("XREAD"u8).AddMaxCount(count).Add("STREAMS"u8).Add(Key.Span).AddId(after);
 }

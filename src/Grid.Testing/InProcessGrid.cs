@@ -22,8 +22,8 @@ namespace Grid.Testing;
 /// threads. Each instance starts empty and shares no data with others.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Expiry and lock leases follow the given <see cref="TimeProvider"/>; call timeouts use the system clock. Nothing is
-/// replicated or written to disk, and every <see cref="Durability"/> is accepted.
+/// Thread-safe. Expiry, lock leases and the timeouts of waits follow the given <see cref="TimeProvider"/>; call timeouts use the system
+/// clock. Nothing is replicated or written to disk, and every <see cref="Durability"/> is accepted.
 /// </remarks>
 public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
 {
@@ -63,11 +63,11 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         InProcessTransport transport = new(settings, time, new CommandHost { Commands = () => commands.Value });
         InProcessKeyspaceSettings keyspaces = new(settings, transport);
         keyspaces.ApplyConfiguredRouting();
-        _client = new GridClient(
-            new OperationDispatcher(options, transport, transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random()),
-            _serializer,
-            transport,
-            keyspaces)
+        OperationDispatcher dispatcher = new(options, transport, transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random())
+        {
+            WaitTime = time == TimeProvider.System ? time : new WaitClock(time),
+        };
+        _client = new GridClient(dispatcher, _serializer, transport, keyspaces)
         {
             Topics = new TopicHub(network: null, TimeProvider.System),
         };

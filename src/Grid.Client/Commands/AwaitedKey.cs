@@ -21,11 +21,15 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
 
     private readonly Dictionary<string, LinkedList<WaitTicket>> _lines = [];
 
+    /// <summary>Whether the last attempt found nothing and no change has been seen since. It is only a hint.</summary>
+    public bool IsIdle { get; set; }
+
     public void Start(bool usesFeed) =>
         ThreadPool.UnsafeQueueUserWorkItem(static start => _ = start.Key.RunAsync(start.UsesFeed), (Key: this, UsesFeed: usesFeed), preferLocal: false);
 
-    /// <summary>Returns whether a line has callers. The caller holds the lock.</summary>
-    public bool HasLine(string line) => _lines.ContainsKey(line);
+    /// <summary>Returns whether a caller in the ticket's line has shown that the same request has to wait. The caller holds the lock.</summary>
+    public bool HasSameRequest(WaitTicket ticket) =>
+        _lines.GetValueOrDefault(ticket.Line) is { First.Value.IgnoresError: false } line && line.Any(other => other.Request == ticket.Request);
 
     /// <summary>Appends a caller to its line. The caller holds the lock.</summary>
     public LinkedListNode<WaitTicket> Join(WaitTicket ticket)
@@ -99,8 +103,10 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
         {
             ReadPage page = await reader.ReadAsync(token).ConfigureAwait(false);
             page.Shard.Finish(page);
-            if (page.Bytes is { } changes && AffectsKey(changes))
-                Wake();
+            if (page.Bytes is not { } changes || !AffectsKey(changes))
+                continue;
+            IsIdle = false;
+            Wake();
         }
     }
 

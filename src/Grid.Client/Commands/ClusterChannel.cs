@@ -1,4 +1,6 @@
+using System.IO.Hashing;
 using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
@@ -22,10 +24,28 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
     }
 
     public override ValueTask<GridValue<T>> WaitAsync<T>(
-        byte[][] keys, string? line, Func<ValueTask<GridValue<T>>> attempt, TimeSpan timeout, CancellationToken token) =>
-        timeout >= TimeSpan.Zero || timeout == Timeout.InfiniteTimeSpan
-            ? KeyWaiter.WaitAsync(calls, keys, line, attempt, timeout, token)
-            : throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "The timeout must not be negative, unless it is infinite.");
+        KeyWait wait, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, CallOptions options, CancellationToken token)
+    {
+        using (command)
+        {
+            if (wait.Timeout < TimeSpan.Zero && wait.Timeout != Timeout.InfiniteTimeSpan)
+                throw InvalidTimeout(wait.Timeout);
+            Operation template = Describe(wait.Line is null ? CommandEffect.Read : CommandEffect.Take, command);
+            (OperationKind kind, OperationFlags flags, byte[] encoded, int level) =
+                (template.Kind, template.Flags, template.Value.ToArray(), command.FormatLevel);
+
+            // A pop that needs no replicas can succeed while one that needs them cannot.
+            Durability durability = calls.Settings(options).Durability;
+            string? line = wait.Line is null || durability == Durability.Replicated ? wait.Line : $"{durability} {wait.Line}";
+            return KeyWaiter.WaitAsync(calls, wait with { Line = line, Request = XxHash3.HashToUInt64(encoded) }, AttemptAsync, token);
+
+            ValueTask<GridValue<T>> AttemptAsync(WaitTicket ticket) => calls.Command(
+                wait.Keys[0], new() { Kind = kind, Flags = flags, Value = encoded }, parser.ResultReader, state, options, default, level, ticket);
+        }
+
+        static ArgumentOutOfRangeException InvalidTimeout(TimeSpan timeout) =>
+            new(nameof(timeout), timeout, "The timeout must not be negative, unless it is infinite.");
+    }
 
     public override ValueTask<T> SendAsync<T>(
         CommandEffect effect,
@@ -40,9 +60,15 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
         {
             if (effect == CommandEffect.Take && !token.IsCancellationRequested)
                 token = CancellationToken.None;
-            OperationKind kind = effect == CommandEffect.Read ? OperationKind.ReadCommand : OperationKind.WriteCommand;
-            Operation operation = new() { Kind = kind, Value = command.Written, Scope = command.Scope };
-            return calls.Command(key, operation, parser.ResultReader, state, options, token, command.FormatLevel);
+            IRecipient? recipient = effect == CommandEffect.Take ? SteadyRecipient.Instance : null;
+            return calls.Command(key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient);
         }
     }
+
+    private static Operation Describe(CommandEffect effect, CommandBuilder command) => new()
+    {
+        Kind = effect == CommandEffect.Read ? OperationKind.ReadCommand : OperationKind.WriteCommand,
+        Value = command.Written,
+        Scope = command.Scope,
+    };
 }

@@ -26,9 +26,15 @@ internal abstract class CommandChannel(string keyspace, IGridSerializer serializ
 
     public Form<T> MemberFormOf<T>() => Form<T>.ForMembers(serializer);
 
-    /// <summary>Repeats an attempt until it finds something or the timeout elapses. See <see cref="KeyWaiter"/>.</summary>
+    /// <summary>Repeats a command until it finds something or the timeout elapses. See <see cref="KeyWaiter"/>.</summary>
+    /// <param name="wait">The keys, of which the first selects the shard. The command is a take if the wait has a line.</param>
+    /// <param name="command">The command, whose builder this method disposes of.</param>
+    /// <param name="parser">Converts the reply.</param>
+    /// <param name="state">State for the parser.</param>
+    /// <param name="options">The options of each attempt.</param>
+    /// <param name="token">Cancels the wait.</param>
     public virtual ValueTask<GridValue<T>> WaitAsync<T>(
-        byte[][] keys, string? line, Func<ValueTask<GridValue<T>>> attempt, TimeSpan timeout, CancellationToken token) =>
+        KeyWait wait, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, CallOptions options, CancellationToken token) =>
         throw new InvalidOperationException("An operation in a batch or a procedure cannot wait. Use the method that does not wait.");
 
     /// <summary>Runs a command and disposes of its builder.</summary>

@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
+using Grid.Client.Routing;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
 
@@ -13,7 +15,11 @@ namespace Grid.Client.Commands;
 /// </para>
 /// <para>
 /// No wake-up is lost, because every caller that becomes first makes an attempt, and so does the first caller when the watch has started.
-/// No element is lost, because an attempt in flight is always awaited: the timeout and the cancellation apply only between attempts.
+/// A new caller skips its first attempt only behind a caller with the same request, so an error or a side effect is never delayed.
+/// </para>
+/// <para>
+/// No element is lost, because an attempt in flight is always awaited. Its <see cref="WaitTicket"/> tells the pipeline when the command
+/// must no longer run. An attempt that fails because of an outage is repeated.
 /// </para>
 /// </remarks>
 internal sealed class KeyWaiter
@@ -21,6 +27,7 @@ internal sealed class KeyWaiter
     /// <summary>Each watched key enlarges every poll of its shard's feed. Further keys are polled with attempts instead.</summary>
     private const int MaxWatchedKeys = 4096;
 
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly ConditionalWeakTable<ChangeFeeds, KeyWaiter> Instances = [];
 
     private readonly Lock _lock = new();
@@ -28,41 +35,44 @@ internal sealed class KeyWaiter
 
     /// <summary>Repeats an attempt until it finds something or the timeout elapses.</summary>
     /// <param name="calls">The keyspace of the keys.</param>
-    /// <param name="keys">The keys, which must not change during the call.</param>
-    /// <param name="line">
-    /// A name shared by callers for which an attempt on a key fails whenever that of another does, such as all pops of a list. Null if the
-    /// attempt consumes nothing; all such callers are woken together.
+    /// <param name="wait">The keys, the line and the timeout.</param>
+    /// <param name="attempt">
+    /// Runs the command with the ticket as its recipient. The first attempt starts before this method returns, unless the key is idle.
     /// </param>
-    /// <param name="attempt">Runs the command. The first attempt starts before this method returns, unless other callers are ahead.</param>
-    /// <param name="timeout">The maximum time to wait, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
-    /// <param name="token">Cancels the wait. An attempt in flight completes first, and its result is returned if it found something.</param>
+    /// <param name="token">Cancels the wait. If an attempt in flight has found something, its result is returned.</param>
     /// <returns>The result of the successful attempt, or a result that is not found after the timeout.</returns>
     public static async ValueTask<GridValue<T>> WaitAsync<T>(
-        KeyspaceCalls calls, byte[][] keys, string? line, Func<ValueTask<GridValue<T>>> attempt, TimeSpan timeout, CancellationToken token)
+        KeyspaceCalls calls, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<T>>> attempt, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
         KeyWaiter waiter = Instances.GetValue(calls.Feeds, static _ => new KeyWaiter());
-        TimeProvider time = calls.Dispatcher.Clock.Time;
-        long started = time.GetTimestamp();
+        using WaitTicket ticket = new(wait, calls.Dispatcher.WaitTime, token);
+        if (wait.Timeout == TimeSpan.Zero)
+            return await attempt(ticket).ConfigureAwait(false);
 
         // The usual case of a busy queue needs no watch.
-        bool hasTried = timeout == TimeSpan.Zero || line is null || !waiter.HasLine(calls.Name, keys, line);
-        if (hasTried && await attempt().ConfigureAwait(false) is var first && (first.Found || timeout == TimeSpan.Zero))
+        bool hasFailed = false;
+        if (!waiter.HasSameRequest(calls.Name, wait.Keys[0], ticket) && await TryAsync().ConfigureAwait(false) is { Found: true } first)
             return first;
 
-        WaitTicket ticket = new(line);
-        List<(AwaitedKey Key, LinkedListNode<WaitTicket> Place)> places = waiter.Join(calls, keys, ticket);
+        List<(AwaitedKey Key, LinkedListNode<WaitTicket> Place)> places = waiter.Join(calls, wait.Keys, ticket);
         try
         {
-            while (await ticket.WaitAsync(Remaining(), time, token).ConfigureAwait(false))
+            wait.OnJoined?.Invoke();
+            while (await ticket.WaitAsync().ConfigureAwait(false))
             {
-                hasTried = true;
-                if (await attempt().ConfigureAwait(false) is { Found: true } found)
+                if (await TryAsync().ConfigureAwait(false) is { Found: true } found)
                     return found;
+                foreach ((AwaitedKey key, _) in places)
+                    key.IsIdle = true;
+                if (!hasFailed)
+                    continue;
+                await Task.Delay(RetryDelay, calls.Dispatcher.Clock.Time, token).ConfigureAwait(false);
+                ticket.Wake();
             }
 
             // The callers ahead may only have been slow, so the keys are not known to be empty.
-            return hasTried ? default : await attempt().ConfigureAwait(false);
+            return ticket.HasAttempted ? default : await TryAsync().ConfigureAwait(false);
         }
         finally
         {
@@ -70,17 +80,57 @@ internal sealed class KeyWaiter
                 key.Leave(place);
         }
 
-        TimeSpan Remaining() => timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout - time.GetElapsedTime(started);
-    }
-
-    private bool HasLine(string keyspace, byte[][] keys, string line)
-    {
-        lock (_lock)
+        async ValueTask<GridValue<T>> TryAsync()
         {
-            return _keys.Count > 0
-                && Array.Exists(keys, key => _keys.TryGetValue((keyspace, Encoding.Latin1.GetString(key)), out AwaitedKey? awaited) && awaited.HasLine(line));
+            ticket.OnAttempt();
+            try
+            {
+                if (wait.Line is not null && (hasFailed || waiter.AreIdle(calls.Name, wait.Keys)))
+                    await CheckShardAsync(calls, wait.Keys, ticket).ConfigureAwait(false);
+                hasFailed = false;
+                return await attempt(ticket).ConfigureAwait(false);
+            }
+            catch (GridException failure) when (failure.IsOutage)
+            {
+                token.ThrowIfCancellationRequested();
+                hasFailed = true;
+                return default;
+            }
         }
     }
+
+    /// <summary>
+    /// Throws if the shard of the keys does not respond. A pop that is sent into an outage has an unknown outcome even if its queue is
+    /// empty, so an idle caller first sends a read. Any reply will do, including an error.
+    /// </summary>
+    private static async ValueTask CheckShardAsync(KeyspaceCalls calls, byte[][] keys, WaitTicket ticket)
+    {
+        int shards = calls.Dispatcher.ShardCount;
+        if (shards == 0 || keys.DistinctBy(key => calls.Dispatcher.Routing.ShardOf(calls.Name, key, shards)).Count() == 1)
+            await SendAsync().ConfigureAwait(false);
+
+        ValueTask<bool> SendAsync()
+        {
+            using CommandBuilder command = CommandBuilder.Start("EXISTS"u8).Add(keys[0]);
+            Operation read = new() { Kind = OperationKind.ReadCommand, Value = command.Written };
+            return calls.Command(keys[0], read, Readers.IsOk, null, new() { ReadMode = ReadMode.Linearizable }, default, recipient: ticket);
+        }
+    }
+
+    private bool HasSameRequest(string keyspace, byte[] key, WaitTicket ticket)
+    {
+        lock (_lock)
+            return ticket.Line.Length > 0 && Find(keyspace, key)?.HasSameRequest(ticket) == true;
+    }
+
+    private bool AreIdle(string keyspace, byte[][] keys)
+    {
+        lock (_lock)
+            return _keys.Count > 0 && Array.TrueForAll(keys, key => Find(keyspace, key) is { IsIdle: true });
+    }
+
+    private AwaitedKey? Find(string keyspace, byte[] key) =>
+        _keys.Count == 0 ? null : _keys.GetValueOrDefault((keyspace, Encoding.Latin1.GetString(key)));
 
     /// <summary>Joins the lines of all keys in one step, so that callers have the same order in each of them.</summary>
     private List<(AwaitedKey, LinkedListNode<WaitTicket>)> Join(KeyspaceCalls calls, byte[][] keys, WaitTicket ticket)

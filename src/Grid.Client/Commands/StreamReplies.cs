@@ -115,6 +115,9 @@ internal static class StreamEntries<T>
 
     private static bool IsFieldList => typeof(T) == typeof(KeyValuePair<string, string>[]);
 
+    private static readonly ReplyParser<GridValue<GridStreamEntry<T>[]>> IfAny =
+        new(static (ref reply, form) => OfOneStream.Reader(ref reply, form) is { Length: > 0 } entries ? new(true, entries) : default);
+
     /// <summary>Returns the form of the values, or null if they are the fields themselves.</summary>
     public static Form<T>? FormOn(CommandChannel channel) => IsFieldList ? null : channel.FormOf<T>();
 
@@ -131,13 +134,8 @@ internal static class StreamEntries<T>
 
     /// <summary>Repeats a read until it returns entries or the timeout elapses.</summary>
     public static async ValueTask<GridStreamEntry<T>[]> WaitAsync(
-        GridCollection stream, string? line, Func<ValueTask<GridStreamEntry<T>[]>> read, TimeSpan timeout, CancellationToken token)
-    {
-        return (await stream.Channel.WaitAsync([stream.Key.Bytes], line, AttemptAsync, timeout, token).ConfigureAwait(false)).OrElse([]);
-
-        async ValueTask<GridValue<GridStreamEntry<T>[]>> AttemptAsync() =>
-            await read().ConfigureAwait(false) is { Length: > 0 } entries ? new(true, entries) : default;
-    }
+        GridStream<T> stream, string? line, TimeSpan timeout, CommandBuilder read, CallOptions options, CancellationToken token) =>
+        (await stream.Wait(line, timeout, read, IfAny, stream.Values, options, token).ConfigureAwait(false)).OrElse([]);
 
     private static GridStreamEntry<T> ReadEntry(ref RespReader reply, object? form)
     {

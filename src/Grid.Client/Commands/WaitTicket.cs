@@ -1,36 +1,81 @@
+using Grid.Client.Operations;
+
 namespace Grid.Client.Commands;
 
-/// <summary>The signal of one waiting caller. A wake-up stays set until the caller consumes it. Thread-safe.</summary>
-internal sealed class WaitTicket(string? line)
+/// <summary>One waiting caller: its timeout, and a signal that stays set until the caller consumes it. Thread-safe.</summary>
+internal sealed class WaitTicket : IRecipient, IDisposable
 {
-    private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromDays(1);
+    /// <summary>Below the limit of a timer.</summary>
+    private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromDays(45);
 
+    private readonly CancellationToken _token;
+    private readonly ITimer? _timer;
     private TaskCompletionSource _woken = NewSignal();
+    private TimeSpan _timerRest;
+    private volatile bool _hasTimedOut;
+    private volatile int _attempts;
+
+    /// <summary>Starts the timeout.</summary>
+    public WaitTicket(KeyWait wait, TimeProvider time, CancellationToken token)
+    {
+        (Line, Request, _token, _timerRest) = (wait.Line ?? "", wait.Request, token, wait.Timeout);
+        _hasTimedOut = wait.Timeout == TimeSpan.Zero;
+        if (wait.Timeout <= TimeSpan.Zero)
+            return;
+        _timer = time.CreateTimer(static self => ((WaitTicket)self!).OnTimer(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        OnTimer();
+    }
 
     /// <summary>The caller's line, or an empty string if it competes with no other caller.</summary>
-    public string Line { get; } = line ?? "";
+    public string Line { get; }
+
+    /// <inheritdoc cref="KeyWait.Request"/>
+    public ulong Request { get; }
+
+    /// <summary>Whether the last attempt ignored an error that a new caller must get.</summary>
+    public bool IgnoresError { get; set; }
+
+    public bool HasAttempted => _attempts > 0;
+
+    /// <summary>The timeout does not end the first attempt, so that even the shortest wait finds an element that is there.</summary>
+    public Interest Interest =>
+        _token.IsCancellationRequested ? Interest.Withdrawn
+        : !_hasTimedOut ? Interest.UntilResolved
+        : _attempts > 1 ? Interest.Withdrawn
+        : Interest.UntilDeadline;
+
+    /// <summary>Only the waiting caller calls this.</summary>
+    public void OnAttempt() => _attempts = Math.Min(_attempts + 1, 2);
 
     public void Wake() => Volatile.Read(ref _woken).TrySetResult();
 
     /// <summary>Waits for a wake-up and consumes it. An attempt that starts afterward covers every wake-up so far.</summary>
-    /// <returns>False if the timeout elapsed.</returns>
-    public async ValueTask<bool> WaitAsync(TimeSpan timeout, TimeProvider time, CancellationToken token)
+    /// <returns>False if the timeout has elapsed.</returns>
+    public async ValueTask<bool> WaitAsync()
     {
-        Task woken = _woken.Task;
-        for (; timeout > TimeSpan.Zero; timeout -= MaxTimerDelay)
-        {
-            await woken.WaitAsync(timeout < MaxTimerDelay ? timeout : MaxTimerDelay, time, token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            token.ThrowIfCancellationRequested();
-            if (!woken.IsCompleted)
-                continue;
-            Interlocked.Exchange(ref _woken, NewSignal());
-            return true;
-        }
-
-        token.ThrowIfCancellationRequested();
-        return false;
+        if (!_hasTimedOut)
+            await _woken.Task.WaitAsync(_token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _token.ThrowIfCancellationRequested();
+        Interlocked.Exchange(ref _woken, NewSignal());
+        return !_hasTimedOut;
     }
 
+    public void Dispose() => _timer?.Dispose();
+
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private void OnTimer()
+    {
+        if (_timerRest > TimeSpan.Zero)
+        {
+            TimeSpan delay = _timerRest < MaxTimerDelay ? _timerRest : MaxTimerDelay;
+            _timerRest -= delay;
+            _timer!.Change(delay, Timeout.InfiniteTimeSpan);
+            return;
+        }
+
+        _hasTimedOut = true;
+        Interlocked.MemoryBarrier();
+        Wake();
+    }
 }

@@ -87,7 +87,8 @@ internal sealed class ClusterQuery(IServiceProvider client)
                 return new GridUnavailableException(
                     $"The silo at {gateway} accepts only encrypted connections. Configure a client certificate with " +
                     $"{GridSecurityOptions.Section}:{nameof(GridSecurityOptions.Certificate)} and {nameof(GridSecurityOptions.Authority)}.",
-                    failure);
+                    failure)
+                { IsPermanent = true };
             }
 
             return new GridException(

@@ -180,12 +180,13 @@ internal sealed class KeyspaceCalls
     /// <param name="options">The call's options.</param>
     /// <param name="token">Cancels the call.</param>
     /// <param name="formatLevel">See <see cref="CallSettings.FormatLevel"/>.</param>
+    /// <param name="recipient">The caller, if the command must be withdrawn or resolved instead of being canceled.</param>
     public ValueTask<T> Command<T>(
         ReadOnlySpan<byte> key, Operation command, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0)
+        int formatLevel = 0, IRecipient? recipient = null)
     {
         Checks.Value(command.Value);
-        return Call(key, ref command, reader, state, options, token, formatLevel);
+        return Call(key, ref command, reader, state, options, token, formatLevel, recipient);
     }
 
     /// <summary>Starts a multi-key read or delete.</summary>
@@ -293,14 +294,14 @@ internal sealed class KeyspaceCalls
 
     private ValueTask<T> Call<T>(
         ReadOnlySpan<byte> key, ref Operation data, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0)
+        int formatLevel = 0, IRecipient? recipient = null)
     {
         Checks.Key(key);
         data.Key = key;
         CallSettings settings = Settings(options) with { FormatLevel = formatLevel };
         if (token.IsCancellationRequested)
             return ValueTask.FromCanceled<T>(token);
-        SingleOperation<T> call = SingleOperation<T>.Rent(Dispatcher.Calls, Name, data.Kind, settings.ForPrimary, reader, state, token);
+        var call = SingleOperation<T>.Rent(Dispatcher.Calls, Name, data.Kind, settings.ForPrimary, reader, state, token, recipient);
         ValueTask<T> task = call.Task;
         Dispatcher.Start(call, data);
         return task;

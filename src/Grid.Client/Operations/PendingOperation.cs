@@ -27,6 +27,9 @@ internal abstract class PendingOperation
     /// <summary>The number of operations in the call.</summary>
     public virtual int OperationCount => 1;
 
+    /// <summary>The caller of a command that the pipeline must withdraw or resolve instead of abandoning it, or null.</summary>
+    public virtual IRecipient? Recipient => null;
+
     /// <summary>Whether the call has several keys. False for a call on all shards.</summary>
     public bool IsOfManyKeys { get; private set; }
 

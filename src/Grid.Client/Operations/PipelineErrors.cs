@@ -54,6 +54,24 @@ internal static class PipelineErrors
         };
     }
 
+    /// <summary>Creates the exception for a command with a recipient that has not run and never will.</summary>
+    public static GridUnavailableException NotExecuted(PendingOperation operation, int shard) => new(
+        $"{What(operation, shard)} did not reach a primary in time{Unchanged(operation)}. Retry the operation.")
+    {
+        Shard = shard,
+        Keyspace = operation.Keyspace,
+    };
+
+    /// <summary>Creates the exception for a command with a recipient that stops waiting for its outcome.</summary>
+    public static GridIndeterminateException Unresolved(PendingOperation operation, int shard, bool isPop) => new(
+        $"{What(operation, shard)} was sent, but no reply arrived in time, so it may have taken effect. " + (isPop
+            ? "If it has removed elements, the client puts them back when the shard responds."
+            : "Read the entry before retrying."))
+    {
+        Shard = shard,
+        Keyspace = operation.Keyspace,
+    };
+
     /// <summary>Creates the exception for a write whose outcome cannot be determined.</summary>
     public static GridIndeterminateException Undecidable(PendingOperation operation, int shard, string message, Exception? fault) => new(
         $"{What(operation, shard)} may or may not have taken effect: {message.TrimEnd('.')}. Read the entry before retrying.", fault)

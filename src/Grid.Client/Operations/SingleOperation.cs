@@ -22,6 +22,7 @@ internal sealed class SingleOperation<T> : PendingOperation, IValueTaskSource<T>
     private ResultReader<T> _reader = null!;
     private T _result = default!;
     private Exception? _error;
+    private IRecipient? _recipient;
     private bool _reusable;
 
     private SingleOperation()
@@ -31,6 +32,8 @@ internal sealed class SingleOperation<T> : PendingOperation, IValueTaskSource<T>
     /// <summary>The caller's task. It can be awaited only once.</summary>
     public ValueTask<T> Task => new(this, _core.Version);
 
+    public override IRecipient? Recipient => _recipient;
+
     /// <summary>Rents an instance and initializes it for a call.</summary>
     public static SingleOperation<T> Rent(
         ClientCalls calls,
@@ -39,12 +42,15 @@ internal sealed class SingleOperation<T> : PendingOperation, IValueTaskSource<T>
         in CallSettings settings,
         ResultReader<T> reader,
         object? state,
-        CancellationToken token)
+        CancellationToken token,
+        IRecipient? recipient = null)
     {
         Stack<SingleOperation<T>> local = _local ??= new(LocalMax);
         if (!local.TryPop(out SingleOperation<T>? operation) && !Shared.TryDequeue(out operation))
             operation = new();
         operation._reader = reader;
+        if (recipient is not null)
+            operation._recipient = recipient;
         operation.Begin(calls, keyspace, kind, settings, state, token);
         return operation;
     }
@@ -111,6 +117,7 @@ internal sealed class SingleOperation<T> : PendingOperation, IValueTaskSource<T>
         _reusable = false;
         _result = default!;
         _error = null;
+        _recipient = null;
         _core.Reset();
         Stack<SingleOperation<T>> local = _local ??= new(LocalMax);
         if (local.Count < LocalMax)

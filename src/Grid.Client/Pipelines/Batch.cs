@@ -108,6 +108,9 @@ internal sealed class Batch
     /// <summary>Whether any call in the batch has a span.</summary>
     public bool IsTraced { get; private set; }
 
+    /// <summary>Whether any call in the batch has a <see cref="PendingOperation.Recipient"/>.</summary>
+    public bool HasRecipients { get; private set; }
+
     /// <summary>Initializes an empty batch with a new buffer.</summary>
     public void Open(in BatchAddress address, in CallSettings settings, int capacity, int abandonedStamp)
     {
@@ -138,6 +141,7 @@ internal sealed class Batch
         Bytes += SizeOf(data);
         LargestCall = Math.Max(LargestCall, operation.OperationCount);
         IsTraced |= operation.Span is not null;
+        HasRecipients |= data.IsCommand && operation.Recipient is not null;
         EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
         LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
     }
@@ -231,6 +235,8 @@ internal sealed class Batch
         RequestHeader.PatchCount(Request, Count);
         RequestHeader.PatchOrder(Request, Number, epoch, acknowledgedBelow, timeoutMs);
         RequestHeader.PatchSession(Request, settledBelow, Repeats);
+        if (Repeats)
+            OnlyLookUpAbandoned();
     }
 
     /// <summary>Releases the buffer and resets the batch for reuse.</summary>
@@ -250,6 +256,17 @@ internal sealed class Batch
         IsSealed = IsUnknown = IsDone = IsAnswered = NeedsSend = Repeats = MayBeApplied = false;
     }
 
+    /// <summary>A batch that may have been applied keeps its operations, but a resend must not run those that no caller waits for.</summary>
+    private void OnlyLookUpAbandoned()
+    {
+        OperationReader reader = new(Request.Span, Count);
+        for (int i = 0; reader.TryRead(out _); i++)
+        {
+            if (Entries[i].Operation is not { IsOver: false })
+                reader.SetOnlyLookUp(Request.WritableSpan);
+        }
+    }
+
     private void Begin(PooledBuffer empty)
     {
         Request = empty;
@@ -261,7 +278,7 @@ internal sealed class Batch
         _writer = new OperationWriter(Request);
         Count = LargestCall = 0;
         Bytes = 0;
-        IsTraced = false;
+        IsTraced = HasRecipients = false;
         EarliestDeadlineMs = long.MaxValue;
         LatestDeadlineMs = 0;
     }

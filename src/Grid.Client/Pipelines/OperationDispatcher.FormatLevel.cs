@@ -81,6 +81,7 @@ internal sealed partial class OperationDispatcher
         $"{_levelRefusal?.Reason ?? "the cluster has not confirmed it in time"}.")
     {
         Keyspace = operation.Keyspace,
+        IsPermanent = _levelRefusal is { IsTransient: false },
     };
 
     private sealed class Background(Func<Task> work) : IThreadPoolWorkItem

@@ -74,6 +74,16 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
 
     public MonotonicClock Clock { get; }
 
+    /// <summary>The clock for the timeouts of waits for elements.</summary>
+    public TimeProvider WaitTime
+    {
+        get => field ?? Clock.Time;
+        init;
+    }
+
+    /// <summary>Receives the keyspace and the reason when elements that were popped without a caller may be lost.</summary>
+    public Action<string, string>? OnElementsLost { get; init; }
+
     /// <summary>
     /// Whether disposal has begun. Check this after enqueuing an operation, and fail the operation if disposal missed it.
     /// </summary>
@@ -131,6 +141,18 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
         BeginCall(operation, data.Scope);
         for (int shard = 0; shard < pipelines.Length; shard++)
             pipelines[shard].Enqueue(operation, shard, data);
+    }
+
+    /// <summary>Starts a lookup of an earlier operation's result. It changes nothing, so it passes the limits and the queue.</summary>
+    /// <returns>False if the client is closed or the pipeline is retired.</returns>
+    public bool TryStartLookup(ShardPipeline shard, PendingOperation lookup, in Operation data)
+    {
+        lookup.DeadlineMs = Clock.NowMs + lookup.Settings.TimeoutMs;
+        if (IsClosed || !shard.TryEnqueueLookup(lookup, data))
+            return false;
+        if (!Volatile.Read(ref _armed))
+            Arm();
+        return true;
     }
 
     /// <summary>Shuts down the client. Pending calls fail with their known outcome, and new calls are rejected.</summary>

@@ -131,6 +131,7 @@ internal partial class ShardPipeline
 
     private Batch Answered(Batch batch)
     {
+        RemoveUnwanted(batch, unknown: true, Interest.Gone);
         batch.Users++;
         batch.IsAnswered = true;
         _isLatestAnswered |= batch.Number == _next - 1;
@@ -218,6 +219,10 @@ internal partial class ShardPipeline
                 break;
             case BatchStatus.ResendFrom when header.Argument >= 1 && header.Argument <= batch.Number:
                 ResendFrom(header.Argument, batch);
+                break;
+            case BatchStatus.Indeterminate when batch.Entries[0].Operation is UnresolvedCommand.Lookup:
+                // It is repeated later, so that it does not hold up the operations behind it.
+                FailAll(batch, header.Status, message, ref over);
                 break;
             case BatchStatus.ResendFrom or BatchStatus.Indeterminate:
                 // The shard has passed this number or cannot confirm the outcome. Resend under a new number so that it deduplicates.

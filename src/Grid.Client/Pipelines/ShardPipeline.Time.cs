@@ -85,7 +85,7 @@ internal partial class ShardPipeline
         while (batch is not null)
         {
             Batch? next = batch.Next;
-            if (batch.EarliestDeadlineMs > now || Expire(batch, now, batch.MayBeApplied, ref over))
+            if ((batch.EarliestDeadlineMs > now && !batch.HasRecipients) || Expire(batch, now, batch.MayBeApplied, ref over))
             {
                 before = batch;
             }
@@ -107,11 +107,16 @@ internal partial class ShardPipeline
     /// <summary>Fails the calls that have timed out. Returns false if no call is still waiting for the batch.</summary>
     private bool Expire(Batch batch, long now, bool unknown, ref CompletionRun? over)
     {
-        foreach (ref BatchEntry entry in batch.Entries.AsSpan(0, batch.Count))
+        bool isClosing = now == long.MaxValue;
+        if (!isClosing)
+            RemoveUnwanted(batch, unknown);
+        for (int i = 0; i < batch.Count; i++)
         {
+            ref BatchEntry entry = ref batch.Entries[i];
             if (entry.Operation is not { IsOver: false } operation || operation.DeadlineMs > now)
                 continue;
-            Fail(operation, entry.Index, PipelineErrors.PastDeadline(operation, _shard, unknown, _trouble), ref over);
+            if (isClosing || !unknown || !TryResolveLater(batch, i))
+                Fail(operation, entry.Index, PipelineErrors.PastDeadline(operation, _shard, unknown, _trouble), ref over);
             entry = default;
             _dispatcher.Calls.NoteAbandoned();
         }

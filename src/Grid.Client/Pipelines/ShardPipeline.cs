@@ -266,6 +266,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
         while (MaySendNew())
         {
             Batch batch = TakeHead();
+            RemoveUnwanted(batch, batch.MayBeApplied);
             if (!Clean(batch))
             {
                 Drop(batch);
@@ -289,6 +290,8 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
         {
             if (_window[n % _window.Length] is not { IsDone: false } batch)
                 continue;
+            if (batch.NeedsSend)
+                RemoveUnwanted(batch, IsOutcomeUnknown(batch));
             if (batch.NeedsSend && (IsOutcomeUnknown(batch) || Clean(batch)))
                 return batch;
             if (batch.NeedsSend)
@@ -345,7 +348,7 @@ internal partial class ShardPipeline : IThreadPoolWorkItem
                 settled = Math.Min(settled, batch.FirstOperation);
         }
 
-        return settled;
+        return _unresolved.Count == 0 ? settled : Math.Min(settled, _unresolved.Min);
     }
 
     /// <summary>Releases one reference to a batch. The last release returns it to the pool.</summary>

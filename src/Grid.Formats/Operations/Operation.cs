@@ -303,6 +303,9 @@ public ref struct OperationReader
     /// <param name="blob">A writable view of the bytes being read.</param>
     public readonly void Refuse(Span<byte> blob) => blob[_modifiersAt] |= RefusedBit << OperationWriter.ConditionShift;
 
+    /// <summary>Sets <see cref="OperationFlags.OnlyLookUp"/> in the most recently read operation.</summary>
+    internal readonly void SetOnlyLookUp(Span<byte> blob) => blob[_modifiersAt] |= (byte)OperationFlags.OnlyLookUp;
+
     /// <summary>Sets <see cref="Operation.Principal"/> in the most recently read operation, which must be a command.</summary>
     internal readonly void SetPrincipal(Span<byte> blob, ulong principal) =>
         BinaryPrimitives.WriteUInt64LittleEndian(blob[(_modifiersAt + 1)..], principal);

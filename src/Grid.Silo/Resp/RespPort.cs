@@ -107,7 +107,7 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
         foreach (RespSession session in Server.Clients.All)
         {
             session.End();
-            session.EndInput();
+            session.EndInput(isPortStopping: true);
         }
 
         if (Volatile.Read(ref _count) > 0)

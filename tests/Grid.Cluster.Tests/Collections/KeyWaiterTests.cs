@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Grid.Client;
 using Grid.Client.Commands;
 using Xunit;
@@ -6,7 +7,7 @@ namespace Grid.Cluster.Tests.Collections;
 
 public sealed class KeyWaiterTests : InProcessTest
 {
-    private GridList<int> Queue => Keys.GetList<int>("queue");
+    private GridList<int> Queue => Keys.GetList<int>("{a}queue");
 
     [Fact]
     public async Task Callers_are_served_in_order_and_one_that_leaves_passes_its_turn_on()
@@ -46,6 +47,72 @@ public sealed class KeyWaiterTests : InProcessTest
         Assert.Equal(Found(7), await wait);
     }
 
-    private Task<GridValue<int>> Wait(string line, Func<ValueTask<GridValue<int>>> attempt, CancellationToken token) =>
-        KeyWaiter.WaitAsync(ClusterChannel.Of(Keys).Calls, [Queue.Key.Bytes], line, attempt, Until.Limit, token).AsTask();
+    [Fact]
+    public async Task A_request_that_fails_does_not_wait_behind_an_idle_caller()
+    {
+        Task idle = Wait("list", static () => default, TestContext.Current.CancellationToken);
+        await Assert.ThrowsAsync<GridCrossShardException>(() => Queue
+            .WaitAndMoveAsync(Keys.GetList<int>(ForeignKey), Timeout.InfiniteTimeSpan).AsTask().WaitAsync(Until.Limit));
+        Assert.False(idle.IsCompleted);
+    }
+
+    [Fact]
+    public async Task A_pop_that_needs_no_replicas_does_not_wait_behind_one_that_does()
+    {
+        Task stuck = Wait("list", static () => default, TestContext.Current.CancellationToken);
+        Task<GridValue<int>> pop = Queue.WaitAndPopAsync(Hour, options: new() { Durability = Durability.Primary }).AsTask();
+        await Queue.PushAsync(7);
+        Assert.Equal(Found(7), await pop.WaitAsync(Until.Limit));
+        Assert.False(stuck.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Only_the_errors_of_an_outage_are_retried()
+    {
+        GridException[] outage = [new GridUnavailableException("a"), new GridTimeoutException("b"), new GridNotEnoughReplicasException("c")];
+        GridException[] others =
+        [
+            new GridIndeterminateException("d"),
+            new GridOverloadedException("e"),
+            new GridUnavailableException("f") { IsPermanent = true },
+            new GridUnavailableException("g", new GridAccessDeniedException("h")),
+        ];
+        foreach (GridException other in others)
+        {
+            Queue<GridException> errors = new(other == others[0] ? [.. outage, other] : [other]);
+            Assert.Same(other, await Record.ExceptionAsync(() => Wait("list", () => throw errors.Dequeue(), default)));
+        }
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    public async Task Every_wait_times_out_by_the_applications_clock(int days)
+    {
+        TimeSpan timeout = TimeSpan.FromDays(days);
+        GridStream<int> stream = Keys.GetStream<int>("stream");
+        await stream.GetGroup("group").CreateAsync();
+        Task[] waits =
+        [
+            Queue.WaitAndPopAsync(timeout).AsTask(),
+            Queue.WaitAndMoveAsync(Queue, timeout).AsTask(),
+            Keys.GetSortedSet<int>("set").WaitAndPopAsync(timeout).AsTask(),
+            stream.WaitAndReadAsync(default, timeout).AsTask(),
+            stream.GetGroup("group").WaitAndReadAsync("ada", timeout).AsTask(),
+        ];
+        for (int day = 1; day < days; day++)
+            Time.Advance(TimeSpan.FromDays(1));
+        await Queue.CountAsync();
+        Assert.DoesNotContain(waits, static wait => wait.IsCompleted);
+        Time.Advance(TimeSpan.FromDays(1));
+        await Task.WhenAll(waits).WaitAsync(Until.Limit);
+    }
+
+    /// <summary>Waits with the request of a pop from the queue.</summary>
+    private Task<GridValue<int>> Wait(string line, Func<ValueTask<GridValue<int>>> attempt, CancellationToken token)
+    {
+        using CommandBuilder pop = Queue.Command("LPOP"u8);
+        KeyWait wait = new([Queue.Key.Bytes], line, Until.Limit) { Request = XxHash3.HashToUInt64(pop.Written) };
+        return KeyWaiter.WaitAsync(ClusterChannel.Of(Keys).Calls, wait, _ => attempt(), token).AsTask();
+    }
 }

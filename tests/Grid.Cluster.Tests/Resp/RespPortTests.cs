@@ -80,6 +80,24 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
     }
 
     [Fact]
+    public async Task A_command_that_need_not_wait_is_not_queued_behind_an_idle_client()
+    {
+        using RespClient client = await RespClient.ConnectAsync(silo.Port);
+        using (RespClient reader = await RespClient.ConnectAsync(silo.Port), popper = await RespClient.ConnectAsync(silo.Port))
+        {
+            await client.CallAsync("XGROUP CREATE tasks g $ MKSTREAM", "XADD tasks 1-0 f v", "XREADGROUP GROUP g restarted STREAMS tasks >");
+            await reader.SendAsync("XREADGROUP GROUP g idle BLOCK 0 STREAMS tasks >");
+            await popper.SendAsync("BLPOP idle 0");
+            await client.WaitForBlockedAsync(2);
+            Assert.Equal("tasks 1-0 f v", await client.CallAsync("XREADGROUP GROUP g restarted BLOCK 0 STREAMS tasks 0"));
+            Assert.StartsWith("ERR", await client.CallAsync("XREADGROUP GROUP g other COUNT x BLOCK 0 STREAMS tasks >"), StringComparison.Ordinal);
+            Assert.StartsWith("ERR", await client.CallAsync("BLMPOP 0 1 idle MIDDLE"), StringComparison.Ordinal);
+        }
+
+        await client.WaitForBlockedAsync(0);
+    }
+
+    [Fact]
     public async Task A_blocked_stream_read_returns_only_new_entries_or_can_be_unblocked()
     {
         using RespClient writer = await RespClient.ConnectAsync(silo.Port), reader = await RespClient.ConnectAsync(silo.Port);

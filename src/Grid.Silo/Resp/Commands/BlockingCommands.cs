@@ -1,4 +1,7 @@
+using System.IO.Hashing;
 using System.Text;
+using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
@@ -19,7 +22,7 @@ internal static class BlockingCommands
 
     /// <summary>Starts BLMPOP and BZMPOP.</summary>
     public static void PopMany(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded) =>
-        Defer(session, command, encoded, new Wait(ParseSeconds(arguments[1]), LineOf(command)));
+        Defer(session, command, encoded, new Wait(ParseSeconds(arguments[1]), LineOf(command)) { TimeoutIndex = 1 });
 
     /// <summary>Starts BLMOVE and BRPOPLPUSH.</summary>
     public static void Move(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded) =>
@@ -28,20 +31,24 @@ internal static class BlockingCommands
     /// <summary>Starts XREAD and XREADGROUP.</summary>
     public static void ReadStreams(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
-        (long timeoutMs, string? group) = (-1, null);
+        (long timeoutMs, int timeoutIndex, string? group) = (-1, 0, null);
         for (int i = 1; i + 1 < arguments.Count && !arguments.Is(i, "STREAMS"u8); i++)
         {
             if (arguments.Is(i, "GROUP"u8))
                 (group, i) = ($"group {Encoding.Latin1.GetString(arguments[i + 1])}", i + 2);
-            else if (arguments.Is(i, "BLOCK"u8) && !NumberText.TryParse(arguments[++i], out timeoutMs))
+            else if (arguments.Is(i, "BLOCK"u8) && !NumberText.TryParse(arguments[timeoutIndex = ++i], out timeoutMs))
                 timeoutMs = -1;
         }
 
         // The shard reports an invalid timeout.
         if (timeoutMs < 0)
+        {
             ShardCommands.Forward(session, command, arguments, encoded);
-        else
-            Defer(session, command, encoded, new Wait(ToTimeout(timeoutMs), group) { EndsOnWrongType = group is not null, PinsIds = group is null });
+            return;
+        }
+
+        Wait wait = new(ToTimeout(timeoutMs), group) { TimeoutIndex = timeoutIndex, EndsOnWrongType = group is not null, PinsIds = group is null };
+        Defer(session, command, encoded, wait);
     }
 
     /// <summary>Converts milliseconds, of which 0 means no limit.</summary>
@@ -95,39 +102,59 @@ internal static class BlockingCommands
         RespRequest[] attempts = isSplit
             ? [.. keys.Select(index => RespRequest.Build(command => command.Add(spec.Name).Add(request.Arguments[index]).Add(0)))]
             : [wait.PinsIds ? await PinIdsAsync(session, request, keys).ConfigureAwait(false) : request];
-        byte[][] awaited = [.. keys.Take(wait.MaxKeys).Select(index => request.Arguments[index].ToArray())];
-        byte[]? found = null;
+
+        // A wait on several shards can be held up by one of them, so others must not queue behind it.
+        KeyWait awaited = new([.. keys.Take(wait.MaxKeys).Select(index => request.Arguments[index].ToArray())], wait.Line, wait.Timeout);
+        awaited = awaited with
+        {
+            Line = isSplit ? $"{wait.Line} on {string.Join(' ', ShardsOf(session, awaited.Keys))}" : wait.Line,
+            Request = HashOf(session, request, wait),
+        };
+        GridValue<byte[]> found = default;
         await BlockAsync(session, async blocked => found = await WaitAsync(session, blocked, wait, awaited, attempts).ConfigureAwait(false))
             .ConfigureAwait(false);
-        if (found is null)
-            reply.NullArray();
+        if (found.Found)
+            reply.Raw(found.Value);
         else
-            reply.Raw(found);
+            reply.NullArray();
     }
 
-    private static Task<byte[]?> WaitAsync(RespSession session, BlockedCommand blocked, Wait wait, byte[][] keys, RespRequest[] attempts)
+    private static IEnumerable<int> ShardsOf(RespSession session, byte[][] keys) =>
+        keys.Select(key => session.Server.Data.ShardOf(session.State.Keyspace, key)).Distinct().Order();
+
+    /// <summary>Returns the <see cref="KeyWait.Request"/> of a command.</summary>
+    private static ulong HashOf(RespSession session, RespRequest request, Wait wait)
     {
-        bool hasStarted = false, hasWaited = false;
-        Task<byte[]?> waiting = session.Server.Data.WaitAsync(session.State.Keyspace, keys, wait.Line, AttemptAsync, wait.Timeout, blocked.Token);
+        ulong hash = session.Server.Users.PrincipalOf(session.State.User);
+        for (int i = 1; i < request.Arguments.Count; i++)
+            hash = i == wait.TimeoutIndex.GetOffset(request.Arguments.Count) ? hash : XxHash3.HashToUInt64(request.Arguments[i], (long)hash);
+        return hash;
+    }
 
-        // A command that queues behind others makes no attempt yet.
-        if (!Volatile.Read(ref hasStarted))
-            blocked.IsWaiting = true;
-        return waiting;
+    private static ValueTask<GridValue<byte[]>> WaitAsync(
+        RespSession session, BlockedCommand blocked, Wait wait, KeyWait awaited, RespRequest[] attempts)
+    {
+        bool hasWaited = false;
+        awaited = awaited with { OnJoined = () => blocked.IsWaiting = !blocked.Token.IsCancellationRequested };
+        return session.Server.Data.WaitAsync(session.State.Keyspace, awaited, AttemptAsync, blocked.Token);
 
-        async Task<byte[]?> AttemptAsync()
+        async ValueTask<GridValue<byte[]>> AttemptAsync(WaitTicket ticket)
         {
-            Volatile.Write(ref hasStarted, true);
+            blocked.Wait = ticket;
+            (bool isUnavailable, bool hasOtherType) = (false, false);
             foreach (RespRequest attempt in attempts)
             {
                 byte[] reply = await ShardCommands.CallAsync(session, attempt).ConfigureAwait(false);
-                bool isOtherType = hasWaited && !wait.EndsOnWrongType && reply.AsSpan().StartsWith("-WRONGTYPE"u8);
-                if (!isOtherType && !new RespReader(reply).Read().IsNull)
-                    return reply;
+                if (reply.StartsWith("-TRYAGAIN"u8) || reply.StartsWith("-NOREPLICAS"u8))
+                    isUnavailable = true;
+                else if (hasWaited && !wait.EndsOnWrongType && reply.StartsWith("-WRONGTYPE"u8))
+                    hasOtherType = true;
+                else if (!new RespReader(reply).Read().IsNull)
+                    return new(true, reply);
             }
 
-            blocked.IsWaiting = hasWaited = true;
-            return null;
+            (hasWaited, ticket.IgnoresError) = (hasWaited || !isUnavailable, hasOtherType);
+            return isUnavailable ? throw new GridUnavailableException("A shard of the command's keys is unavailable.") : default;
         }
     }
 
@@ -162,6 +189,9 @@ internal static class BlockingCommands
     /// <param name="Line">The name of the commands that compete for the same elements, or null if it consumes nothing.</param>
     private sealed record Wait(TimeSpan Timeout, string? Line)
     {
+        /// <summary>The position of the timeout among the arguments.</summary>
+        public Index TimeoutIndex { get; init; } = ^1;
+
         /// <summary>How many of its first keys can end the wait.</summary>
         public int MaxKeys { get; init; } = int.MaxValue;
 

@@ -12,6 +12,7 @@ using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Requests;
 using Grid.Silo.Resp.Sessions;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 
@@ -21,7 +22,7 @@ namespace Grid.Silo.Resp.Data;
 /// The RESP port's Grid client. It is separate from the application's <see cref="IGrid"/>, so that neither uses up the other's limits
 /// and its work can run on the threads that read the connections.
 /// </summary>
-internal sealed class RespData : IRespData, IAsyncDisposable
+internal sealed partial class RespData : IRespData, IAsyncDisposable
 {
     /// <summary>Each connection has a limit of its own. This one lets a thousand of them reach it.</summary>
     private const int MaxOperations = 1 << 20;
@@ -47,7 +48,8 @@ internal sealed class RespData : IRespData, IAsyncDisposable
         KeyspaceSharding sharding,
         IGrainFactory grains,
         Serializer serializer,
-        TimeProvider time)
+        TimeProvider time,
+        ILogger<RespData> logger)
     {
         (_grains, _settings, _serializer) = (grains, settings, new OrleansGridSerializer(() => serializer));
         _configured = sharding.Configured;
@@ -57,7 +59,10 @@ internal sealed class RespData : IRespData, IAsyncDisposable
             Durability = application.Value.Durability == Durability.Persisted ? Durability.Persisted : Durability.Replicated,
             OperationsOutstandingMax = MaxOperations,
         };
-        _dispatcher = new OperationDispatcher(options, new ReaderTransport(silo, shards, calls, Work), silo, time, Work, new Random());
+        _dispatcher = new OperationDispatcher(options, new ReaderTransport(silo, shards, calls, Work), silo, time, Work, new Random())
+        {
+            OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
+        };
         _feeds = new ChangeFeeds(_dispatcher);
         _call = new CallSettings(options.Durability, ReadMode.Linearizable, (int)options.Timeout.TotalMilliseconds, MaxStalenessMs: 1);
     }
@@ -100,14 +105,9 @@ internal sealed class RespData : IRespData, IAsyncDisposable
 
     public IKeyspace GetKeyspace(string name) => Open(name);
 
-    public async Task<byte[]?> WaitAsync(
-        string keyspace, byte[][] keys, string? line, Func<Task<byte[]?>> attempt, TimeSpan timeout, CancellationToken cancellation)
-    {
-        GridValue<byte[]> result = await KeyWaiter.WaitAsync(Open(keyspace).Calls, keys, line, AttemptAsync, timeout, cancellation).ConfigureAwait(false);
-        return result.Found ? result.Value : null;
-
-        async ValueTask<GridValue<byte[]>> AttemptAsync() => await attempt().ConfigureAwait(false) is { } reply ? new GridValue<byte[]>(true, reply) : default;
-    }
+    public ValueTask<GridValue<byte[]>> WaitAsync(
+        string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation) =>
+        KeyWaiter.WaitAsync(Open(keyspace).Calls, wait, attempt, cancellation);
 
     public Task<int> CountReplicasAsync(long wanted)
     {
@@ -137,4 +137,8 @@ internal sealed class RespData : IRespData, IAsyncDisposable
         ClusterStatus status = await _grains.GetGrain<IGridOperatorGrain>(0).GetStatusAsync().ConfigureAwait(false);
         return status.Shards.Min(static shard => Math.Max(shard.InSync.Count - 1, 0));
     }
+
+    [LoggerMessage(EventId = 3204, Level = LogLevel.Warning,
+        Message = "Elements that a Redis client popped from keyspace '{Keyspace}' but did not receive may be lost: {Reason}")]
+    private static partial void LogElementsLost(ILogger logger, string keyspace, string reason);
 }

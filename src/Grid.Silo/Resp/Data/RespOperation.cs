@@ -15,6 +15,8 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
 
     private Exception? _error;
 
+    public override IRecipient? Recipient => call.Recipient;
+
     public override bool Accept(int index, int shard, in OperationResult result)
     {
         if (!TryClaim())

@@ -1,3 +1,5 @@
+using Grid.Client.Operations;
+
 namespace Grid.Silo.Resp.Sessions;
 
 /// <summary>Lets other connections observe and end the wait of a blocking command. Thread-safe.</summary>
@@ -10,6 +12,9 @@ internal sealed class BlockedCommand(CancellationToken connection) : IDisposable
 
     /// <summary>Whether the command has to wait, as opposed to making its first attempt.</summary>
     public bool IsWaiting { get; set; }
+
+    /// <summary>The wait for keys, once it has made an attempt.</summary>
+    public IRecipient? Wait { get; set; }
 
     /// <summary>Whether the command must fail instead of timing out.</summary>
     public bool EndsWithError { get; private set; }

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Formats.Operations;
 
 namespace Grid.Silo.Resp.Sessions;
@@ -20,14 +21,12 @@ internal interface IRespData
 
     /// <summary>Repeats an attempt whenever one of the keys changes, until it returns a reply.</summary>
     /// <param name="keyspace">The keyspace.</param>
-    /// <param name="keys">The keys.</param>
-    /// <param name="line">A name shared by callers that compete for the same elements, or null if the attempt consumes nothing.</param>
-    /// <param name="attempt">Returns a reply, or null if it found nothing.</param>
-    /// <param name="timeout">The maximum time to wait.</param>
-    /// <param name="cancellation">Ends the wait between two attempts.</param>
-    /// <returns>The reply, or null after the timeout.</returns>
-    Task<byte[]?> WaitAsync(
-        string keyspace, byte[][] keys, string? line, Func<Task<byte[]?>> attempt, TimeSpan timeout, CancellationToken cancellation);
+    /// <param name="wait">The keys, the line and the timeout.</param>
+    /// <param name="attempt">Returns a reply, or nothing. It is repeated if it throws an exception that reports an outage.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <returns>The reply, or nothing after the timeout.</returns>
+    ValueTask<GridValue<byte[]>> WaitAsync(
+        string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation);
 
     /// <summary>Returns a number of replicas that have every acknowledged write. It may be less exact once it reaches the wanted number.</summary>
     Task<int> CountReplicasAsync(long wanted);

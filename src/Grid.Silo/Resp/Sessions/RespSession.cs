@@ -49,6 +49,7 @@ internal sealed class RespSession : IDisposable
         _account = new RespBuffers.Account(server.Buffers, peer);
         _backlog = new InputBacklog(_account);
         Replies = new ReplyQueue(peer.OnOutput, _account);
+        Presence = new ClientPresence(State, server.Time);
         Disconnected = _disconnected.Token;
     }
 
@@ -59,6 +60,8 @@ internal sealed class RespSession : IDisposable
     public ClientState State { get; }
 
     public ReplyQueue Replies { get; }
+
+    public ClientPresence Presence { get; }
 
     /// <summary>Canceled when the client has stopped sending.</summary>
     public CancellationToken Disconnected { get; }
@@ -84,11 +87,14 @@ internal sealed class RespSession : IDisposable
     }
 
     /// <summary>Reports the end of the input. The commands received so far still run, up to the first one that would block.</summary>
-    public void EndInput()
+    /// <param name="isPortStopping">Whether the port has ended the input, in which case the client still reads.</param>
+    public void EndInput(bool isPortStopping = false)
     {
         lock (_lock)
         {
             _isInputOver = true;
+            if (!isPortStopping)
+                Presence.OnInputEnded();
             _ = _disconnected.CancelAsync();
             Advance();
         }
@@ -187,6 +193,7 @@ internal sealed class RespSession : IDisposable
         lock (_lock)
         {
             _order.Remove(call);
+            Presence.OnProgress();
             if (call.Result is null)
                 Replies.Complete(call, reply);
             Advance();

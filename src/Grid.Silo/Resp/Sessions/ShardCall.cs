@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using Grid.Client.Operations;
 using Grid.Formats.Commands;
 using Grid.Silo.Scripting;
 
@@ -40,12 +41,18 @@ internal sealed class ShardCall(RespSession session, string keyspace, int shard,
     /// <summary>The command's name, for the slow log.</summary>
     public string Command { get; init; } = "";
 
+    /// <summary>The client, if the call takes elements for it or is an attempt of its wait. Other calls run even if it has gone.</summary>
+    public IRecipient? Recipient => IsTake || session.State.Blocked is { Wait: not null } ? session.Presence : null;
+
     public long StartedAt { get; set; }
 
     public int RequestBytes { get; set; }
 
     /// <summary>The position in <see cref="CommandOrder"/>.</summary>
     public int Index { get; set; }
+
+    private bool IsTake =>
+        isWrite && (PutBackCommand.IsPop(Command) || Command is "LMOVE" or "RPOPLPUSH" or "XREADGROUP" or "XAUTOCLAIM" or "XCLAIM");
 
     private ulong KeyHash { get; } = XxHash3.HashToUInt64(key);
 

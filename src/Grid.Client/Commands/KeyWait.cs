@@ -1,0 +1,17 @@
+namespace Grid.Client.Commands;
+
+/// <summary>Describes what a caller waits for.</summary>
+/// <param name="Keys">The keys, which must not change during the wait.</param>
+/// <param name="Line">
+/// A name shared by callers for which an attempt on a key finds nothing whenever that of another does, such as all pops of a list. Null
+/// if the attempt consumes nothing; all such callers are woken together.
+/// </param>
+/// <param name="Timeout">The maximum time to wait, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+internal readonly record struct KeyWait(byte[][] Keys, string? Line, TimeSpan Timeout)
+{
+    /// <summary>A hash of everything that determines the reply to an attempt, such as the command and the user.</summary>
+    public ulong Request { get; init; }
+
+    /// <summary>Runs when the caller has taken its place in line.</summary>
+    public Action? OnJoined { get; init; }
+}

@@ -1,0 +1,205 @@
+using Grid.Client.Operations;
+using Grid.Formats.Operations;
+
+namespace Grid.Client.Pipelines;
+
+/// <summary>
+/// Finds out whether a command with an <see cref="IRecipient"/> has run, without ever running it. The result goes to the caller if it
+/// still waits. Otherwise, popped elements are put back.
+/// </summary>
+/// <remarks>
+/// Each lookup is a short call of its own, so that a shard that cannot confirm the outcome for a long time still gets the client's other
+/// operations. One step runs at a time, so no lock is needed.
+/// </remarks>
+internal sealed class UnresolvedCommand : IThreadPoolWorkItem
+{
+    /// <summary>How long after its deadline a pop without a caller is still looked up.</summary>
+    public const int MaxOverdueMs = 10 * 60_000;
+
+    private const int LookupTimeoutMs = 2000;
+    private const int MinPauseMs = 50;
+    private const int MaxPauseMs = 1000;
+    private const int MaxPutBackAttempts = 20;
+
+    private readonly OperationDispatcher _dispatcher;
+    private readonly ShardPipeline _pipeline;
+    private readonly string _keyspace;
+    private readonly CallSettings _settings;
+    private readonly (long Number, OperationFlags Flags, ulong Principal, byte[] Key, byte[] Command) _request;
+    private PendingOperation? _caller;
+    private long _endsAtMs;
+    private int _pauseMs = MinPauseMs;
+    private ITimer? _pause;
+
+    /// <summary>Takes over a call from its batch. The pipeline must not settle the operation's number before this object does.</summary>
+    public UnresolvedCommand(OperationDispatcher dispatcher, ShardPipeline pipeline, PendingOperation caller, in Operation data)
+    {
+        (_dispatcher, _pipeline, _caller, _keyspace, _settings) = (dispatcher, pipeline, caller, caller.Keyspace, caller.Settings);
+        _request = (data.Number, data.Flags & ~OperationFlags.OnlyLookUp, data.Principal, data.Key.ToArray(), data.Value.ToArray());
+        IsPop = PutBackCommand.IsPop(data.Value);
+    }
+
+    private bool IsPop { get; }
+
+    private int Shard => _pipeline.Address.Shard;
+
+    /// <summary>Starts the next lookup.</summary>
+    public void Execute()
+    {
+        _pause?.Dispose();
+        long now = _dispatcher.Clock.NowMs;
+        if (_caller is { Recipient.Interest: not Interest.UntilResolved } caller && (now >= caller.DeadlineMs || IsCallerGone))
+        {
+            _endsAtMs = IsPop ? now + MaxOverdueMs : now;
+            FailCaller(PipelineErrors.Unresolved(caller, Shard, IsPop));
+        }
+
+        if (_caller is null && now >= _endsAtMs)
+        {
+            End($"the shard did not respond for {MaxOverdueMs / 60_000} minutes");
+            return;
+        }
+
+        Lookup lookup = new(this);
+        lookup.Begin(_dispatcher.Calls, _keyspace, OperationKind.WriteCommand, _settings with { TimeoutMs = LookupTimeoutMs }, null, default);
+        Operation data = Describe(_request.Key, _request.Command) with { Number = _request.Number };
+        data.Flags |= OperationFlags.OnlyLookUp;
+        if (!_dispatcher.TryStartLookup(_pipeline, lookup, data))
+            lookup.Refuse("the client was disposed of, or the cluster was re-created");
+    }
+
+    /// <summary>The reply to a move or a group read is delivered in any case, because its elements stay in the cluster.</summary>
+    private bool IsCallerGone => IsPop && _caller?.Recipient!.Interest == Interest.Gone;
+
+    private Operation Describe(byte[] key, byte[] command) =>
+        new() { Kind = OperationKind.WriteCommand, Flags = _request.Flags, Principal = _request.Principal, Key = key, Value = command };
+
+    private void OnNoResult()
+    {
+        _pause = _dispatcher.Clock.Time.CreateTimer(
+            static self => ((UnresolvedCommand)self!).Execute(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        TimeSpan pause = TimeSpan.FromMilliseconds(_pauseMs);
+        _pauseMs = Math.Min(2 * _pauseMs, MaxPauseMs);
+        _pause.Change(pause, Timeout.InfiniteTimeSpan);
+    }
+
+    private void OnResult(in OperationResult result)
+    {
+        if (result.Status is not (OperationStatus.Ok or OperationStatus.Overtaken))
+        {
+            End($"the shard has no record of it ({result.Status})");
+            return;
+        }
+
+        _pipeline.Settle(_request.Number);
+        if (result.Status == OperationStatus.Overtaken)
+        {
+            if (_caller is not null)
+                FailCaller(PipelineErrors.NotExecuted(_caller, Shard));
+        }
+        else if (_caller is { } caller && !IsCallerGone)
+        {
+            _caller = null;
+            if (caller.Accept(0, Shard, result))
+                Signal(caller);
+        }
+        else
+        {
+            if (PutBackCommand.For(_request.Command, result.Value) is { } command)
+                _ = PutBackAsync(command);
+            if (_caller is not null)
+                FailCaller(PipelineErrors.Unresolved(_caller, Shard, IsPop));
+        }
+    }
+
+    /// <summary>Stops without knowing the outcome.</summary>
+    private void End(string reason)
+    {
+        _pipeline.Settle(_request.Number);
+        if (_caller is not null)
+            FailCaller(PipelineErrors.Undecidable(_caller, Shard, reason, null));
+        else if (IsPop)
+            _dispatcher.OnElementsLost?.Invoke(_keyspace, $"the outcome of the pop is unknown, because {reason}");
+    }
+
+    private void FailCaller(GridException error)
+    {
+        (PendingOperation caller, _caller) = (_caller!, null);
+        if (caller.Fail(0, error))
+            Signal(caller);
+    }
+
+    private void Signal(PendingOperation caller)
+    {
+        CompletionRun over = CompletionRun.Rent(_dispatcher.Work);
+        over.Add(caller);
+        over.StartElsewhere();
+    }
+
+    private async Task PutBackAsync(PutBackCommand command)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                if (await SendAsync(command).ConfigureAwait(false) is { } error)
+                    _dispatcher.OnElementsLost?.Invoke(_keyspace, error);
+                return;
+            }
+            catch (GridException failure) when (failure.IsOutage && attempt < MaxPutBackAttempts)
+            {
+                // Nothing was changed, so the next attempt cannot duplicate the elements.
+            }
+            catch (Exception failure) when (failure is GridException or ObjectDisposedException)
+            {
+                _dispatcher.OnElementsLost?.Invoke(_keyspace, failure.Message);
+                return;
+            }
+        }
+    }
+
+    /// <returns>The text of an error reply, or null.</returns>
+    private ValueTask<string?> SendAsync(PutBackCommand command)
+    {
+        var call = SingleOperation<string?>.Rent(_dispatcher.Calls, _keyspace, OperationKind.WriteCommand, _settings, ErrorOf, null, default);
+        ValueTask<string?> task = call.Task;
+        _dispatcher.Start(call, Describe(command.Key, command.Encoded));
+        return task;
+
+        static string? ErrorOf(PendingOperation call, in OperationResult result) =>
+            result.Value is [(byte)'-', .. var text] ? System.Text.Encoding.UTF8.GetString(text).TrimEnd() : null;
+    }
+
+    /// <summary>One request for the recorded result.</summary>
+    internal sealed class Lookup(UnresolvedCommand owner) : PendingOperation
+    {
+        public override bool Accept(int index, int shard, in OperationResult result)
+        {
+            if (!TryClaim())
+                return false;
+            EndSpan(null);
+            if (result.Status == OperationStatus.Overloaded)
+                owner.OnNoResult();
+            else
+                owner.OnResult(result);
+            return false;
+        }
+
+        public override bool Fail(int index, Exception error) => TryClaim();
+
+        public override void Signal()
+        {
+            EndSpan(null);
+            owner.OnNoResult();
+        }
+
+        /// <summary>Ends a lookup that cannot be started.</summary>
+        public void Refuse(string reason)
+        {
+            EndSpan(null);
+            owner.End(reason);
+        }
+
+        protected override void SetCancelled(OperationCanceledException error) => throw new InvalidOperationException("A lookup has no token.");
+    }
+}

@@ -1,0 +1,249 @@
+using System.Collections.Concurrent;
+using Grid.Client;
+using Grid.Client.Commands;
+using Grid.Client.Contracts;
+using Grid.Client.Hosting;
+using Grid.Client.Operations;
+using Grid.Client.Pipelines;
+using Grid.Client.Serialization;
+using Grid.Commands;
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Silo;
+using Grid.Testing;
+using Grid.Transport;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Collections;
+
+/// <summary>Tests pops and waits on a real shard, from a client with a short call timeout whose requests meet a fault.</summary>
+public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
+{
+    private static readonly CallOptions Patient = new() { Timeout = Until.Limit };
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+
+    private readonly FakeTimeProvider _waitTime = new();
+    private readonly CancellationTokenSource _cancel = new();
+    private readonly ConcurrentQueue<string> _losses = new();
+    private readonly InProcessTransport _shard;
+    private readonly GridClient _worker;
+    private readonly GridClient _healthy;
+    private volatile Fault _fault;
+    private int _failedWrites;
+    private int _failedReads;
+    private int _failedLookups;
+    private int _answeredLookups;
+    private int _answeredReads;
+
+    public WaitOutageTests()
+    {
+        GridSettings settings = new(Options.Create(new GridOptions { ShardCount = 1 }));
+        _shard = new InProcessTransport(settings, TimeProvider.System, new CommandHost { Commands = static () => CommandTable.Standard });
+        _worker = Connect(this, TimeSpan.FromMilliseconds(100));
+        _healthy = Connect(_shard, Until.Limit);
+    }
+
+    public enum Fault
+    {
+        None,
+        NoPrimary,
+        RequestLost,
+        ReplyLost,
+
+        /// <summary>Writes are applied but cannot be confirmed, while reads succeed.</summary>
+        Unconfirmed,
+    }
+
+    private GridList<int> Queue => _worker.GetKeyspace("k").GetList<int>("queue");
+
+    private GridList<int> Actual => _healthy.GetKeyspace("k").GetList<int>("queue");
+
+    /// <summary>A request in an unknown epoch is never applied, so the client first learns the epoch.</summary>
+    public async ValueTask InitializeAsync() => await Queue.CountAsync(Patient);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _worker.DisposeAsync();
+        await _healthy.DisposeAsync();
+        _shard.Dispose();
+        _cancel.Dispose();
+    }
+
+    [Theory]
+    [InlineData(Fault.NoPrimary)]
+    [InlineData(Fault.RequestLost)]
+    [InlineData(Fault.ReplyLost)]
+    public async Task A_wait_outlasts_an_outage_and_pops_once(Fault fault)
+    {
+        await Actual.PushManyAsync([1, 2]);
+        _fault = fault;
+        Task<GridValue<int>> pop = Queue.WaitAndPopAsync(Hour).AsTask();
+        await Until.TrueAsync("an attempt has timed out", () => _failedLookups + _failedReads > 0 || pop.IsCompleted);
+        _fault = Fault.None;
+        Assert.Equal(1, (await pop).Value);
+        await ExpectAsync(2);
+    }
+
+    [Fact]
+    public async Task A_canceled_wait_is_not_run_by_the_next_primary()
+    {
+        await Actual.PushAsync(1);
+        Task pop = await StartAsync(Fault.NoPrimary, () => Queue.WaitAndPopAsync(Hour, options: Patient, cancellationToken: _cancel.Token));
+        await _cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pop.WaitAsync(Until.Limit / 2));
+        _fault = Fault.None;
+        Assert.Equal(1, await Queue.CountAsync(Patient));
+    }
+
+    [Theory]
+    [InlineData(Fault.RequestLost, false)]
+    [InlineData(Fault.ReplyLost, true)]
+    public async Task A_canceled_move_that_may_have_run_is_only_looked_up(Fault fault, bool hasRun)
+    {
+        await Actual.PushAsync(1);
+        GridList<int> active = _worker.GetKeyspace("k").GetList<int>("active");
+        Task<GridValue<int>> move = await StartAsync(
+            fault, () => Queue.WaitAndMoveAsync(active, Hour, options: Patient, cancellationToken: _cancel.Token));
+        await _cancel.CancelAsync();
+        await Until.TrueAsync("the move is looked up", () => _failedLookups > 0);
+        _fault = Fault.None;
+        if (hasRun)
+            Assert.Equal(1, (await move).Value);
+        else
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => move);
+        Assert.Equal(hasRun ? 1 : 0, await active.CountAsync(Patient));
+    }
+
+    [Fact]
+    public async Task A_wait_that_times_out_with_an_unknown_outcome_says_so_and_its_element_goes_back()
+    {
+        await Actual.PushManyAsync([1, 2]);
+        Task pop = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndPopAsync(Hour));
+        _waitTime.Advance(Hour);
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => pop);
+        await ExpectAsync(2);
+        _fault = Fault.None;
+        await ExpectAsync(1, 2);
+    }
+
+    [Fact]
+    public async Task The_result_of_an_unresolved_pop_survives_later_writes_and_does_not_hold_up_reads()
+    {
+        await Actual.PushManyAsync([1, 2, 3]);
+        _fault = Fault.Unconfirmed;
+        await Until.AnswersAsync("a pop is sent", async () =>
+            await Record.ExceptionAsync(async () => await Queue.PopManyAsync(2)) is GridIndeterminateException);
+        await Until.TrueAsync("the pop is looked up", () => _failedLookups > 0);
+        Assert.Equal(1, await Queue.CountAsync(Patient));
+        await _worker.GetKeyspace("k").SetAsync("other"u8, "x"u8, default, Patient);
+        _fault = Fault.None;
+        await ExpectAsync(1, 2, 3);
+        Assert.Empty(_losses);
+    }
+
+    [Fact]
+    public async Task An_element_that_cannot_go_back_is_reported()
+    {
+        await Actual.PushAsync(1);
+        Task pop = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndPopAsync(Hour, cancellationToken: _cancel.Token));
+        await _cancel.CancelAsync();
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => pop);
+        await _healthy.GetKeyspace("k").SetAsync("queue"u8, "a string"u8);
+        _fault = Fault.None;
+        await Until.TrueAsync("the loss is reported", () => !_losses.IsEmpty);
+        Assert.StartsWith("WRONGTYPE", Assert.Single(_losses), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Fault.RequestLost)]
+    [InlineData(Fault.ReplyLost)]
+    public async Task A_pop_whose_caller_has_gone_leaves_the_queue_as_it_was(Fault fault)
+    {
+        await Actual.PushManyAsync([1, 2]);
+        Caller caller = new();
+        Task pop = await StartAsync(fault, () => PopFor(caller));
+        caller.Interest = Interest.Gone;
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => pop);
+        _fault = Fault.None;
+        await Until.TrueAsync("the pop is resolved", () => _answeredLookups > 0);
+        await ExpectAsync(1, 2);
+    }
+
+    [Fact]
+    public async Task An_idle_worker_with_a_timeout_sends_no_pop_into_an_outage()
+    {
+        // The wait of another worker keeps the key watched, as the previous wait of a loop does.
+        _answeredReads = 0;
+        _ = Queue.WaitAndPopAsync(Timeout.InfiniteTimeSpan, ListEnd.Last, Patient).AsTask();
+        await Until.AnswersAsync("a new wait starts with a read", async () =>
+        {
+            Task wait = Queue.WaitAndPopAsync(Hour, options: Patient).AsTask();
+            _waitTime.Advance(Hour);
+            await wait;
+            return _answeredReads > 0;
+        });
+        _fault = Fault.RequestLost;
+        Task<GridValue<int>> pop = Queue.WaitAndPopAsync(Hour).AsTask();
+        await Until.TrueAsync("a request is lost", () => _failedReads + _failedWrites > 0);
+        _waitTime.Advance(Hour);
+        Assert.False((await pop).Found);
+    }
+
+    ValueTask<PooledBuffer> IShardTransport.ExecuteAsync(int shard, PooledBuffer request)
+    {
+        RequestHeader.Read(request.Span, out int count);
+        new OperationReader(request.Span, count).TryRead(out Operation first);
+        (bool isLookup, bool isWrite) = (first.Flags.HasFlag(OperationFlags.OnlyLookUp), first.Kind == OperationKind.WriteCommand);
+        Fault fault = first.Kind == OperationKind.Changes || (_fault == Fault.Unconfirmed && !isWrite) ? Fault.None : _fault;
+        ValueTask<PooledBuffer> reply = fault is Fault.NoPrimary or Fault.RequestLost ? default : _shard.ExecuteAsync(shard, request);
+        if (fault == Fault.None)
+        {
+            if (isLookup || first.Kind == OperationKind.ReadCommand)
+                Interlocked.Increment(ref isLookup ? ref _answeredLookups : ref _answeredReads);
+            return reply;
+        }
+
+        Interlocked.Increment(ref isLookup ? ref _failedLookups : ref isWrite ? ref _failedWrites : ref _failedReads);
+        return fault is Fault.NoPrimary or Fault.Unconfirmed
+            ? new(ReplyHeader.Refusal(fault == Fault.NoPrimary ? BatchStatus.NotPrimary : BatchStatus.Indeterminate, 0, "outage").HandOver())
+            : ValueTask.FromException<PooledBuffer>(new IOException("The connection was lost."));
+    }
+
+    private GridClient Connect(IShardTransport transport, TimeSpan timeout)
+    {
+        GridClientOptions options = new() { Timeout = timeout, RetryDelayMax = TimeSpan.FromMilliseconds(20) };
+        OperationDispatcher dispatcher = new(options, transport, _shard, TimeProvider.System, new ThreadPoolWorkQueue(), new Random())
+        {
+            WaitTime = _waitTime,
+            OnElementsLost = (_, reason) => _losses.Enqueue(reason),
+        };
+        return new GridClient(dispatcher, new OrleansGridSerializer(static () => throw new NotSupportedException()));
+    }
+
+    /// <summary>Starts a call, and returns once its write has met the fault.</summary>
+    private async Task<Task<T>> StartAsync<T>(Fault fault, Func<ValueTask<T>> call)
+    {
+        _fault = fault;
+        Task<T> task = call().AsTask();
+        await Until.TrueAsync("the write has failed", () => _failedWrites > 0);
+        return task;
+    }
+
+    private ValueTask<bool> PopFor(Caller caller)
+    {
+        using CommandBuilder command = CommandBuilder.Start("LPOP"u8).Add(Queue.Key.Span);
+        Operation pop = new() { Kind = OperationKind.WriteCommand, Value = command.Written };
+        return ClusterChannel.Of(_worker.GetKeyspace("k")).Calls
+            .Command(Queue.Key.Span, pop, static (_, in _) => true, null, Patient, default, recipient: caller);
+    }
+
+    private Task ExpectAsync(params int[] elements) => Until.AnswersAsync(
+        $"the queue holds {string.Join(", ", elements)}", async () => (await Actual.RangeAsync()).SequenceEqual(elements));
+
+    private sealed class Caller : IRecipient
+    {
+        public Interest Interest { get; set; }
+    }
+}
