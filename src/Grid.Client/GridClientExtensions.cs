@@ -179,7 +179,7 @@ public static class GridClientExtensions
         return new GridClient(dispatcher, options.Serializer ?? new OrleansGridSerializer(() => serializer), transport, settings)
         {
             Topics = provider.GetService<ITopicBus>()
-                ?? new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time),
+                ?? new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch),
         };
     }
 

@@ -15,7 +15,7 @@ public interface ITopic<T>
     /// <param name="message">The message, at most 32 MiB when serialized.</param>
     /// <param name="cancellationToken">A token to cancel the wait. The message may still be delivered.</param>
     /// <returns>The number of subscriptions in the cluster that the message was sent to.</returns>
-    /// <exception cref="GridIndeterminateException">The client lost its silo, and the message may or may not have been published.</exception>
+    /// <exception cref="GridIndeterminateException">The silo did not reply in time, and the message may have been published.</exception>
     /// <exception cref="GridUnavailableException">No silo was available before the timeout. The message was not published.</exception>
     /// <exception cref="GridAccessDeniedException">The user lacks the write permission on the topic.</exception>
     ValueTask<int> PublishAsync(T message, CancellationToken cancellationToken = default);

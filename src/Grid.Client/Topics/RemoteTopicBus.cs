@@ -1,4 +1,5 @@
 using Grid.Client.Contracts;
+using Grid.Client.Routes;
 
 namespace Grid.Client.Topics;
 
@@ -8,12 +9,16 @@ namespace Grid.Client.Topics;
 /// and then reports a gap to each subscriber. It never sends a message twice.
 /// </remarks>
 /// <param name="newSession">Returns the grain of a session that was never used.</param>
-/// <param name="timeout">The time for which a request waits for a session.</param>
+/// <param name="timeout">The timeout of a publish, and the time for which other requests wait for a session.</param>
 /// <param name="time">The clock.</param>
-internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpan timeout, TimeProvider time) : ITopicBus
+/// <param name="watch">Ends the calls to a silo that is lost.</param>
+internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpan timeout, TimeProvider time, GatewayWatch? watch = null)
+    : ITopicBus
 {
     private const long MaxQueuedBytes = 128 << 20;
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollHoldTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DeadlineCheckInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Longer than a silo waits for the other silos.</summary>
@@ -25,6 +30,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
     private readonly Dictionary<(TopicFilter, ITopicSubscriber), Subscription> _subscriptions = [];
     private readonly Dictionary<long, Subscription> _byId = [];
     private Session? _session;
+    private Exception? _openFailure;
     private long _queuedBytes;
     private long _lastId;
     private bool _isSending;
@@ -135,19 +141,51 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
                     batch.Add(Dequeue(first));
             }
 
-            await (session is null ? OpenAsync() : ExecuteAsync(session, batch)).ConfigureAwait(false);
+            for (Task step = session is null ? OpenAsync() : ExecuteAsync(session, batch); !step.IsCompleted;)
+            {
+                await step.WaitAsync(DeadlineCheckInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                FailLatePublishes(batch);
+            }
         }
     }
+
+    /// <summary>Fails the publishes that have timed out, whether they are in flight or queued.</summary>
+    private void FailLatePublishes(List<Request> inFlight)
+    {
+        lock (_lock)
+        {
+            foreach (LinkedListNode<Request> node in Nodes().TakeWhile(node => IsLate(node.Value) || node.Value.IsRenewal).ToArray())
+            {
+                if (node.Value.IsPublish)
+                    Fail(Dequeue(node), Unavailable(_openFailure));
+            }
+
+            foreach (Request request in inFlight.TakeWhile(request => IsLate(request) || request.IsRenewal))
+            {
+                if (request is { IsPublish: true, Task.IsCompleted: false })
+                    Fail(request, Indeterminate(new TimeoutException($"No reply arrived within {timeout.TotalMilliseconds} ms.")));
+            }
+        }
+    }
+
+    private bool IsLate(Request request) => time.GetElapsedTime(request.Queued) >= timeout;
+
+    private static GridUnavailableException Unavailable(Exception? cause) =>
+        new($"No silo is available for topics: {cause?.Message ?? "earlier requests were not answered in time."}", cause);
+
+    private static GridIndeterminateException Indeterminate(Exception cause) =>
+        new($"The message may or may not have been published: {cause.Message}", cause);
 
     private async Task OpenAsync()
     {
         try
         {
             Session session = new(await newSession().ConfigureAwait(false));
-            await session.Grain.OpenAsync().WaitAsync(OpenTimeout, time).ConfigureAwait(false);
+            Task opening = session.Grain.OpenAsync();
+            await (watch?.WaitAsync(opening) ?? opening).WaitAsync(OpenTimeout, time).ConfigureAwait(false);
             lock (_lock)
             {
-                _session = session;
+                (_session, _openFailure) = (session, null);
                 foreach (Subscription subscription in _byId.Values.Where(static subscription => subscription.WasActive))
                     Prepend(new Request(subscription.Request, time.GetTimestamp()) { IsRenewal = true });
                 if (_isDisposed)
@@ -167,11 +205,9 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
     {
         lock (_lock)
         {
-            while (_queue.First is { } first && (cause is GridAccessDeniedException || time.GetElapsedTime(first.Value.Queued) >= timeout))
-            {
-                Fail(Dequeue(first), cause as GridAccessDeniedException
-                    ?? (Exception)new GridUnavailableException($"No silo is available for topics: {cause.Message}", cause));
-            }
+            _openFailure = cause;
+            while (_queue.First is { } first && (cause is GridAccessDeniedException || IsLate(first.Value)))
+                Fail(Dequeue(first), cause as GridAccessDeniedException ?? (Exception)Unavailable(cause));
         }
     }
 
@@ -182,7 +218,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
         try
         {
             results = await session.Grain.ExecuteAsync([.. batch.Select(static request => request.Message)])
-                .WaitAsync(ExecuteTimeout, time).ConfigureAwait(false);
+                .WatchedBy(watch).WaitAsync(ExecuteTimeout, time).ConfigureAwait(false);
         }
         catch (Exception fault)
         {
@@ -210,8 +246,10 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
     /// <summary>Queues a request again for the next session, unless that could publish a message twice.</summary>
     private void Retry(Request request, Exception? failure)
     {
-        if (failure is not null && request.Message.Kind == TopicRequestKind.Publish)
-            Fail(request, new GridIndeterminateException($"The message may or may not have been published: {failure.Message}", failure));
+        if (request.Task.IsCompleted)
+            return;
+        if (failure is not null && request.IsPublish)
+            Fail(request, Indeterminate(failure));
         else if (_isDisposed)
             Fail(request, new ObjectDisposedException(nameof(IGrid)));
         else if (!request.IsRenewal && time.GetElapsedTime(request.Queued) >= timeout + ExecuteTimeout)
@@ -240,16 +278,16 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
             }
         }
 
-        request.SetResult(result.Receivers);
+        request.TrySetResult(result.Receivers);
     }
 
     private void Fail(Request request, Exception reason)
     {
         Close(request.Message.Subscription, reason);
         if (request.IsRenewal || request.Message.Kind == TopicRequestKind.Unsubscribe)
-            request.SetResult(0);
+            request.TrySetResult(0);
         else
-            request.SetException(reason);
+            request.TrySetException(reason);
     }
 
     private async Task PollAsync(Session session)
@@ -276,7 +314,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
     }
 
     private async Task<TopicDelivery[]?> PollOnceAsync(ITopicGrain grain) =>
-        await grain.PollAsync().WaitAsync(PollTimeout, time).ConfigureAwait(false);
+        await grain.PollAsync().WatchedBy(watch, PollHoldTime).WaitAsync(PollTimeout, time).ConfigureAwait(false);
 
     private void Deliver(TopicDelivery delivery)
     {
@@ -346,6 +384,8 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
         public TopicRequest Message => message;
 
         public long Queued => queued;
+
+        public bool IsPublish => message.Kind == TopicRequestKind.Publish;
 
         public long Size => TopicLimits.SizeOf(message.Name, message.Payload);
 
