@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
@@ -62,6 +63,9 @@ internal sealed class RespRig : IRespData, IDisposable
     /// <summary>The commands in flight, each as its name and first argument.</summary>
     public string[] InFlight => [.. _inFlight.Select(static call => Summary(call.Command))];
 
+    /// <summary>The calls in flight.</summary>
+    public ShardCall[] Calls => [.. _inFlight.Select(static call => call.Call)];
+
     public Client Connect()
     {
         Client client = new(this);
@@ -109,8 +113,8 @@ internal sealed class RespRig : IRespData, IDisposable
 
     public IKeyspace GetKeyspace(string name) => throw new NotSupportedException("The tests with a silo cover this.");
 
-    public Task<byte[]?> WaitAsync(
-        string keyspace, byte[][] keys, string? line, Func<Task<byte[]?>> attempt, TimeSpan timeout, CancellationToken cancellation) =>
+    public ValueTask<GridValue<byte[]>> WaitAsync(
+        string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation) =>
         throw new NotSupportedException("The tests with a silo cover this.");
 
     public Task<int> CountReplicasAsync(long wanted) => Task.FromResult(1);
