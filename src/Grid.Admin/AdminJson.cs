@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Grid.Admin.Data;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 
 namespace Grid.Admin;
@@ -14,6 +15,10 @@ namespace Grid.Admin;
 [JsonSerializable(typeof(DataRequest))]
 [JsonSerializable(typeof(SearchResult))]
 [JsonSerializable(typeof(ShownEntry))]
+[JsonSerializable(typeof(Listed<ShownConsumer>))]
+[JsonSerializable(typeof(LargestKeys))]
+[JsonSerializable(typeof(QueryPlan))]
+[JsonSerializable(typeof(IReadOnlyList<KeyspaceIndex>))]
 [JsonSerializable(typeof(MoveRequest))]
 [JsonSerializable(typeof(DrainRequest))]
 [JsonSerializable(typeof(LossRequest))]

@@ -22,6 +22,6 @@ public enum AdminDataAccess
     /// <summary>They can search and read the entries of all keyspaces.</summary>
     Read = 1,
 
-    /// <summary>They can also edit and delete them.</summary>
+    /// <summary>They can also add, edit and delete them.</summary>
     Write = 2,
 }

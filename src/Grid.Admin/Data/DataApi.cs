@@ -1,7 +1,8 @@
-using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Grid.Client;
+using Grid.Client.Queries;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -10,27 +11,40 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Admin.Data;
 
 /// <summary>The endpoints of the data browser. They are actions, so the guard of the actions applies in addition to the access setting.</summary>
-internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid, ILogger logger)
+internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid, TimeProvider time, ILogger logger)
 {
     private const int MaxConcurrentRequests = 4;
 
     private int _requests;
 
+    private delegate Task<T> Handler<T>(IKeyspace keyspace, DataRequest request, CancellationToken token);
+
     public void Map(IEndpointRouteBuilder actions)
     {
-        Post(actions, "/data/search", AdminDataAccess.Read, static async (keyspace, request) =>
-            AdminApi.Json(await keyspace.SearchAsync(request.Prefix ?? "", request.Filter ?? ""), AdminJson.Default.SearchResult));
-        Post(actions, "/data/read", AdminDataAccess.Read, static async (keyspace, request) =>
-            AdminApi.Json(await keyspace.ReadAsync(request.Key ?? [], request.Cursor), AdminJson.Default.ShownEntry));
-        Post(actions, "/data/change", AdminDataAccess.Write, static async (keyspace, request) =>
-            await keyspace.ChangeAsync(request.Key ?? [], ulong.Parse(request.Version ?? "", CultureInfo.InvariantCulture), request.Item, request.Value)
-                ? AdminApi.Json(new ActionAnswer(null), AdminJson.Default.ActionAnswer)
-                : AdminApi.Error(StatusCodes.Status409Conflict, "the entry has changed since it was shown; open it again"));
+        AdminJson json = AdminJson.Default;
+        Read("search", json.SearchResult, (keyspace, request, token) => new KeySearch(keyspace, request, time, token).SearchAsync());
+        Read("plan", json.QueryPlan, (keyspace, request, token) => new KeySearch(keyspace, request, time, token).ExplainAsync());
+        Read("largest", json.LargestKeys, (keyspace, request, token) => new KeySearch(keyspace, request, time, token).FindLargestAsync());
+        Read("indexes", json.IReadOnlyListKeyspaceIndex, static (keyspace, _, token) => new KeyspaceIndexes(keyspace).ListAsync(token).AsTask());
+        Read("read", json.ShownEntry, static (keyspace, request, token) => new EntryReader(keyspace, request, token).ReadAsync());
+        Read("consumers", json.ListedShownConsumer, static (keyspace, request, token) => new EntryReader(keyspace, request, token).ReadConsumersAsync());
+        Write("create", static editor => editor.CreateAsync());
+        Write("add", static editor => editor.AddAsync());
+        Write("change", static editor => editor.ChangeAsync());
+        Write("expire", static editor => editor.ExpireAsync());
+
+        void Read<T>(string name, JsonTypeInfo<T> type, Handler<T> read) => Post(actions, name, AdminDataAccess.Read, type, read);
+
+        void Write(string name, Func<EntryEditor, Task> edit) => Post(actions, name, AdminDataAccess.Write, json.ActionAnswer, async (keyspace, request, token) =>
+        {
+            await edit(new EntryEditor(keyspace, request, token));
+            return new ActionAnswer(null);
+        });
     }
 
-    private void Post(IEndpointRouteBuilder actions, string path, AdminDataAccess needed, Func<BrowsedKeyspace, DataRequest, Task<IResult>> handle)
+    private void Post<T>(IEndpointRouteBuilder actions, string name, AdminDataAccess needed, JsonTypeInfo<T> type, Handler<T> handle)
     {
-        actions.MapPost(path, (Delegate)HandleAsync);
+        actions.MapPost($"/data/{name}", (Delegate)HandleAsync);
 
         async Task<IResult> HandleAsync(HttpContext context)
         {
@@ -39,7 +53,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
             try
             {
                 return Interlocked.Increment(ref _requests) <= MaxConcurrentRequests
-                    ? await RunAsync(context, handle)
+                    ? await RunAsync(context, type, handle)
                     : AdminApi.Error(StatusCodes.Status429TooManyRequests, $"more than {MaxConcurrentRequests} concurrent data requests");
             }
             finally
@@ -49,7 +63,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         }
     }
 
-    private async Task<IResult> RunAsync(HttpContext context, Func<BrowsedKeyspace, DataRequest, Task<IResult>> handle)
+    private async Task<IResult> RunAsync<T>(HttpContext context, JsonTypeInfo<T> type, Handler<T> handle)
     {
         if (grid() is not { } started)
             return AdminApi.Error(StatusCodes.Status503ServiceUnavailable, "the silo has not joined the cluster yet, or has left it");
@@ -60,13 +74,25 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
             IKeyspace keyspace = started.GetKeyspace(request.Keyspace ?? "");
             string key = JsonEncodedText.Encode(ShownBytes.Of(request.Key).Text).ToString();
             LogAccess(context.Request.Path, context.User.Identity?.Name ?? "the admin token", context.Connection.RemoteIpAddress, keyspace.Name, key);
-            return await handle(new BrowsedKeyspace(keyspace, context.RequestAborted), request);
+            return AdminApi.Json(await handle(keyspace, request, context.RequestAborted), type);
         }
         catch (KeyNotFoundException)
         {
             return AdminApi.Error(StatusCodes.Status404NotFound, "the entry no longer exists");
         }
-        catch (Exception invalid) when (invalid is JsonException or FormatException or OverflowException or ArgumentException or NotSupportedException or GridCommandException)
+        catch (GridConflictException conflict)
+        {
+            return AdminApi.Error(StatusCodes.Status409Conflict, conflict.Message);
+        }
+        catch (GridWrongTypeException)
+        {
+            return AdminApi.Error(StatusCodes.Status409Conflict, "the entry has another type now; open it again");
+        }
+        catch (BadHttpRequestException unreadable)
+        {
+            return AdminApi.Error(unreadable.StatusCode, unreadable.Message);
+        }
+        catch (Exception invalid) when (invalid is JsonException or FormatException or ArgumentException or NotSupportedException or GridCommandException)
         {
             return AdminApi.Error(StatusCodes.Status400BadRequest, invalid.Message);
         }

@@ -46,7 +46,7 @@ function frame(overview) {
         : h("span", { class: "faint", title: "To enable actions, set Admin:Token for grid serve, or ActionPolicy for MapGridAdmin()" }, "read-only")),
     state.failedSince ? lost(overview) : null,
     h("main", { key: "main", id: "main", class: state.failedSince ? "stale" : "" },
-      at.kind === "shard" ? shard(at.shard, draw) : at.kind === "keyspace" ? [keyspace(at.name, draw), browser(at.name, draw)] : cluster(overview, draw)),
+      at.kind === "shard" ? shard(at.shard, draw) : at.kind === "keyspace" ? keyspace(at.name, browser(at.name, draw), draw) : cluster(overview, draw)),
     h("footer", { key: "footer" }, `${overview.silos.length === 1 ? "1 silo" : `${overview.silos.length} silos`} · ${plural(overview.shards.length, "shard")} · ${overview.replicas + 1} copies per shard · as of ${clock(overview.time)}`),
     dialog(draw),
   ];

@@ -53,11 +53,11 @@ function copyRow(one, view, copy, nameOf) {
     h("td", null, link ? `${link.phase.toLowerCase()}, ${link.codec}${link.backingOff ? " (paused: incompressible)" : ""}${link.pinnedBytes ? `, ${bytes(link.pinnedBytes)} to send` : ""}` : "–"));
 }
 
-export function keyspace(name, redraw) {
+export function keyspace(name, browser, redraw) {
   const overview = state.overview;
   if (!state.keyspace) return h("p", { class: "note", role: "status" }, "Loading …");
   const one = state.keyspace.keyspaces[0];
-  if (!one || one.name !== name) return h("p", { class: "note" }, `Keyspace '${name}' does not exist or is empty.`);
+  if (!one || one.name !== name) return [h("p", { class: "note" }, `Keyspace '${name}' does not exist or is empty.`), browser];
   const known = state.keyspaceRates.get(name) ?? { rates: [0, 0], points: [] };
   const most = Math.max(1, ...one.shares.map(share => share.entries));
   const nameOf = silo => overview.silos.find(known => known.address === silo)?.name ?? address(silo);
@@ -71,6 +71,7 @@ export function keyspace(name, redraw) {
       tile("Expired", count(one.expired), "since the silos started"),
       limited ? tile("Limits", limits(limited), `${limited.eviction === "None" ? "no eviction" : `evicts ${limited.eviction}`}, set by ${limited.settingsVersion ? "the cluster" : "configuration"}`) : null,
       limited?.timeToLive || limited?.idleTime ? tile("Expiry", times(limited), limited.timeToLive ? "for entries written without a time to live" : "") : null),
+    browser,
     h("section", { key: "curves", class: "charts", "aria-label": "Since this page was opened" },
       chart({ title: "Operations per second", now: Date.parse(overview.time), redraw, format: short, filled: true, series: [
         { name: "reads", color: 1, points: known.points.map(point => [point[0], point[1]]) }, { name: "writes", color: 2, points: known.points.map(point => [point[0], point[2]]) }] })),

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Serialization;
 using Grid.Harness.Bench;
 using Grid.Server;
 using Grid.Server.Clusters;
@@ -46,8 +47,8 @@ public sealed class TextTests
     [Fact]
     public void Bytes_that_are_no_text_are_told_apart()
     {
-        Assert.Null(EntryText.TryText([0xC3]));
-        Assert.Equal("é", EntryText.TryText("é"u8));
+        Assert.Null(StoredText.TryText([0xC3]));
+        Assert.Equal("é", StoredText.TryText("é"u8));
         Assert.Equal([1, 0xAB], EntryText.Parse("01ab", hex: true, "key"));
         Assert.Equal(ExitCode.Usage, Assert.Throws<CommandException>(() => EntryText.Parse("01a", hex: true, "key")).ExitCode);
     }

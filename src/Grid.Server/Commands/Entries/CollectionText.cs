@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Client.Serialization;
 using Grid.Commands.Keys;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
@@ -81,7 +82,7 @@ internal static class CollectionText
 
     private static void Add(Dictionary<string, object> element, string name, ReadOnlySpan<byte> bytes)
     {
-        string? text = EntryText.TryText(bytes);
+        string? text = StoredText.TryText(bytes);
         element[text is null ? name + "Base64" : name] = text ?? Convert.ToBase64String(bytes);
     }
 }

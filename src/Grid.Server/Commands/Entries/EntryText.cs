@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using Grid.Client.Serialization;
 
 namespace Grid.Server.Commands.Entries;
 
@@ -36,19 +36,6 @@ internal static class EntryText
         }
     }
 
-    /// <summary>Decodes UTF-8. Returns null if the bytes are not valid UTF-8.</summary>
-    public static string? TryText(ReadOnlySpan<byte> bytes)
-    {
-        try
-        {
-            return Strict.GetString(bytes);
-        }
-        catch (DecoderFallbackException)
-        {
-            return null;
-        }
-    }
-
     /// <summary>
     /// Formats bytes as one line, escaping control characters and invalid UTF-8 as <c>\n</c>, <c>\t</c>, <c>\\</c> or <c>\xNN</c>.
     /// </summary>
@@ -75,22 +62,7 @@ internal static class EntryText
     }
 
     /// <summary>Formats a value as one line: a <see cref="decimal"/> as a number, and anything else like <see cref="Line"/>.</summary>
-    public static string ValueLine(ReadOnlySpan<byte> value) => TryDecimal(value) ?? Line(value);
-
-    /// <summary>Formats a <see cref="decimal"/> that a typed keyspace stored. Returns null for any other value.</summary>
-    /// <remarks>
-    /// The Orleans serializer writes a field header, the length, and then the flags, the high 32 bits and the low 64 bits. The flags contain
-    /// two zero bytes, so text is never mistaken for a number.
-    /// </remarks>
-    public static string? TryDecimal(ReadOnlySpan<byte> value)
-    {
-        if (value is not [0x40, 0x21, 0, 0, <= 28 and byte scale, (0 or 0x80) and byte sign, .. { Length: 12 } digits])
-            return null;
-        int high = BinaryPrimitives.ReadInt32LittleEndian(digits);
-        int low = BinaryPrimitives.ReadInt32LittleEndian(digits[4..]);
-        int middle = BinaryPrimitives.ReadInt32LittleEndian(digits[8..]);
-        return new decimal(low, middle, high, isNegative: sign != 0, scale).ToString(CultureInfo.InvariantCulture);
-    }
+    public static string ValueLine(ReadOnlySpan<byte> value) => StoredText.TryDecimal(value) ?? Line(value);
 
     private static void AppendHex(StringBuilder line, ReadOnlySpan<byte> bytes)
     {
@@ -107,8 +79,8 @@ internal sealed record EntryJson(string? Key, string? KeyBase64, string? Value, 
 
     public static EntryJson Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool withValue, ulong version, DateTimeOffset? expiresAt)
     {
-        string? keyText = EntryText.TryText(key);
-        string? valueText = withValue ? EntryText.TryText(value) : null;
+        string? keyText = StoredText.TryText(key);
+        string? valueText = withValue ? StoredText.TryText(value) : null;
         return new EntryJson(
             keyText,
             keyText is null ? Convert.ToBase64String(key) : null,

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Grid.Client;
+using Grid.Client.Serialization;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Server.Terminals;
@@ -89,7 +90,7 @@ internal static class GetVerb
             Console.Out.WriteLine(CollectionText.Line(type, item, hex));
     }
 
-    private static string Text(byte[] value) => EntryText.TryDecimal(value) ?? EntryText.TryText(value)
+    private static string Text(byte[] value) => StoredText.TryDecimal(value) ?? StoredText.TryText(value)
         ?? throw new CommandException(ExitCode.Failed, $"the value ({value.Length} bytes) is not valid UTF-8; use --hex or --raw.");
 
     private static async Task WriteRawAsync(byte[] value, CancellationToken cancellation)

@@ -1,0 +1,96 @@
+using Grid.Client;
+using Grid.Client.Commands;
+using Grid.Client.Queries;
+using Grid.Client.Serialization;
+using Grid.Formats.Queries;
+
+namespace Grid.Admin.Data;
+
+/// <summary>Finds the entries that a request asks for: by a query if it has a filter or order, and otherwise by a scan.</summary>
+internal sealed class KeySearch(IKeyspace keyspace, DataRequest request, TimeProvider time, CancellationToken token)
+{
+    /// <summary>The number of entries after which a request for the largest keys returns a partial result.</summary>
+    internal const int MaxMeasuredEntries = 100_000;
+
+    /// <summary>The same, for the bytes of the strings, which a scan transfers.</summary>
+    private const long MaxMeasuredBytes = 256 << 20;
+
+    /// <summary>The time after which a scan returns what it has found, with a cursor.</summary>
+    private static readonly TimeSpan ScanTime = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly ResultRows _rows = new(keyspace, token);
+    private readonly long _startedAt = time.GetTimestamp();
+
+    private bool HasTime => time.GetElapsedTime(_startedAt) < ScanTime;
+
+    /// <exception cref="FormatException">The filter, order or cursor is invalid.</exception>
+    public Task<SearchResult> SearchAsync() =>
+        string.IsNullOrWhiteSpace(request.Filter) && string.IsNullOrEmpty(request.OrderBy) ? ScanAsync() : QueryAsync();
+
+    /// <summary>Returns how the shards would run the query for one page.</summary>
+    public Task<QueryPlan> ExplainAsync() => BuildQuery(limit: request.PageSize + 1).ExplainAsync(token).AsTask();
+
+    public async Task<LargestKeys> FindLargestAsync()
+    {
+        KeyScanner scanner = await KeyScanner.OpenAsync(keyspace, request, token);
+        (List<FoundKey> largest, long entries, long bytes, int size) = ([], 0, 0, request.PageSize);
+        do
+        {
+            List<StoredEntry> step = (await scanner.StepAsync())!;
+            (entries, bytes) = (entries + step.Count, bytes + step.Sum(static entry => (long)entry.Value.Length));
+            FoundKey[] measured = await Task.WhenAll(step.Select(_rows.MeasureAsync));
+            largest = [.. largest.Concat(measured).OrderByDescending(static row => row.Bytes).Take(size)];
+        }
+        while (scanner.Cursor is not null && entries < MaxMeasuredEntries && bytes < MaxMeasuredBytes && HasTime);
+        return new LargestKeys(largest, entries, scanner.Cursor);
+    }
+
+    private async Task<SearchResult> ScanAsync()
+    {
+        KeyScanner scanner = await KeyScanner.OpenAsync(keyspace, request, token);
+        List<FoundKey> found = [];
+
+        // A full page is followed by steps without results, so that the last page has no cursor.
+        while (await scanner.StepAsync(Math.Max(0, request.PageSize - found.Count)) is { } step)
+        {
+            found.AddRange(await Task.WhenAll(step.Select(_rows.DescribeAsync)));
+            if (scanner.Cursor is null || !HasTime)
+                break;
+        }
+
+        return new SearchResult([.. found.OrderBy(static row => row.Name, StringComparer.Ordinal)], scanner.Cursor is null, scanner.Cursor);
+    }
+
+    private async Task<SearchResult> QueryAsync()
+    {
+        using CancellationTokenSource timeout = new(QueryTimeout, time);
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+        QueryPage<QueryRow> page;
+        try
+        {
+            page = await BuildQuery(limit: null).ToPageAsync(request.PageSize, request.Cursor, ended.Token);
+        }
+        catch (OperationCanceledException) when (!token.IsCancellationRequested)
+        {
+            return new SearchResult([], IsComplete: false, Cursor: null);
+        }
+
+        FoundKey[] found = await Task.WhenAll(page.Items.Select(async row =>
+        {
+            GridExpiry expiry = await keyspace.GetExpiryAsync(row.Key, cancellationToken: token);
+            return await _rows.DescribeAsync(new StoredEntry(row.Key, row.Type, row.Body, expiry.ExpiresAt));
+        }));
+        return new SearchResult(found, page.ContinuationToken is null, page.ContinuationToken);
+    }
+
+    private QueryResults<QueryRow> BuildQuery(int? limit)
+    {
+        QueryBuilder query = new(JsonSettings.Options) { KeyPrefix = request.Prefix ?? "", Limit = limit };
+        query.Filter = FilterText.Parse(query, request.Filter ?? "");
+        if (!string.IsNullOrEmpty(request.OrderBy))
+            query.Order.Add(new QueryOrder(query.Add(FilterText.ParseMember(request.OrderBy)), request.Descending));
+        return new QueryResults<QueryRow>(ClusterChannel.Of(keyspace).Calls, default, query, static row => row);
+    }
+}
