@@ -26,7 +26,7 @@ export function run(view, place, work) {
 
 function describe(failure) {
   const text = failure.name === "TimeoutError" ? "the silo did not respond in time" : failure.message;
-  return text[0].toUpperCase() + text.slice(1) + (text.endsWith(".") ? "" : ".");
+  return text.charAt(0).toUpperCase() + text.slice(1) + (text.endsWith(".") ? "" : ".");
 }
 
 /** Loads the page that the last of the cursors starts. The others lead back to the first page. */

@@ -40,8 +40,10 @@ function go(view, at) {
   run(view, "entry", () => open(view, opened, { ...opened.at, ...at }));
 }
 
+const isEdited = (view, item) => view.form?.kind === "edit" && view.form.item === item;
+
 function content(view, item, value) {
-  if (view.form?.kind !== "edit" || view.form.item !== item)
+  if (!isEdited(view, item))
     return [valueBlock(value), value.isTruncated ? h("p", { class: "note" }, `This is only the start of ${bytes(value.bytes)}.`) : null];
   const hasChanged = value.text !== view.form.original.text;
   return [h("div", null, hasChanged ? [h("p", { class: "note warn-text" }, "Saving replaces this newer value:"), valueBlock(value)] : null), editor(view)];
@@ -65,22 +67,24 @@ function elements(view, canWrite) {
   const jump = view.opened.jump ??= { start: at.start };
   const rows = items.map(element => {
     const value = element.member ?? element.value;
+    const isEditing = isEdited(view, element.item);
     return h("tr", { key: element.item },
       layout.name ? h("th", { scope: "row" }, h("pre", { class: type === "stream" || type === "list" ? "id" : null }, element.name)) : null,
-      h("td", { class: "content" }, element.fields ? streamFields(element) : [content(view, element.item, value), formatTag(value)]),
-      h("td", { class: "number" }, canWrite ? [editButton(view, element.item, value), deleteButton(view, element)] : null));
+      h("td", { class: "content", colspan: isEditing ? 2 : null },
+        element.fields ? streamFields(element) : [content(view, element.item, value), isEditing ? null : formatTag(value)]),
+      isEditing || !canWrite ? null : h("td", { class: "number" }, editButton(view, element.item, value), deleteButton(view, element)));
   });
   const onsubmit = event => { event.preventDefault(); go(view, { start: jump.start, cursors: [null] }); };
   return [
-    h("form", { key: "jump", class: "fields compact", onsubmit },
+    h("form", { key: "jump", class: "fields", onsubmit },
       field(`Start at ${type === "stream" ? "ID" : (layout.name ?? layout.value).toLowerCase()}`, jump, "start", { id: "data-start" }),
       h("button", { type: "submit", id: "data-go" }, "Go"),
       layout.orders ? button(layout.orders[Number(at.descending)], () => go(view, { descending: !at.descending, cursors: [null] }),
         { id: "data-reverse", class: "", title: "Reverse the order" }) : null),
     h("div", { key: "elements", class: "elements" }, rows.length
-      ? table("data-elements", [layout.name, layout.value, ""].filter(name => name !== undefined), rows)
+      ? table("data-elements", [layout.name, layout.value, canWrite ? "" : undefined].filter(name => name !== undefined), rows)
       : h("p", { class: "note" }, "There are no elements here.")),
-    h("div", { key: "pager", class: "foot" }, pager("data-elements", at.cursors, cursor, cursors => go(view, { cursors }))),
+    h("div", { key: "pager", class: "status" }, pager("data-elements", at.cursors, cursor, cursors => go(view, { cursors }))),
   ];
 }
 

@@ -12,19 +12,18 @@ const pageColumns = { Key: row => row.name, Type: row => typeNames[row.type], Si
 
 export function results(view) {
   if (!view.found) return null;
-  const { keys, query, cursors, cursor } = view.found;
-  const all = memberColumns(keys, query), members = all.slice(0, maxMemberColumns);
-  const notes = [summary(view.found), orderNote(view), all.length > members.length ? "Open an entry to see all of its members." : ""];
+  const { keys, query, cursors, cursor } = view.found, members = memberColumns(keys, query);
   return [
+    h("div", { key: "status", class: "status" },
+      h("div", { class: "note grow" },
+        h("p", { id: "data-summary" }, `${summary(view.found)} ${orderNote(view)}`),
+        view.found.plan ? h("p", { id: "data-plan" }, plan(view.found.plan)) : null),
+      pager("data", cursors, cursor, next => run(view, "results", () => search(view, query, next)))),
     keys.length === 0 ? null : h("div", { key: "table", class: "scroll" }, h("table", { id: "data-results" },
       h("thead", null, h("tr", null, pageHeading(view, "Key"), pageHeading(view, "Type"),
         members.length ? members.map(member => memberHeading(view, member)) : h("th", { scope: "col" }, "Value"),
         pageHeading(view, "Size", "number"), pageHeading(view, "Expires", "number"))),
       h("tbody", null, sortPage(keys, view.pageOrder).map(row => resultRow(view, row, valueCells(row, members)))))),
-    h("div", { key: "foot", class: "foot" },
-      h("p", { id: "data-summary", class: "note grow" }, notes.filter(Boolean).join(" ")),
-      pager("data", cursors, cursor, next => run(view, "results", () => search(view, query, next)))),
-    view.found.plan ? h("p", { key: "plan", id: "data-plan", class: "note" }, plan(view.found.plan)) : null,
   ];
 }
 
@@ -50,16 +49,17 @@ function plan({ index, indexedShards, scannedShards }) {
     : ["the index ", h("code", null, index), ` is used on ${plural(indexedShards, "shard")}${scannedShards ? `, and ${scans}` : ""}.`]];
 }
 
-/** Returns the members of the rows in the order of their appearance, each with the kinds of its values. */
+/** Returns the first members that at least a third of the rows have, each with the kind of its values. */
 function memberColumns(rows, query) {
-  const columns = new Map();
-  for (const { name, kind } of rows.flatMap(row => row.members ?? [])) {
-    if (!columns.has(name)) columns.set(name, new Set());
-    if (kind !== "null") columns.get(name).add(kind);
-  }
-  // Entries without the member sort first, and their page still needs the heading that reverses the order.
-  if (query.orderBy && !columns.has(query.member)) columns.set(query.member, new Set());
-  return [...columns].map(([name, kinds]) => ({ name, kind: kinds.size > 1 ? "mixed" : [...kinds][0] ?? "null" }));
+  const kinds = new Map();
+  for (const { name, kind } of rows.flatMap(row => row.members ?? [])) kinds.set(name, [...kinds.get(name) ?? [], kind]);
+  const names = [...kinds.keys()].filter(name => 3 * kinds.get(name).length >= rows.length).slice(0, maxMemberColumns);
+  // A page can lack the member that it is sorted by, and still needs the heading that reverses the order.
+  if (query.orderBy && !names.includes(query.member)) names.push(query.member);
+  return names.map(name => {
+    const [kind, another] = new Set(kinds.get(name)?.filter(one => one !== "null"));
+    return { name, kind: another ? "mixed" : kind };
+  });
 }
 
 function heading(title, kind, descending, hint, onclick) {
@@ -93,10 +93,11 @@ function sortPage(rows, order) {
 }
 
 function valueCells(row, members) {
-  if (!row.members?.length || members.length === 0) {
-    return h("td", { colspan: Math.max(1, members.length) }, row.value
-      ? [h("span", { class: "cell wide" }, row.value.text), formatTag(row.value)]
-      : h("span", { class: "faint" }, row.length === undefined ? "" : plural(row.length, "element")));
+  if (!row.members?.some(member => members.some(column => column.name === member.name))) {
+    const fields = row.members?.map(member => `${member.name}: ${member.text}`).join(", ");
+    return h("td", { colspan: Math.max(1, members.length) }, h("span", { class: "cell wide" },
+      row.length === undefined ? row.value?.text : [h("span", { class: "faint" }, `${plural(row.length, "element")} `), fields]),
+      row.value ? formatTag(row.value) : null);
   }
   return members.map(({ name, kind }) => {
     const member = row.members.findLast(one => one.name === name);
@@ -125,12 +126,12 @@ export function largest(view) {
   const share = row => h("td", null, h("span", { class: "meter wide" }, h("span", { "width%": (100 * row.bytes / (keys[0].bytes || 1)).toFixed(1) })));
   const rows = keys.map(row => resultRow(view, row, share(row)));
   return [
-    keys.length ? table("data-largest", ["Key", "Type", "", ["Size", "number"], ["Expires", "number"]], rows) : null,
-    h("div", { key: "foot", class: "foot" },
+    h("div", { key: "status", class: "status" },
       h("p", { id: "data-summary", class: cursor ? "note grow warn-text" : "note grow" },
         cursor ? `This result is partial: only ${entries(measured)} have been measured so far.`
           : measured ? `The largest of all ${entries(measured)}. The size of a collection is its memory.` : "No entry matches."),
       cursor ? button("Measure more", () => run(view, "results", () => measure(view, earlier)), { id: "data-more" }) : null),
+    keys.length ? table("data-largest", ["Key", "Type", "", ["Size", "number"], ["Expires", "number"]], rows) : null,
   ];
 }
 
@@ -141,8 +142,8 @@ export function indexes(view) {
     h("td", null, h("span", { class: index.isReady ? "badge good" : "badge warn" }, index.isReady ? "ready" : "building")),
     h("td", { class: "number" }, count(index.items)), h("td", { class: "number" }, bytes(index.bytes))));
   return [
-    rows.length ? table("data-indexes", ["Index", "State", ["Items", "number"], ["Memory", "number"]], rows) : null,
-    h("p", { key: "foot", class: "note foot" },
+    h("p", { key: "status", class: "note status" },
       `${rows.length ? "" : "The keyspace has no indexes. "}Create an index with CreateIndexAsync() or 'grid index create'.`),
+    rows.length ? table("data-indexes", ["Index", "State", ["Items", "number"], ["Memory", "number"]], rows) : null,
   ];
 }
