@@ -35,15 +35,15 @@ public sealed record KeyspaceSettings
     private static readonly TimeSpan IdleTimeLeast = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The maximum number of entries in the cluster, excluding replicas, or null for no limit. The minimum is 1. The limit is divided among
-    /// the shards, so it is approximate below a few hundred entries per shard.
+    /// The maximum number of entries in the cluster, excluding replicas, or null for no limit. The minimum is 1.
+    /// Concurrent writes on different silos can exceed it slightly.
     /// </summary>
     [Id(0)]
     public long? EntriesMax { get; init; }
 
     /// <summary>
     /// The maximum memory for entries in the cluster, in bytes, excluding indexes and replicas, or null for no limit. The minimum is 1 MiB.
-    /// The limit is divided among the shards, and a shard rejects an entry that is larger than its share.
+    /// A single entry can take all of it.
     /// </summary>
     [Id(1)]
     public long? BytesMax { get; init; }

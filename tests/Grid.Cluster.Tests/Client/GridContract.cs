@@ -134,6 +134,44 @@ public abstract class GridContract(IGrid grid)
     }
 
     [Fact]
+    public async Task A_collection_in_use_displaces_the_cold_entries_of_all_shards()
+    {
+        const int Fields = 70;
+        string value = new('v', 10_000);
+        await grid.ConfigureKeyspaceAsync("lopsided", new() { BytesMax = 1 << 20, Eviction = KeyspaceEviction.LeastRecentlyUsed }, Token);
+        IKeyspace<string, string> cold = Strings("lopsided");
+        for (int i = 0; i < 100; i++)
+            await cold.SetAsync($"{i}", value, cancellationToken: Token);
+        GridHash<int, string> hot = grid.GetKeyspace("lopsided").GetHash<int, string>("hot");
+        for (int i = 0; i < Fields; i++)
+            await hot.SetAsync(i, value, cancellationToken: Token);
+
+        await Until.AnswersAsync("the excess is evicted", async () => (await cold.GetStatisticsAsync(cancellationToken: Token)).Entries < 105 - Fields);
+        Assert.Equal(Fields, await hot.CountAsync(cancellationToken: Token));
+    }
+
+    [Fact]
+    public async Task A_stream_can_fill_its_keyspace_and_then_be_consumed()
+    {
+        await grid.ConfigureKeyspaceAsync("backlog", new() { BytesMax = 1 << 20 }, Token);
+        GridStream<string> stream = grid.GetKeyspace("backlog").GetStream<string>("jobs");
+        int appended = 0;
+        await Assert.ThrowsAsync<GridOverloadedException>(async () =>
+        {
+            for (; appended < 1000; appended++)
+                await stream.AppendAsync(new string('v', appended < 100 ? 10_000 : 100), cancellationToken: Token);
+        });
+        Assert.InRange(appended, 100, 1000);
+
+        GridConsumerGroup<string> group = stream.GetGroup("workers");
+        Assert.True(await group.CreateAsync(cancellationToken: Token));
+        GridStreamEntry<string>[] jobs = await group.ReadAsync("first", appended, cancellationToken: Token);
+        Assert.Equal(appended, await group.AcknowledgeManyAsync([.. jobs.Select(static job => job.Id)], cancellationToken: Token));
+        await stream.TrimAsync(0, cancellationToken: Token);
+        await stream.AppendAsync("next", cancellationToken: Token);
+    }
+
+    [Fact]
     public async Task Invalid_names_keys_and_values_are_rejected()
     {
         Assert.Throws<ArgumentException>(() => Strings("no spaces"));

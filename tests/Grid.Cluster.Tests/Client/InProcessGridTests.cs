@@ -42,6 +42,33 @@ public sealed class InProcessGridTests : IDisposable
     public void Dispose() => _services.Dispose();
 
     [Fact]
+    public async Task A_small_limit_evicts_in_the_order_of_use_while_the_clock_stands_still()
+    {
+        await Grid.ConfigureKeyspaceAsync("keys", new() { EntriesMax = 3, Eviction = KeyspaceEviction.LeastRecentlyUsed }, Token);
+        await Keys.SetAsync("used", "v", cancellationToken: Token);
+        for (int i = 0; i < 50; i++)
+        {
+            await Keys.SetAsync($"{i}", "v", cancellationToken: Token);
+            Assert.True((await Keys.GetAsync("used", cancellationToken: Token)).Found);
+        }
+
+        Assert.Equal(3, (await Keys.GetStatisticsAsync(cancellationToken: Token)).Entries);
+        Assert.True(await Keys.ExistsAsync("48", cancellationToken: Token));
+    }
+
+    [Fact]
+    public async Task Entries_that_expire_in_any_shard_make_room_at_once()
+    {
+        await Grid.ConfigureKeyspaceAsync("keys", new() { EntriesMax = 1, TimeToLive = Hour }, Token);
+        for (int i = 0; i < 10; i++)
+        {
+            await Keys.SetAsync($"{i}", "v", cancellationToken: Token);
+            await Assert.ThrowsAsync<GridOverloadedException>(() => Keys.SetAsync("more", "v", cancellationToken: Token).AsTask());
+            _time.Advance(Hour);
+        }
+    }
+
+    [Fact]
     public async Task Entries_expire_at_the_exact_time_of_the_applications_clock()
     {
         await Keys.SetManyAsync([.. Enumerable.Range(0, 1000).Select(static n => KeyValuePair.Create($"{n}", "v"))], Hour, cancellationToken: Token);

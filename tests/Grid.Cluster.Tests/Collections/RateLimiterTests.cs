@@ -89,7 +89,7 @@ public sealed class RateLimiterTests : InProcessTest
     [Fact]
     public async Task A_full_keyspace_fails_the_acquisition_unless_the_options_allow_it()
     {
-        await Grid.ConfigureKeyspaceAsync("keys", new KeyspaceSettings { EntriesMax = 4 });
+        await Grid.ConfigureKeyspaceAsync("keys", new KeyspaceSettings { EntriesMax = 1 });
         await Keys.SetAsync("{limit}"u8, "v"u8);
         GridRateLimiterOptions options = GridRateLimiterOptions.FixedWindow(1, Hour);
         await Assert.ThrowsAsync<GridOverloadedException>(() => DelayOfAsync(options, 1));

@@ -12,28 +12,29 @@ namespace Grid.Cluster.Tests.Replication;
 public sealed class KeptSettingsTests(LivingSilos living)
 {
     private const string Keyspace = "kept-settings";
-    private const int EntriesOfShard = 10;
+    private const int MaxEntries = 40;
 
     [Fact]
     public async Task They_hold_on_all_silos_and_nobody_overwrites_them_without_noticing()
     {
         GridCluster cluster = await living.WholeAsync();
         IGrid application = GridOf(cluster.Silos[0]), other = GridOf(cluster.Silos[1]);
-        KeyspaceSettings small = new() { EntriesMax = LivingSilos.Shards * EntriesOfShard, Eviction = KeyspaceEviction.LeastRecentlyUsed, TimeToLive = TimeSpan.FromHours(1) };
+        KeyspaceSettings small = new() { EntriesMax = MaxEntries, Eviction = KeyspaceEviction.LeastRecentlyUsed, TimeToLive = TimeSpan.FromHours(1) };
         KeyspaceSettings made = await application.ConfigureKeyspaceAsync(Keyspace, small, Token);
 
         // A silo that misses the notification polls for the settings a few seconds later.
-        await Until.TrueAsync("all silos go by them", () => cluster.Silos.All(silo => LimitsOf(silo).TryGetValue(Keyspace, out KeyspaceBounds? bounds) && bounds.EntriesMax == EntriesOfShard));
+        await Until.TrueAsync("all silos go by them", () => cluster.Silos.All(silo => LimitsOf(silo).TryGetValue(Keyspace, out KeyspaceBounds? bounds) && bounds.EntriesMax == MaxEntries));
         Assert.Equal(made, await other.ConfigureKeyspaceAsync(Keyspace, small, Token));
         Assert.Equal(made, await other.GetKeyspaceSettingsAsync(Keyspace, Token));
 
         IKeyspace<int, int> entries = application.GetKeyspace<int, int>(Keyspace);
-        for (int i = 0; i < 20 * LivingSilos.Shards * EntriesOfShard; i++)
+        for (int i = 0; i < 5 * MaxEntries; i++)
             await entries.SetAsync(i, i, cancellationToken: Token);
-        Assert.Equal(small.EntriesMax, (await entries.GetStatisticsAsync(cancellationToken: Token)).Entries);
+        await Until.AnswersAsync("the excess is evicted", async () => (await entries.GetStatisticsAsync(cancellationToken: Token)).Entries <= MaxEntries);
         ClusterStatus status = await cluster.StatusAsync();
         LimitedKeyspace shown = Assert.Single(status.Limited!, static one => one.Name == Keyspace);
-        Assert.Equal((small.EntriesMax, small.EntriesMax, small.TimeToLive, made.Version), (shown.Entries, shown.EntriesMax, shown.TimeToLive, shown.SettingsVersion));
+        Assert.InRange(shown.Entries, MaxEntries - 5, MaxEntries);
+        Assert.Equal((small.EntriesMax, small.TimeToLive, made.Version), (shown.EntriesMax, shown.TimeToLive, shown.SettingsVersion));
 
         KeyspaceSettings changed = await other.ConfigureKeyspaceAsync(Keyspace, made with { EntriesMax = null }, Token);
         await Assert.ThrowsAsync<GridConflictException>(() => application.ConfigureKeyspaceAsync(Keyspace, made with { BytesMax = 1 << 20 }, Token).AsTask());

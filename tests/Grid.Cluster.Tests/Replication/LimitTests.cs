@@ -11,7 +11,7 @@ namespace Grid.Cluster.Tests.Replication;
 public sealed class LimitTests
 {
     private const int Shards = 2;
-    private const int EntriesOfShard = 100;
+    private const int MaxEntries = 200;
     private const string Cache = "cache";
     private const string Data = "data";
 
@@ -24,8 +24,8 @@ public sealed class LimitTests
 
             // Each write needs one replica, so a dropped replica would cause all writes to be rejected.
             options.ReplicaTimeoutMs = 20_000;
-            options.Keyspaces[Cache] = new() { EntriesMax = Shards * EntriesOfShard, Eviction = EvictionPolicy.LeastRecentlyUsed };
-            options.Keyspaces[Data] = new() { EntriesMax = Shards * EntriesOfShard };
+            options.Keyspaces[Cache] = new() { EntriesMax = MaxEntries, Eviction = EvictionPolicy.LeastRecentlyUsed };
+            options.Keyspaces[Data] = new() { EntriesMax = MaxEntries };
         }, probeMs: GridCluster.QuickProbeMs);
         await cluster.UntilWholeAsync(copies: 2);
         await FillAsync(GridOf(cluster.Silos[0]).GetKeyspace(Cache), from: 0, "first"u8.ToArray());
@@ -79,11 +79,14 @@ public sealed class LimitTests
         }
     }
 
-    /// <summary>Checks that each shard's share of the limit is full and that all its copies are equal.</summary>
+    /// <summary>Checks that the cache is as full as its limit allows, and that all copies are equal.</summary>
     private static async Task CheckAsync(GridCluster cluster)
     {
+        await Until.TrueAsync("the excess is evicted", () => CountEntries() <= MaxEntries);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
-        for (int shard = 0; shard < Shards; shard++)
-            Assert.All(cluster.CopiesOf(shard), static copy => Assert.Equal(EntriesOfShard, copy.Use(static there => there.Store.Find(Cache)!.Entries)));
+        Assert.InRange(CountEntries(), MaxEntries - 10, MaxEntries);
+
+        long CountEntries() =>
+            Enumerable.Range(0, Shards).Sum(shard => cluster.CopiesOf(shard).Max(static copy => copy.Use(static there => there.Store.Find(Cache)!.Entries)));
     }
 }
