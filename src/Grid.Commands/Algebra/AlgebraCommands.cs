@@ -84,7 +84,7 @@ internal static class AlgebraCommands
     private static void ReadSortedSets(CommandContext context, CommandArguments arguments, SetOperator kind)
     {
         (MemberList result, bool withScores) = CombineSortedSets(context, arguments, kind, isStore: false);
-        result.Sort(SortedSetOrder.Score);
+        result.SortByScore();
         ScoredMember.BeginArray(context.Reply, result.Count, withScores);
         for (int i = 0; i < result.Count; i++)
             result[i].WriteElement(context.Reply, withScores);

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
@@ -12,7 +13,10 @@ internal sealed class MemberList(CommandContext context)
     private const int OverheadBytes = 16;
 
     private readonly PooledBuffer _bytes = context.Transaction.Scratch.Buffer();
-    private readonly List<(int Start, int Length, double Score)> _members = [];
+    private readonly List<Member> _members = [];
+
+    /// <summary>Whether the members were added in ascending order, so that their positions in <see cref="_bytes"/> order them.</summary>
+    private bool _wereAddedInOrder = true;
 
     public int Count => _members.Count;
 
@@ -23,14 +27,18 @@ internal sealed class MemberList(CommandContext context)
     {
         if (_bytes.Length + scored.Member.Length + ((long)Count * OverheadBytes) > Transaction.MaxCreatedBytes)
             throw CommandException.ResultTooLarge();
-        _members.Add((_bytes.Length, scored.Member.Length, scored.Score));
+        _wereAddedInOrder &= Count == 0 || MemberOf(_members[^1]).SequenceCompareTo(scored.Member) < 0;
+        _members.Add(new Member(_bytes.Length, scored.Member.Length, scored.Score));
         _bytes.Write(scored.Member);
     }
 
-    public void Sort(SortedSetOrder order) => _members.Sort((left, right) =>
-        order == SortedSetOrder.Score && left.Score != right.Score
-            ? left.Score.CompareTo(right.Score)
-            : MemberOf(left).SequenceCompareTo(MemberOf(right)));
+    public void SortByScore()
+    {
+        if (_wereAddedInOrder)
+            CollectionsMarshal.AsSpan(_members).Sort();
+        else
+            _members.Sort((left, right) => left.Score != right.Score ? left.Score.CompareTo(right.Score) : CompareMembers(left, right));
+    }
 
     /// <summary>Replaces an entry of any type with a set. The members must have been added in ascending order.</summary>
     public void StoreAsSet(Entry destination)
@@ -47,13 +55,24 @@ internal sealed class MemberList(CommandContext context)
         if (Count == 0)
             return;
         SortedSet set = new(destination.FindOrCreate(EntryType.SortedSet), context);
-        foreach (SortedSetOrder order in (ReadOnlySpan<SortedSetOrder>)[SortedSetOrder.Member, SortedSetOrder.Score])
-        {
-            Sort(order);
-            for (int i = 0; i < Count; i++)
-                set.Append(order, this[i]);
-        }
+        if (!_wereAddedInOrder)
+            _members.Sort(CompareMembers);
+        for (int i = 0; i < Count; i++)
+            set.Append(SortedSetOrder.Member, this[i]);
+        SortByScore();
+        for (int i = 0; i < Count; i++)
+            set.Append(SortedSetOrder.Score, this[i]);
     }
 
-    private ReadOnlySpan<byte> MemberOf((int Start, int Length, double Score) member) => _bytes.Span.Slice(member.Start, member.Length);
+    private int CompareMembers(Member left, Member right) => MemberOf(left).SequenceCompareTo(MemberOf(right));
+
+    private ReadOnlySpan<byte> MemberOf(Member member) => _bytes.Span.Slice(member.Start, member.Length);
+
+    /// <summary>A member's place in <see cref="_bytes"/>. Members compare by score, and then in the order in which they were added.</summary>
+    private readonly record struct Member(int Start, int Length, double Score) : IComparable<Member>
+    {
+        public int CompareTo(Member other) => Score != other.Score ? Score.CompareTo(other.Score)
+            : Start != other.Start ? Start - other.Start
+            : Length - other.Length;
+    }
 }
