@@ -74,9 +74,6 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Commits and releases the physical memory of slabs.</summary>
     internal HugePages SystemPages { get; init; } = HugePages.OfSystem;
 
-    /// <summary>Limits the pool's part of the managed heap, or is null if the pool may fill it.</summary>
-    internal HeapGuard? Heap { get; init; }
-
     /// <summary>The total size of all slabs, including unused and recently freed ones, in bytes.</summary>
     public long SlabBytesHeld
     {
@@ -322,46 +319,6 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
         byte[] data = _freed[^1].Data;
         _freed.RemoveAt(_freed.Count - 1);
         return data;
-    }
-
-    private byte[] MakeSlab() => Allocate(SlabArrayBytes, pinned: true);
-
-    /// <summary>Allocates a managed array. On failure, it marks memory as exhausted so that later writes are rejected.</summary>
-    internal byte[] Allocate(int length, bool pinned = false)
-    {
-        try
-        {
-            Heap?.Demand(length);
-            return GC.AllocateUninitializedArray<byte>(length, pinned);
-        }
-        catch (OutOfMemoryException)
-        {
-            Memory.NoteExhausted();
-            throw;
-        }
-    }
-
-    /// <summary>
-    /// Tries to allocate a slab after memory was exhausted. This can trigger an expensive collection, so call it only about every 30
-    /// seconds, from a background thread.
-    /// </summary>
-    /// <returns>Whether memory is available again.</returns>
-    public bool TryRecover()
-    {
-        byte[] slab;
-        try
-        {
-            slab = MakeSlab();
-        }
-        catch (OutOfMemoryException)
-        {
-            return false;
-        }
-
-        lock (_gate)
-            _freed.Add((slab, time.GetTimestamp()));
-        Memory.NoteRoom();
-        return true;
     }
 
     // Other threads can keep using the old table. An entry never changes while its pages are rented, and pages of a new slab are rented
