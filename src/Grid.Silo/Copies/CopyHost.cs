@@ -131,6 +131,22 @@ internal sealed class HostedCopy(ShardCopy copy)
     /// <summary>Runs <paramref name="use"/> under the lock of the current copy and of any copy that it installs.</summary>
     public T Use<T>(Func<ShardCopy, T> use) => Use(use, static (copy, use) => use(copy));
 
+    /// <summary>Like <see cref="Use{T}"/>, but returns null if the lock stays taken for <paramref name="timeout"/>.</summary>
+    public bool? TryUse(Func<ShardCopy, bool> use, TimeSpan timeout)
+    {
+        Lock gate = Copy.Gate;
+        if (!gate.TryEnter(timeout))
+            return null;
+        try
+        {
+            return Use(use);
+        }
+        finally
+        {
+            gate.Exit();
+        }
+    }
+
     /// <summary>Like the other overload, with an argument instead of a closure.</summary>
     public T Use<TArgument, T>(TArgument argument, Func<ShardCopy, TArgument, T> use)
     {

@@ -20,6 +20,9 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     /// <summary>Limits a round, so that continuously written copies cannot delay the flush for the others.</summary>
     private const int PartsMax = 16;
 
+    /// <summary>A copy whose lock is held for longer, such as by a script, is left to the next round, so that the others can be flushed.</summary>
+    private static readonly TimeSpan MaxLockWait = TimeSpan.FromMilliseconds(20);
+
     private static readonly TimeSpan TroublePause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FileCheckPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(30);
@@ -195,7 +198,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         return true;
     }
 
-    /// <returns>False if the copies had more data than one round writes.</returns>
+    /// <returns>False if the copies had more data than one round writes, or one was skipped.</returns>
     private bool Write(bool all)
     {
         if (Stopwatch.GetElapsedTime(_checkedFilesAt) >= FileCheckPeriod)
@@ -225,7 +228,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         }
 
         int missing;
-        bool more;
+        bool more, hasSkipped = false;
         int part = 0;
         do
         {
@@ -234,7 +237,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             {
                 if (_journal!.IsFull)
                     _journal.Write(flush: false);
-                missing += hosted.Use(copy => Take(hosted, copy)) ? 0 : 1;
+                missing += UseOrSkip(hosted, copy => Take(hosted, copy)) == false ? 1 : 0;
             }
 
             more = _journal!.HasMore;
@@ -244,13 +247,23 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
 
         foreach (HostedCopy hosted in _copies)
         {
-            if (hosted.Use(copy => !hosted.IsFreed && Confirm(copy)) && !_told.Contains(hosted))
+            if (UseOrSkip(hosted, copy => !hosted.IsFreed && Confirm(copy)) == true && !_told.Contains(hosted))
                 _told.Add(hosted);
         }
 
-        if (all)
+        if (all && !hasSkipped)
             disk.CopiesMissing = missing;
-        return !more;
+        return !more && !hasSkipped;
+
+        bool? UseOrSkip(HostedCopy hosted, Func<ShardCopy, bool> use)
+        {
+            if (hosted.TryUse(use, MaxLockWait) is { } result)
+                return result;
+            hasSkipped = true;
+            if (_told.Remove(hosted))
+                Persist(hosted);
+            return null;
+        }
     }
 
     /// <returns>False if the copy needs a checkpoint before the journal can continue.</returns>

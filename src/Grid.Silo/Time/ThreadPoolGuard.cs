@@ -14,6 +14,8 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
     /// <summary>The silos of a process share its pool, so only one of them guards it at a time.</summary>
     private static readonly SemaphoreSlim Turn = new(1);
 
+    private static volatile bool _hasLongWork;
+
     private readonly Lock _gate = new();
     private readonly ThreadBoost _boost = new();
     private volatile bool _isProbeQueued;
@@ -25,6 +27,12 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
+
+    /// <summary>
+    /// Reports, until the next tick, that a pool thread computes for long while others may wait for its lock. A stalled pool then needs more
+    /// threads even though the process is using its CPUs.
+    /// </summary>
+    public static void NoteLongWork() => _hasLongWork = true;
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
@@ -55,7 +63,9 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
                 return;
             int before = _boost.Threads;
             bool isStalled = _isProbeQueued;
-            _boost.OnTick(isStalled, isStalled ? TakeCpuTime() / Period / Environment.ProcessorCount : 0, ThreadPool.ThreadCount);
+            double cpuShare = isStalled ? TakeCpuTime() / Period / Environment.ProcessorCount : 0;
+            _boost.OnTick(isStalled, _hasLongWork ? 0 : cpuShare, ThreadPool.ThreadCount);
+            _hasLongWork = false;
             if (_boost.Threads != before)
                 SetMinimum(_boost.Threads);
 

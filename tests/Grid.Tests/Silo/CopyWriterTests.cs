@@ -132,6 +132,29 @@ public sealed class CopyWriterTests : IDisposable
         void AwaitDisk(long offset) => Assert.True(SpinWait.SpinUntil(() => all.All(hosted => hosted.Copy.Persisted == offset), TimeSpan.FromMinutes(2)));
     }
 
+    [Fact]
+    public void A_copy_that_stays_locked_delays_only_itself()
+    {
+        (HostedCopy busy, HostedCopy other) = (_host.GetOrCreate(Shard), _host.GetOrCreate(Shard + 1));
+        other.Use(Fill);
+        using CopyJournal journal = Open();
+        using ManualResetEventSlim told = new();
+        busy.Persisted = () =>
+        {
+            if (busy.Copy.Persisted == 1)
+                told.Set();
+        };
+        lock (busy.Use(Fill).Gate)
+        {
+            _writer.Start(journal);
+            _writer.Persist(busy);
+            Assert.True(SpinWait.SpinUntil(() => other.Copy.Persisted == 1, TimeSpan.FromMinutes(1)));
+        }
+
+        Assert.True(told.Wait(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
+        _writer.End();
+    }
+
     private CopyJournal Open() => CopyJournal.Open(_folder, new JournalOptions { Cluster = "cluster" });
 
     /// <summary>Returns a complete copy with one mutation.</summary>
