@@ -10,9 +10,6 @@ namespace Grid.Commands;
 /// <remarks>Reusable and not thread-safe.</remarks>
 internal sealed class CommandContext(Transaction transaction)
 {
-    /// <summary>The maximum number of commands that one call can run.</summary>
-    public const int MaxCommands = 1_000_000;
-
     private const int MaxDepth = 4;
     private const int MaxRetainedArguments = 1024;
     private const int MaxKeyspaceNameBytes = 256;
@@ -41,6 +38,9 @@ internal sealed class CommandContext(Transaction transaction)
     /// <summary>How far the changes of the last call may exceed a memory limit.</summary>
     public LimitExemption Exemption => _exemption ?? LimitExemption.None;
 
+    /// <summary>Whether the last call ended only to free its thread. Its reply means nothing, and it must run again.</summary>
+    public bool HasYielded { get; private set; }
+
     /// <inheritdoc cref="Transaction.NowMs"/>
     public long NowMs => transaction.NowMs;
 
@@ -53,6 +53,7 @@ internal sealed class CommandContext(Transaction transaction)
     {
         (_call, Keyspace, _commands, AwaitedFormatLevel) = (call, call.Keyspace, 0, 0);
         _exemption = null;
+        (transaction.Limits, HasYielded) = (call.Host.Limits(), false);
         _random += (ulong)seed;
         try
         {
@@ -79,8 +80,10 @@ internal sealed class CommandContext(Transaction transaction)
     /// <exception cref="CommandException">The command failed. Its reply and its writes may be incomplete, so the call must fail too.</exception>
     public void Call(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
     {
-        if (_depth == MaxDepth || ++_commands > MaxCommands)
-            throw CommandException.Limit($"a call can run at most {MaxCommands} commands, nested at most {MaxDepth} deep");
+        if (_depth == MaxDepth)
+            throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
+        if (++_commands > transaction.Limits.MaxCommands)
+            throw CommandException.Limit($"a call can run at most {transaction.Limits.MaxCommands} commands; split it, or raise Grid:MaxCallCommands");
         (string outerKeyspace, RespWriter outerReply) = (Keyspace, Reply);
         List<(int, int)> ranges = _arguments[_depth] ??= [];
         _depth++;
@@ -124,6 +127,16 @@ internal sealed class CommandContext(Transaction transaction)
             reply.Error(error.Message);
             return false;
         }
+    }
+
+    /// <summary>Ends the call if <see cref="CommandHost.MustYield"/> says so. A handler that can run for long calls this regularly.</summary>
+    /// <exception cref="CommandException">The call must run again.</exception>
+    public void YieldIfNeeded()
+    {
+        if (!_call.Host.MustYield())
+            return;
+        HasYielded = true;
+        throw new CommandException("TRYAGAIN The call must run on another thread") { IsFatal = true };
     }
 
     /// <summary>Returns the entry for a key of the current keyspace.</summary>

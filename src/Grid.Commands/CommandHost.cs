@@ -1,3 +1,4 @@
+using Grid.Commands.Transactions;
 using Grid.Formats.Operations;
 
 namespace Grid.Commands;
@@ -10,6 +11,15 @@ internal sealed record CommandHost
 
     /// <summary>Returns the commands. The standard table is not built until a command runs.</summary>
     public Func<CommandTable> Commands { get; init; } = static () => CommandTable.Standard;
+
+    /// <summary>Returns the limits for the next call.</summary>
+    public Func<CallLimits> Limits { get; init; } = static () => CallLimits.Default;
+
+    /// <summary>
+    /// Returns whether the running call has occupied its thread for too long. The call then ends without an effect, and the host must run it
+    /// again on a thread that can wait.
+    /// </summary>
+    public Func<bool> MustYield { get; init; } = static () => false;
 
     /// <summary>Returns the permissions of a principal other than 0 on a keyspace.</summary>
     public Func<ulong, string, KeyAccess> Permissions { get; init; } = static (_, _) => KeyAccess.All;

@@ -60,7 +60,8 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         _procedures = new ProcedureCommands(settings, "in-process", logger);
         ProcedureCatalog.Load(services ?? NoServices, settings.Current.ProcedureAssemblies, _serializer).ForEach(_procedures.Add);
         Lazy<CommandTable> commands = new(() => CommandTable.Standard.With(_procedures.Commands));
-        InProcessTransport transport = new(settings, time, new CommandHost { Commands = () => commands.Value });
+        CommandHost host = new() { Commands = () => commands.Value, Limits = () => settings.Current.ToCallLimits() };
+        InProcessTransport transport = new(settings, time, host);
         InProcessKeyspaceSettings keyspaces = new(settings, transport);
         keyspaces.ApplyConfiguredRouting();
         OperationDispatcher dispatcher = new(options, transport, transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random())

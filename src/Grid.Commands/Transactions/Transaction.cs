@@ -12,8 +12,6 @@ namespace Grid.Commands.Transactions;
 /// <remarks>Reusable and not thread-safe. The store must not change while commands run.</remarks>
 internal sealed class Transaction(ShardStore store, IShardRules rules)
 {
-    public const int MaxKeys = 100_000;
-
     /// <summary>The limit on a call's mutation: its changes, except for staged collections, and its reply if it has changes.</summary>
     public const int MaxWrittenBytes = 63 << 20;
 
@@ -22,9 +20,6 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
 
     /// <summary>How long an entry of the staging keyspace outlives its last write.</summary>
     public const int StagedLifetimeMs = 5 * 60_000;
-
-    /// <summary>The limit on the work that one call can report to <see cref="Spend"/>.</summary>
-    public const long MaxSteps = 50_000_000;
 
     private const int MaxReplayedBytes = 1 << 30;
 
@@ -36,6 +31,7 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     private readonly List<(Entry Source, Entry Destination, long Expiry)> _moves = [];
     private Dictionary<ulong, Entry>? _index;
     private long _createdBytes;
+    private long _steps;
     private long _clockMs;
     private long _wallAheadMs;
 
@@ -65,7 +61,9 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     public bool NeedsStaging => WrittenBytes > MaxWrittenBytes && !IsReplay;
 
     /// <summary>The work that the call may still do.</summary>
-    public long RemainingSteps { get; private set; }
+    public long RemainingSteps => (IsReplay ? long.MaxValue : Limits.MaxSteps) - _steps;
+
+    public CallLimits Limits { get; set; } = CallLimits.Default;
 
     public Scratch Scratch { get; } = new();
 
@@ -88,7 +86,7 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     /// <param name="isReadOnly">Whether writes are errors.</param>
     public void Begin(long clockMs, long wallAheadMs, bool isReadOnly)
     {
-        (_clockMs, _wallAheadMs, IsReadOnly, RemainingSteps) = (clockMs, wallAheadMs, isReadOnly, IsReplay ? long.MaxValue : MaxSteps);
+        (_clockMs, _wallAheadMs, IsReadOnly, _steps) = (clockMs, wallAheadMs, isReadOnly, 0);
         store.Nodes.BeginDraft();
     }
 
@@ -107,8 +105,8 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
             throw new CommandException($"ERR a key must have 1 to {store.Options.KeyBytesMax} bytes");
         if (keyspace != StagingKeyspace.Name && !rules.Owns(keyspace, key))
             throw CommandException.CrossShard();
-        if (Entries.Count == MaxKeys)
-            throw CommandException.Limit($"a call can use at most {MaxKeys} keys");
+        if (Entries.Count >= Limits.MaxKeys)
+            throw CommandException.Limit($"a call can use at most {Limits.MaxKeys} keys; split it, or raise Grid:MaxCallKeys");
         Entry entry = _pool.TryPop(out Entry? pooled) ? pooled : new Entry(this);
         entry.Open(keyspace, key, hash, IsReplay ? 0 : _clockMs);
         Add(entry);
@@ -147,12 +145,12 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     }
 
     /// <summary>Counts work that the limits on the reply and the changes do not bound. A step costs about as much as reading one item.</summary>
-    /// <exception cref="CommandException">The call has exceeded <see cref="MaxSteps"/>.</exception>
+    /// <exception cref="CommandException">The call has exceeded <see cref="CallLimits.MaxSteps"/>.</exception>
     public void Spend(long steps)
     {
         if (steps > RemainingSteps)
-            throw CommandException.Limit($"a call can take at most {MaxSteps} steps; use smaller inputs, ranges or patterns");
-        RemainingSteps -= steps;
+            throw CommandException.Limit($"a call can take at most {Limits.MaxSteps} steps; use smaller inputs, or raise Grid:MaxCallSteps");
+        _steps += steps;
     }
 
     /// <summary>Estimates the bytes and entries that the changes add to a keyspace.</summary>

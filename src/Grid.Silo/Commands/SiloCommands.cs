@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
+using Grid.Commands.Transactions;
 using Grid.Silo.Metadata;
 using Grid.Silo.Security;
 
@@ -17,13 +18,19 @@ internal sealed class SiloCommands
     private readonly AuditLog _audit;
 
     public SiloCommands(
-        IEnumerable<ICommandProvider> providers, Callers callers, AuditLog audit, SiloFormat format, ClusterFormat? cluster = null)
+        IEnumerable<ICommandProvider> providers,
+        Callers callers,
+        AuditLog audit,
+        SiloFormat format,
+        ClusterFormat? cluster = null,
+        GridSettings? settings = null)
     {
         (_callers, _audit) = (callers, audit);
         _table = new(() => CommandTable.Standard.With(providers.SelectMany(static provider => provider.Commands)));
         Host = new CommandHost
         {
             Commands = () => Table,
+            Limits = () => settings?.Current.ToCallLimits() ?? CallLimits.Default,
             Permissions = PermissionsOf,
             OnDenied = AuditDenial,
             FormatLevel = () => format.Level,

@@ -69,7 +69,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<MembershipVersion> GreetAsync() => new(membership.Current.Version);
 
-    public ValueTask<CopyPoll> PollAsync(int shard) => new(CopyReports.Poll(host, shard));
+    public ValueTask<CopyPoll> PollAsync(int shard) => OffTurn(() => CopyReports.Poll(host, shard));
 
     public ValueTask<string> FindUserAsync(string client) => new(callers.Find(client)?.User ?? numbers.FindOwner(client) ?? "");
 
@@ -110,7 +110,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(LeaseRenewals.Grant(host, requests, time));
 
-    public ValueTask<SiloCopies> GetCopiesAsync()
+    public ValueTask<SiloCopies> GetCopiesAsync() => OffTurn(() =>
     {
         List<CopyStatus> copies = [];
         List<PrimaryView> primaries = [];
@@ -121,7 +121,7 @@ internal sealed class GridSiloService(
                 primaries.Add(hosted.Use(_ => ViewOf(hosted.Shard, primary, hosted.IsPinned)));
         }
 
-        return new(new SiloCopies
+        return new SiloCopies
         {
             Copies = copies,
             Primaries = primaries,
@@ -132,10 +132,10 @@ internal sealed class GridSiloService(
             MemoryBytes = pages.Memory.UsedBytes,
             MemoryBytesMax = pages.Memory.LimitBytes,
             Limited = LimitCensus.Of(host, operations, settings.Current),
-        });
-    }
+        };
+    });
 
-    public ValueTask<SiloExamination> ExamineAsync() => new(examiner.Examine());
+    public ValueTask<SiloExamination> ExamineAsync() => OffTurn(examiner.Examine);
 
     public ValueTask<SiloFacts> GetFactsAsync() => new(book.Own);
 
@@ -143,7 +143,8 @@ internal sealed class GridSiloService(
 
     public ValueTask<SiloSamples> GetSamplesAsync(DateTimeOffset? after) => new(sampler.Get(after));
 
-    public ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name) => new(KeyspaceCensus.Of(host, operations, name));
+    public ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name) =>
+        OffTurn<IReadOnlyList<KeyspaceReport>>(() => KeyspaceCensus.Of(host, operations, name));
 
     public ValueTask NoteFactsAsync(SiloFacts facts)
     {
@@ -152,7 +153,7 @@ internal sealed class GridSiloService(
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask<SiloPlaces> GetPlacesAsync() => new(CopyReports.Places(host));
+    public ValueTask<SiloPlaces> GetPlacesAsync() => OffTurn(() => CopyReports.Places(host));
 
     public async ValueTask<SiloStores> GetStoresAsync() => await mover.LookAsync();
 
@@ -175,7 +176,9 @@ internal sealed class GridSiloService(
         return new(free ? CopyReports.Poll(host, shard) : default);
     }
 
-    public async ValueTask<CopyDigest?> DigestAsync(int shard)
+    public ValueTask<CopyDigest?> DigestAsync(int shard) => new(Task.Run(() => ComputeDigestAsync(shard)));
+
+    private async Task<CopyDigest?> ComputeDigestAsync(int shard)
     {
         if (host.Find(shard) is not { } hosted)
             return null;
@@ -226,6 +229,9 @@ internal sealed class GridSiloService(
     public ValueTask<DevelopmentValue> ReadDevelopmentAsync(string key) => new(development.Read(key));
 
     public ValueTask<long> WriteDevelopmentAsync(string key, byte[]? value, long tag) => new(development.Write(key, value, tag));
+
+    /// <summary>Builds a report on the thread pool. A script can hold a copy's lock for seconds, and heartbeats and grants need this service.</summary>
+    private static ValueTask<T> OffTurn<T>(Func<T> report) => new(Task.Run(report));
 
     private static PrimaryView ViewOf(int shard, ShardPrimary primary, bool isPinned) => new(
         shard,

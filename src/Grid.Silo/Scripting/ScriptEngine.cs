@@ -31,6 +31,8 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<GridO
     /// <exception cref="CommandException">The script failed.</exception>
     public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite)
     {
+        // A batch or transaction can consist of many short scripts.
+        context.YieldIfNeeded();
         Sandbox sandbox = _sandbox ??= CreateSandbox();
         using ScriptCall call = new(context, topics, logger);
         sandbox.Begin(call, options(), time);

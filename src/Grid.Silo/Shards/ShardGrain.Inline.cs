@@ -16,8 +16,12 @@ namespace Grid.Silo.Grains;
 /// </content>
 internal sealed partial class ShardGrain
 {
+    /// <summary>How long a script may keep a thread that other connections or copies need.</summary>
+    private const int MaxInlineMs = 20;
+
     // The copy's lock guards these fields.
     private readonly Queue<Action> _deferred = new();
+    private long _inlineSinceMs;
     private bool _isInline;
     private bool _hasSentInline;
 
@@ -81,8 +85,8 @@ internal sealed partial class ShardGrain
         {
             if (_defect is not null || _deferred.Count > 0 || _primary is not { IsDown: false } primary)
                 return false;
-            _isInline = true;
             Instant now = time.Now;
+            (_isInline, _inlineSinceMs) = (true, now.MonotonicMs);
             if (!step(this, primary, argument, now))
                 return false;
             ReportSent(primary, now);
@@ -101,6 +105,15 @@ internal sealed partial class ShardGrain
 
         if (hasSent && !FlushScope.TryDefer(_streams!.Calls))
             _streams.Calls.Flush();
+        return true;
+    }
+
+    /// <summary>Makes a slow script start over in a turn. Its batch waits until the tick that this schedules.</summary>
+    private bool MustYield()
+    {
+        if (!_isInline || time.Now.MonotonicMs - _inlineSinceMs < MaxInlineMs)
+            return false;
+        OnTurn(() => _wakes!.Wake());
         return true;
     }
 

@@ -34,7 +34,7 @@ internal sealed partial class ShardGrain
             _hosted = hosted;
             _defect = null;
             _primary = new ShardPrimary(copy, token, stored.Record, settings.Current.ToPrimaryOptions(), SiloEntropy.Instance, this);
-            _primary.CommandHost = commands.Host;
+            _primary.CommandHost = commands.Host with { MustYield = MustYield };
             _primary.ShareLimits(usage.Ledger, () => _wakes!.Wake());
             _record = new PrimaryRecord(_primary, this, records, stored.ETag, reports, time);
             _snapshots = new PrimarySnapshots(_shard, _primary, this, new CopyTurns(copy, _turns), _streams!, syncs, settings, reports, time);

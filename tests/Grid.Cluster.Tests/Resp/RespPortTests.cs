@@ -125,6 +125,14 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
     }
 
     [Fact]
+    public async Task A_script_that_outlasts_the_timeout_runs_once_and_in_order()
+    {
+        using RespClient slow = await RespClient.ConnectAsync(silo.Port);
+        await slow.SendAsync("INCR runs", "EVAL 'repeat until os.clock() > 5.5 return redis.call(\"incr\", KEYS[1])' 1 runs", "INCR runs");
+        Assert.Equal("1;2;3", $"{await slow.ReadAsync()};{await slow.ReadAsync()};{await slow.ReadAsync()}");
+    }
+
+    [Fact]
     public async Task A_protocol_error_is_reported_before_the_connection_closes()
     {
         using RespClient client = await RespClient.ConnectAsync(silo.Port);

@@ -83,7 +83,7 @@ public sealed class CommandTests : IDisposable
         Run($"SADD set {new string('a', 200)}; SADD numbers {numbers}; RPUSH list {numbers}; SETRANGE text 100 x; SETRANGE long 10000 x");
         string reply = _rig.Run(context =>
         {
-            context.Transaction.Spend(Transaction.MaxSteps - 100);
+            context.Transaction.Spend(context.Transaction.RemainingSteps - 100);
             context.Call(context.Keyspace, CommandRig.Encode(command.Split(' ')), context.Reply);
         });
         Assert.StartsWith("-LIMIT", reply, StringComparison.Ordinal);

@@ -110,6 +110,27 @@ public sealed class ScriptTests : IDisposable
         Assert.EndsWith("raise Grid:MaxScriptBytes", Eval(Script), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("for i = 1, 4 do redis.call('set', i, 1) end", "Grid:MaxCallKeys")]
+    [InlineData("for i = 1, 10 do redis.pcall('incr', 'a') end", "Grid:MaxCallCommands")]
+    [InlineData("redis.call('rpush', 'a', ('x'):rep(2000):byte(1, -1)) redis.pcall('lpos', 'a', 'absent')", "Grid:MaxCallSteps")]
+    public void The_limits_of_a_call_follow_the_settings(string script, string setting)
+    {
+        _rig.Host = _rig.Host with { Limits = _options.ToCallLimits };
+        (_options.MaxCallKeys, _options.MaxCallCommands, _options.MaxCallSteps) = (3, 10, 1000);
+        Assert.EndsWith($"raise {setting}", Eval(script), StringComparison.Ordinal);
+        (_options.MaxCallKeys, _options.MaxCallCommands, _options.MaxCallSteps) = (4, 11, 10_000);
+        Assert.Equal("nil", Eval(script));
+    }
+
+    [Fact]
+    public void The_default_limits_let_a_script_remove_a_long_queue_of_jobs()
+    {
+        _options.MaxScriptBytes = new GridOptions().MaxScriptBytes;
+        Assert.Equal("nil", Eval("for i = 1, 120000 do redis.call('rpush', 'wait', i) redis.call('set', 'job:' .. i, 'x') end"));
+        Assert.Equal("120000", Eval("local n = 0 for _, id in ipairs(redis.call('lrange', 'wait', 0, -1)) do n = n + redis.call('del', 'job:' .. id) end return n"));
+    }
+
     /// <summary>A compiler that recurses for each link, or revisits the earlier ones, fails or takes minutes.</summary>
     [Theory]
     [InlineData("local a if a then ", "elseif a then ", 18_000, "end return 1")]

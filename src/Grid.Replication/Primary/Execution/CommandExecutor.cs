@@ -44,7 +44,9 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
             CommandCall call = new(Host, keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace), operation.Principal);
             RespWriter reply = new(_reply.Buffer, isResp3: !operation.Flags.HasFlag(OperationFlags.Resp2));
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
-            if (!ObserveReads(ref run, transaction))
+            if (context.HasYielded)
+                run.MustWait = true;
+            else if (!ObserveReads(ref run, transaction))
                 run.AnswerNoMemory();
             else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation.Number, transaction))
                 run.Answer(OperationStatus.Overtaken);

@@ -88,7 +88,10 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     public void Send(ShardCall call, in Operation operation)
     {
         RespOperation pending = new(call);
-        CallSettings settings = _call with { FormatLevel = call.FormatLevel };
+
+        // A script must have time to finish, or to report that it could not.
+        int timeoutMs = call.IsBarrier ? (int)Math.Min((long)_call.TimeoutMs + _settings.Current.MaxScriptMs, int.MaxValue) : _call.TimeoutMs;
+        CallSettings settings = _call with { FormatLevel = call.FormatLevel, TimeoutMs = timeoutMs };
         pending.Begin(_dispatcher.Calls, call.Keyspace, operation.Kind, settings, null, CancellationToken.None);
         try
         {

@@ -52,7 +52,7 @@ internal sealed class Sandbox
     public void Begin(ScriptCall call, GridOptions limits, TimeProvider time)
     {
         (_current, Run) = (this, call);
-        Budget.Start(limits, time);
+        Budget.Start(call.Context, limits, time);
     }
 
     /// <summary>Runs a script and returns its first result.</summary>
@@ -68,5 +68,6 @@ internal sealed class Sandbox
         (_current, Run) = (null, null);
         Globals[KeysName] = Globals[ArgumentsName] = false;
         Interpreter.Reset();
+        Budget.Stop();
     }
 }

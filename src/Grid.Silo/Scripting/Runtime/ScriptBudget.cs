@@ -1,4 +1,6 @@
+using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Silo.Time;
 
 namespace Grid.Silo.Scripting.Runtime;
 
@@ -12,7 +14,9 @@ internal sealed class ScriptBudget
     private const int StepsPerCheck = 4096;
     private const int BytesPerStep = 32;
     private const int LongText = 256;
+    private static readonly TimeSpan LongRun = TimeSpan.FromMilliseconds(20);
 
+    private CommandContext? _context;
     private int _maxMs;
     private long _maxBytes;
     private TimeProvider _time = TimeProvider.System;
@@ -31,12 +35,14 @@ internal sealed class ScriptBudget
             Sandbox.Current.Budget.Spend(length / BytesPerStep);
     }
 
-    public void Start(GridOptions limits, TimeProvider time)
+    public void Start(CommandContext context, GridOptions limits, TimeProvider time)
     {
-        (_maxMs, _maxBytes) = (limits.MaxScriptMs, limits.MaxScriptBytes);
+        (_context, _maxMs, _maxBytes) = (context, limits.MaxScriptMs, limits.MaxScriptBytes);
         (_time, _steps, Elapsed, _longestInterval) = (time, 0, TimeSpan.Zero, TimeSpan.Zero);
         (_allocatedBefore, _startedAt) = (GC.GetAllocatedBytesForCurrentThread(), time.GetTimestamp());
     }
+
+    public void Stop() => _context = null;
 
     /// <summary>Accounts for work. A step is about one instruction.</summary>
     public void Spend(long steps = 1)
@@ -55,7 +61,7 @@ internal sealed class ScriptBudget
             Check(bytes);
     }
 
-    /// <exception cref="CommandException">A limit is exceeded, or would be by the given allocation.</exception>
+    /// <exception cref="CommandException">A limit is exceeded, or would be by the given allocation, or the script must yield.</exception>
     public void Check(long plannedBytes = 0)
     {
         TimeSpan elapsed = _time.GetElapsedTime(_startedAt);
@@ -66,6 +72,9 @@ internal sealed class ScriptBudget
             throw Exceeded($"allocate at most {_maxBytes >> 20} MiB", nameof(GridOptions.MaxScriptBytes));
         if ((elapsed - _longestInterval).TotalMilliseconds > _maxMs)
             throw Exceeded($"run for at most {_maxMs} ms", nameof(GridOptions.MaxScriptMs));
+        _context!.YieldIfNeeded();
+        if (elapsed > LongRun)
+            ThreadPoolGuard.NoteLongWork();
     }
 
     private static CommandException Exceeded(string limit, string setting) =>
