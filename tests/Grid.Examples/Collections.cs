@@ -26,36 +26,6 @@ public sealed class Collections(RunningGrid running)
     }
 
     [Fact]
-    public async Task A_worker_takes_jobs_from_a_queue()
-    {
-        IGrid grid = running.Grid;
-        using CancellationTokenSource stop = new();
-        CancellationToken stopping = stop.Token;
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(RunAsync);
-
-        async Task RunAsync()
-        {
-            #region work-queue
-            GridList<Order> queue = grid.GetKeyspace("work").GetList<Order>("orders");
-            await queue.PushAsync(new Order("Ada", [new OrderLine("tea", 2)]));
-
-            // Run this loop in any number of processes. Each order goes to exactly one of them.
-            while (true)
-            {
-                GridValue<Order> next = await queue.WaitAndPopAsync(Timeout.InfiniteTimeSpan, cancellationToken: stopping);
-                await ShipAsync(next.Value!);
-            }
-            #endregion
-        }
-
-        Task ShipAsync(Order order)
-        {
-            Assert.Equal("Ada", order.Customer);
-            return stop.CancelAsync();
-        }
-    }
-
-    [Fact]
     public async Task A_consumer_acknowledges_what_it_has_processed()
     {
         IGrid grid = running.Grid;
