@@ -17,10 +17,10 @@ internal sealed partial class InSyncSet
     /// Returns whether no other primary can be serving. A primary that is alone in its set needs no grant, but an operator can abandon it
     /// after its silo is declared dead. It therefore serves only while it is in contact with a majority of silos.
     /// </summary>
-    public bool HoldsLease(Instant now) => now.MonotonicMs < _leaseEndsMs && (Required.Length > 0 || IsHeardOf(now));
+    public bool HoldsLease(Instant now) => now.MonotonicMs < _leaseEndsMs && (!IsAlone || IsHeardOf(now));
 
     /// <summary>The time when the lease expires unless it is renewed. It may be in the past.</summary>
-    public long LeaseUntilMs => Required.Length > 0 ? _leaseEndsMs : HeardOfUntilMs;
+    public long LeaseUntilMs => IsAlone ? Math.Min(_leaseEndsMs, HeardOfUntilMs) : _leaseEndsMs;
 
     /// <summary>Called when <see cref="LeaseUntilMs"/> may have become earlier, for example because a member joins.</summary>
     public Action? LeaseChanged { get; init; }

@@ -43,6 +43,9 @@ internal sealed partial class InSyncSet
     /// <summary>The replicas in the current or proposed in-sync set.</summary>
     public CopyName[] Required { get; private set; }
 
+    /// <summary>Whether the record names no replica. A proposed one does not count, because an operator can still abandon the primary.</summary>
+    public bool IsAlone { get; private set; }
+
     public HashSet<string> Alive { get; private set; } = [];
 
     /// <summary>Whether the current and proposed sets share enough members to commit.</summary>
@@ -54,6 +57,7 @@ internal sealed partial class InSyncSet
     {
         Record = record;
         Proposed = proposed;
+        IsAlone = !record.Members.Any();
         Required = [.. proposed is null ? record.Members : record.Members.Union(proposed.Members)];
         RecomputeLeaseExpiry();
     }

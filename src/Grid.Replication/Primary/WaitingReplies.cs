@@ -125,8 +125,7 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     /// </summary>
     private void Release(in PendingReply pending, bool enoughInSync, Instant now)
     {
-        bool isAlone = term.InSync.Required.Length == 0;
-        if ((pending.NeedsLease || (pending.NeedsReplicas && isAlone)) && !term.HoldsLease(now))
+        if ((pending.NeedsLease || (pending.NeedsReplicas && term.InSync.IsAlone)) && !term.HoldsLease(now))
             _unleased.Enqueue(pending);
         else
             Answer(pending, enoughInSync);

@@ -76,6 +76,22 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
+    public void A_proposed_member_does_not_vouch_for_a_primary_that_may_have_been_abandoned()
+    {
+        PrimaryRig rig = new() { InTouch = false };
+        rig.Wait(2 * rig.Options.ReplicaTimeoutMs);
+        rig.Attach("b");
+        rig.Acknowledge("b");
+        Assert.NotNull(rig.Writing);
+        (Ticket write, Ticket read) = (rig.Do(Op.Set("k")), rig.Execute(Requests.Build([Op.Get("other")], committed: false)));
+        rig.Acknowledge("b");
+        Assert.True(write.IsWaiting && read.IsWaiting);
+        rig.RecordLands();
+        rig.Wait(50, "b");
+        Assert.Equal((OperationStatus.Ok, OperationStatus.NotFound), (write.Done.Only.Status, read.Done.Only.Status));
+    }
+
+    [Fact]
     public void Once_it_hears_most_others_again_the_silent_have_their_time_anew()
     {
         PrimaryRig rig = new PrimaryRig().With("b", "c");
