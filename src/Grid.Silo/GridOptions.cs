@@ -160,7 +160,7 @@ public sealed partial class GridOptions
     [Setting(Most = 64L << 30, NotBelow = nameof(SyncPinBytes))]
     public long SyncPinBytesMax { get; set; } = 1L << 30;
 
-    /// <summary>The maximum size of a shard's uncommitted mutations, in bytes. Further writes are rejected.</summary>
+    /// <summary>The maximum size of a shard's uncommitted mutations, in bytes. Further writes wait, and fail if nothing commits for 2 s.</summary>
     [Setting(Least = 1 << 20, Most = 16L << 30)]
     public long UncommittedBytesMax { get; set; } = 64L << 20;
 

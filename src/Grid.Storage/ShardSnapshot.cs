@@ -227,6 +227,7 @@ public sealed class ShardSnapshot : IDisposable
         SnapshotPart part, KeyspaceContents contents, ref HashIndex.Ordered live, ulong last, ISnapshotSink sink, ref Budget budget)
     {
         ulong emitted = _position;
+        scoped ReadOnlySpan<byte> emittedKey = default;
         bool hasLive = NextLive(contents, ref live, last, ref budget);
         while (true)
         {
@@ -241,16 +242,22 @@ public sealed class ShardSnapshot : IDisposable
                 return false;
             }
 
-            emitted = hash;
-            EntriesDone++;
             budget.Entries--;
             if (takeKept)
             {
-                budget.Bytes -= Emit(_kept.Open(part.TakeKept(), out long expiry, out ulong version), expiry, version, sink);
+                // A write that ran out of memory left its record both in place and copied, and its retry copied it again.
+                Record kept = _kept.Open(part.TakeKept(), out long expiry, out ulong version);
+                if (hash == emitted && kept.Key.SequenceEqual(emittedKey))
+                    continue;
+                emitted = hash;
+                emittedKey = kept.Key;
+                budget.Bytes -= Emit(kept, expiry, version, sink);
                 continue;
             }
 
             var record = new Record(ref contents.Heap.At(live.Address));
+            emitted = hash;
+            emittedKey = record.Key;
             budget.Bytes -= Emit(record, record.Expiry, record.Version, sink);
             hasLive = NextLive(contents, ref live, last, ref budget);
         }
@@ -259,6 +266,7 @@ public sealed class ShardSnapshot : IDisposable
     /// <returns>The size of the record's key and value, in bytes.</returns>
     private int Emit(Record record, long expiry, ulong version, ISnapshotSink sink)
     {
+        EntriesDone++;
         if (record.IsCollection)
             EmitCollection(record.Key, new StoredCollection(record.Value), expiry, version, sink);
         else

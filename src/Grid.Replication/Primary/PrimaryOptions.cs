@@ -119,8 +119,11 @@ public sealed record PrimaryOptions
     /// <summary>The maximum pin budget in bytes. A link that exceeds it cannot keep up.</summary>
     public long SyncPinBytesMax { get; init; } = 1L << 30;
 
-    /// <summary>The maximum size of uncommitted mutations in bytes. Above it, writes are rejected before they are applied.</summary>
+    /// <summary>The maximum size of uncommitted mutations in bytes. Above it, writes wait or are rejected before they are applied.</summary>
     public long UncommittedBytesMax { get; init; } = 64L << 20;
+
+    /// <summary>How long writes wait for a full log whose commit does not advance. After that, they are rejected.</summary>
+    internal int MaxLogStallMs { get; init; } = 2000;
 
     /// <summary>The maximum bytes of overwritten entries that a snapshot may retain before it is aborted.</summary>
     public long SnapshotKeptBytesMax { get; init; } = 256L << 20;

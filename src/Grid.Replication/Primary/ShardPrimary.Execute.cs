@@ -71,7 +71,7 @@ public sealed partial class ShardPrimary
                     BatchStatus.Overloaded, _epoch, $"Shard {_copy.Shard} has {RepliesWaiting} replies waiting for a commit or its lease. Retry later."));
             else if (_executor.Waiting.IsFull)
                 _output.Reply(token, ReplyHeader.Refusal(
-                    BatchStatus.Overloaded, _epoch, $"Shard {_copy.Shard} has too many writes waiting for memory. Retry later."));
+                    BatchStatus.Overloaded, _epoch, $"Shard {_copy.Shard} has too many writes waiting for memory or for its replicas. Retry later."));
             else if (IsSealed || IsUnconfirmed(now))
                 _held.Hold(token, request);
             else if (Watchers.AsksForChanges(request, header, operations))

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Grid.Commands;
 using Grid.Formats.Collections;
@@ -124,6 +125,55 @@ public sealed class LargeValueTests : IDisposable
         }
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 2 << 20);
+    }
+
+    [Fact]
+    public async Task A_concurrent_reader_never_sees_half_of_a_patch()
+    {
+        Run("SET", "text", new string('\0', 40_000));
+        Keyspace keyspace = _rig.Store.Find("default")!;
+        Task reading = Task.Run(() =>
+        {
+            ArrayBufferWriter<byte> value = new();
+            for (int i = 0; i < 5000; value.ResetWrittenCount())
+            {
+                if (keyspace.TryReadShared("text"u8, KeyHash.Compute("text"u8), 0, value, out _, out _) != SharedReadStatus.Found)
+                    continue;
+                Assert.Equal(value.WrittenSpan[0], value.WrittenSpan[39_999]);
+                i++;
+            }
+        });
+        for (int i = 0; !reading.IsCompleted; i++)
+            Run("BITFIELD", "text", "SET", "u8", "0", $"{i % 256}", "SET", "u8", "#39999", $"{i % 256}");
+        await reading;
+    }
+
+    [Theory]
+    [InlineData("ZUNIONSTORE copy 1 set")]
+    [InlineData("ZREMRANGEBYRANK set 0 2500")]
+    public void The_limit_on_a_call_counts_what_is_logged(string command)
+    {
+        Run(["ZADD", "set", .. Enumerable.Range(0, 5000).SelectMany(static i => new[] { $"{i * 7919 % 5003}", $"user:{i}" })]);
+        long counted = 0;
+        _rig.Run(context =>
+        {
+            context.Call(context.Keyspace, CommandRig.Encode(command.Split(' ')), context.Reply);
+            counted = context.Transaction.WrittenBytes;
+        });
+        Assert.InRange(counted, _rig.LastMutation.Length, 1.3 * _rig.LastMutation.Length);
+    }
+
+    [Fact]
+    public void A_snapshot_has_an_entry_once_after_writes_to_it_ran_out_of_memory()
+    {
+        using CommandRig rig = new(new PagePool { SlabsMost = 1 });
+        rig.Run("SET", "text", new string('x', 2000));
+        (UInt128 expected, ContentDigest read) = (DigestOf(rig.Store), new());
+        using ShardSnapshot snapshot = rig.Store.BeginSnapshot(rig.Version);
+        for (int i = 0; i < 2; i++)
+            Assert.ThrowsAny<OutOfMemoryException>(() => rig.Run("SETRANGE", "text", "15000", "x"));
+        snapshot.Next(read, int.MaxValue, int.MaxValue);
+        Assert.Equal((1, expected), (read.Entries, read.Value));
     }
 
     [Fact]

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Grid.Tests.Replication;
 
-/// <summary>Tests how a primary logs large values, reports them to watchers, and suspends a batch that cannot continue yet.</summary>
+/// <summary>Tests how a primary logs large values, reports them to watchers, and waits for a full log or a format level.</summary>
 public sealed class PrimaryLargeValueTests
 {
     private static readonly PrimaryOptions Alone = new() { Replicas = 0, BacklogBytesMax = 1 << 30 };
@@ -102,6 +102,65 @@ public sealed class PrimaryLargeValueTests
         rig.Do(Write("RENAME", "a", "b"));
         Assert.True(rig.Do(Op.Get("a")).IsWaiting);
     }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Writes_that_fill_the_log_wait_for_its_commit_and_keep_their_order(int replicas)
+    {
+        PrimaryRig rig = new PrimaryRig(Tight with { Replicas = replicas }).With(replicas == 0 ? [] : ["b"]);
+        Op[] writes = [.. Enumerable.Range(0, 20).Select(static i => Op.Set("k", $"{i,1000}"))];
+        Ticket third = rig.DoInOrder(3, Op.Get("k")), second = rig.DoInOrder(2, Op.Set("k", "second"));
+        Ticket first = rig.Execute(Requests.Build(writes, number: 1, client: 7, epoch: 1));
+        for (int i = 0; i < 20; i++)
+        {
+            if (replicas > 0)
+                rig.Acknowledge("b");
+            rig.Wait(50);
+        }
+
+        Assert.Equal(Enumerable.Repeat(OperationStatus.Ok, 21), first.Done.Results.Append(second.Done.Only).Select(static r => r.Status));
+        Assert.Equal("second", third.Done.Only.Value);
+    }
+
+    [Fact]
+    public void Writes_are_rejected_when_a_full_log_does_not_commit()
+    {
+        PrimaryRig rig = new PrimaryRig(Tight with { MaxLogStallMs = 200 }).With("b");
+        Ticket batch = rig.Do([.. Enumerable.Repeat(Op.Set("k", new string('x', 3000)), 2)]);
+        rig.Wait(250, "b");
+        Assert.Equal(OperationStatus.Overloaded, rig.Do(Op.Set("other")).Done.Only.Status);
+        rig.Acknowledge("b");
+        Assert.Equal([OperationStatus.Ok, OperationStatus.Overloaded], batch.Done.Results.Select(static result => result.Status));
+    }
+
+    [Theory]
+    [InlineData(null, "-TRYAGAIN Loading a large collection needs format level 3")]
+    [InlineData("a silo is too old", "+OK")]
+    public void A_command_stops_waiting_for_a_format_level_that_does_not_come(string? obstacle, string reply)
+    {
+        (PrimaryRig rig, string? reported) = (new(Alone), null);
+        rig.Core.CommandHost = new() { FormatLevel = static () => FormatLevels.Commands, RequestFormatLevel = _ => reported };
+        Ticket load = rig.Do(FirstPiece());
+        reported = obstacle;
+        rig.Wait(obstacle is null ? 6000 : 50);
+        Assert.StartsWith(reply, load.Done.Only.Value);
+    }
+
+    [Fact]
+    public void A_command_that_needs_a_higher_format_level_waits_for_it()
+    {
+        (PrimaryRig rig, int level) = (new(Alone), FormatLevels.Commands);
+        rig.Core.CommandHost = new() { FormatLevel = () => level };
+        Ticket batch = rig.Do(Op.Add("n", 1), FirstPiece(), Op.Add("n", 1));
+        rig.Wait(200);
+        Assert.True(batch.IsWaiting);
+        level = FormatLevels.Extended;
+        rig.Wait(50);
+        Assert.Equal(("+OK\r\n", 2), (batch.Done.Results[1].Value, batch.Done.Results[2].Number));
+    }
+
+    private static Op FirstPiece() => Write("GRID.LOAD", "k", LargeValueCommands.ListPieces("k", 1000)[0]);
 
     private static Op Write(params string[] arguments) => new(OperationKind.WriteCommand, arguments[1]) { Encoded = CommandRig.Encode(arguments) };
 

@@ -169,7 +169,8 @@ public sealed class PrimaryWriteTests
     [InlineData(4 << 20)]
     public void Writes_are_refused_before_they_are_applied_when_too_much_is_uncommitted_whatever_the_backlog(int backlogBytes)
     {
-        PrimaryRig rig = new PrimaryRig(new PrimaryOptions { Replicas = 1, BacklogBytesMax = backlogBytes, UncommittedBytesMax = 200_000 }).With("b");
+        PrimaryOptions options = new() { Replicas = 1, BacklogBytesMax = backlogBytes, UncommittedBytesMax = 200_000, MaxLogStallMs = 0 };
+        PrimaryRig rig = new PrimaryRig(options).With("b");
         string value = new('v', 100);
         int written = 0;
         Ticket last;

@@ -197,6 +197,9 @@ internal sealed record SimPlan
                 Compress = random.Chance(0.8),
                 BacklogBytesMax = tight ? 16 << 10 : 1 << 20,
                 UncommittedBytesMax = tight ? 96 << 10 : 4 << 20,
+
+                // The oracle checks a rejection against the log at the write's arrival. A test of its own lets writes wait.
+                MaxLogStallMs = 0,
                 SnapshotKeptBytesMax = tight && random.Chance(0.5) ? random.Between(16, 64) << 10 : 64 << 20,
                 ItemBytesMax = random.Chance(0.5) ? 2048 : 256 << 10,
                 BytesUnsentMax = tight ? 6 << 10 : 4 << 20,

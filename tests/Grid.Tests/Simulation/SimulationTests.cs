@@ -99,6 +99,16 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Writes_that_wait_for_a_full_log_keep_their_order_and_are_applied_once() => Pass(new SeedRun(
+        1,
+        SeedRun.Setting("GRID_SEEDS") ?? 8,
+        static plan => plan with
+        {
+            Commands = true,
+            Primary = plan.Primary with { UncommittedBytesMax = 2 << 10, MaxLogStallMs = 300 },
+        }));
+
+    [Fact]
     public void Copies_that_rest_are_in_time_for_whatever_goes_wrong()
     {
         SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsInQuiet, plan => Weather.For(Weather.Quiet, plan));

@@ -22,7 +22,9 @@ internal sealed partial class BatchExecutor
         if (obstacle != OperationStatus.Ok)
         {
             run.LacksReplicas |= obstacle == OperationStatus.NotEnoughReplicas;
-            run.Answer(obstacle);
+            run.MustWait = obstacle == OperationStatus.Overloaded && !run.IsOverdue && _logStall.MayWait(run.Now);
+            if (!run.MustWait)
+                run.Answer(obstacle);
             return;
         }
 

@@ -25,6 +25,7 @@ internal sealed partial class BatchExecutor
     private readonly IWriteAdmission _admission;
     private readonly Deduplicator _sessions;
     private readonly PlainSetWriter _plainSets;
+    private readonly LogStall _logStall;
 
     /// <summary>The recent result size, used to size reply buffers so that they rarely have to grow.</summary>
     private int _resultBytes = ResultBytesMin;
@@ -39,6 +40,7 @@ internal sealed partial class BatchExecutor
         Keyspaces = new KeyspaceTable(term);
         Entries = new EntryWriter(term, _sessions);
         Limits = new MemoryLimits(term, links, Keyspaces, new Evictor(term, Keyspaces, Entries, admission));
+        _logStall = new LogStall(term);
         Waiting = new WaitingWrites(term);
         _plainSets = new PlainSetWriter(term, Limits, admission);
         Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits);

@@ -21,6 +21,9 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether the current operation has no result yet and had no effect. It runs again later, and the batch continues there.</summary>
     public bool MustWait;
 
+    /// <summary>The format level that the current command waits for, or 0.</summary>
+    public int AwaitedFormatLevel;
+
     /// <summary>Whether the batch has waited too long, so that an operation must be rejected instead of waiting.</summary>
     public bool IsOverdue;
 

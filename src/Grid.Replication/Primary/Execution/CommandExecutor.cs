@@ -34,6 +34,8 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
 
     public void Execute(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
+        if (run.AwaitedFormatLevel != 0 && AwaitsFormatLevel(ref run, run.AwaitedFormatLevel))
+            return;
         CommandContext context = _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch });
         Transaction transaction = context.Transaction;
         _now = run.Now;
@@ -46,6 +48,8 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
             if (context.HasYielded)
                 run.MustWait = true;
+            else if (context.AwaitedFormatLevel != 0 && !run.IsOverdue)
+                (run.MustWait, run.AwaitedFormatLevel) = (true, context.AwaitedFormatLevel);
             else if (!ObserveReads(ref run, transaction))
                 run.AnswerNoMemory();
             else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation.Number, transaction))
@@ -100,6 +104,14 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
         }
 
         return false;
+    }
+
+    /// <summary>Makes a command continue to wait, without evaluating it again, until the level has risen or cannot.</summary>
+    private bool AwaitsFormatLevel(ref BatchRun run, int level)
+    {
+        run.MustWait = !run.IsOverdue && Host.FormatLevel() < level && Host.RequestFormatLevel(level) is null;
+        run.AwaitedFormatLevel = run.MustWait ? level : 0;
+        return run.MustWait;
     }
 
     /// <summary>Records the offsets that the reply depends on, and deletes the expired entries that the command treated as missing.</summary>

@@ -58,6 +58,15 @@ public sealed class ImportCollectionsTests
         () => ImportAsync(new MemoryTarget(), isLog: false, File("REDIS0011", 20, Text(Listpack("a", "a")))));
 
     [Fact]
+    public async Task A_key_keeps_its_old_value_if_the_file_ends_inside_its_collection()
+    {
+        MemoryTarget target = new();
+        await ImportAsync(target, isLog: false, LongList(new RdbBytes(), 0).End());
+        await Assert.ThrowsAsync<RdbFormatException>(() => ImportAsync(target, isLog: false, LongList(new RdbBytes(), 1).WithoutEnd()));
+        Assert.Equal("2000", target.Run("LLEN list"));
+    }
+
+    [Fact]
     public async Task No_part_of_a_collection_remains_if_the_file_ends_inside_it()
     {
         MemoryTarget target = new();
