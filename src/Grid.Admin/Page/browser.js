@@ -8,7 +8,7 @@ import { indexes, largest, results } from "./results.js";
 import { button, field, problem } from "./values.js";
 
 const tabs = {
-  entries: { title: "Entries", render: results, load: view => search(view, { prefix: view.prefix, filter: view.filter }) },
+  entries: { title: "Entries", render: results, load: startSearch },
   largest: { title: "Largest keys", render: largest, load: view => measure(view) },
   indexes: { title: "Indexes", render: indexes, load: async view => { view.indexes = await request(view, "indexes"); } },
 };
@@ -41,13 +41,19 @@ export function browser(keyspace, redraw) {
       h("div", { key: `${view.tab}-pane`, id: "data-keys" }, h("div", null, problem(view, "results")), tabs[view.tab].render(view)), side));
 }
 
+/** Removes the earlier results if the search fails, because they do not match the form. */
+async function startSearch(view) {
+  view.pageOrder = null;
+  try { await search(view, { prefix: view.prefix, filter: view.filter }); } catch (failure) { view.found = null; throw failure; }
+}
+
 function load(view) {
   const tab = tabs[view.tab];
   run(view, "results", () => tab.load(view));
 }
 
 function searchForm(view) {
-  const onsubmit = event => { event.preventDefault(); view.pageOrder = null; load(view); };
+  const onsubmit = event => { event.preventDefault(); load(view); };
   return view.tab === "indexes" ? null : h("form", { key: `search-${view.keyspace}`, class: "fields", role: "search", onsubmit },
     field("Key prefix", view, "prefix", { id: "data-prefix", placeholder: "order:" }),
     view.tab === "entries" ? field("Filter", view, "filter", { id: "data-filter", placeholder: "customer = 'ada' and total > 100" }) : null,

@@ -4,7 +4,7 @@ import { open, request, run, write } from "./browsing.js";
 import { h } from "./dom.js";
 import { editor, expiry, newElement, startEdit, startExpiry, startNewElement } from "./forms.js";
 import { bytes, count, plural } from "./text.js";
-import { button, duration, field, formatNames, formatTag, pager, problem, table, typeNames, valueBlock } from "./values.js";
+import { button, duration, field, formatNames, formatTag, pager, problem, table, typeNames, valueBlock, visible } from "./values.js";
 
 /** The columns of each type of collection, and the names of its orders if it can be reversed. */
 const layouts = {
@@ -22,7 +22,7 @@ export function entry(view, canWrite) {
     expiresAt ? `expires in ${duration(Date.parse(expiresAt) - Date.now())}, on ${new Date(expiresAt).toLocaleString()}` : "does not expire",
   ];
   return h("div", { key: `entry-${opened.key}`, id: "data-entry", class: "side" },
-    h("div", { class: "title" }, h("h3", { class: "grow" }, opened.name),
+    h("div", { class: "title" }, h("h3", { class: "grow" }, visible(opened.name)),
       button("Reload", () => go(view, {}), { id: "data-reload" }),
       button("Close", () => { view.opened = view.form = null; view.redraw(); }, { id: "data-close" })),
     h("p", { class: "note" }, facts.join(" · ")),
@@ -53,7 +53,7 @@ const editButton = (view, item, value) =>
   value?.isEditable ? button("Edit", () => startEdit(view, item, value), { class: "small edit" }) : null;
 
 function deleteButton(view, element) {
-  const opened = view.opened, short = name => name.length > 200 ? `${name.slice(0, 200)}…` : name;
+  const opened = view.opened, short = name => visible(name.length > 200 ? `${name.slice(0, 200)}…` : name);
   const text = element
     ? `${layouts[opened.type].name ?? "Member"} '${short(element.name)}' is deleted from '${short(opened.name)}'.`
     : `'${short(opened.name)}' is deleted from keyspace '${view.keyspace}'.`;
@@ -69,7 +69,7 @@ function elements(view, canWrite) {
     const value = element.member ?? element.value;
     const isEditing = isEdited(view, element.item);
     return h("tr", { key: element.item },
-      layout.name ? h("th", { scope: "row" }, h("pre", { class: type === "stream" || type === "list" ? "id" : null }, element.name)) : null,
+      layout.name ? h("th", { scope: "row" }, h("pre", { class: type === "stream" || type === "list" ? "id" : null }, visible(element.name))) : null,
       h("td", { class: "content", colspan: isEditing ? 2 : null },
         element.fields ? streamFields(element) : [content(view, element.item, value), isEditing ? null : formatTag(value)]),
       isEditing || !canWrite ? null : h("td", { class: "number" }, editButton(view, element.item, value), deleteButton(view, element)));
@@ -81,7 +81,7 @@ function elements(view, canWrite) {
       h("button", { type: "submit", id: "data-go" }, "Go"),
       layout.orders ? button(layout.orders[Number(at.descending)], () => go(view, { descending: !at.descending, cursors: [null] }),
         { id: "data-reverse", class: "", title: "Reverse the order" }) : null),
-    h("div", { key: "elements", class: "elements" }, rows.length
+    h("div", { key: `elements-${at.cursors.at(-1)}-${at.start}-${at.descending}`, class: "elements" }, rows.length
       ? table("data-elements", [layout.name, layout.value, canWrite ? "" : undefined].filter(name => name !== undefined), rows)
       : h("p", { class: "note" }, "There are no elements here.")),
     h("div", { key: "pager", class: "status" }, pager("data-elements", at.cursors, cursor, cursors => go(view, { cursors }))),

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { button, choice, field, formatNames, plainText, problem, typeNames } from "./values.js";
 
 const units = { 1000: "seconds", 60000: "minutes", 3600000: "hours", 86400000: "days" };
-const newFormats = { ...formatNames, Binary: "Binary, in hexadecimal" };
+const newFormats = { ...formatNames, Binary: "Binary (hex)" };
 
 const base64 = text => btoa(Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join(""));
 

@@ -2,7 +2,7 @@
 import { measure, open, run, search } from "./browsing.js";
 import { h } from "./dom.js";
 import { bytes, count, plural } from "./text.js";
-import { button, duration, formatTag, pager, table, tag, typeNames } from "./values.js";
+import { button, duration, formatTag, pager, table, tag, typeNames, visible } from "./values.js";
 
 const maxMemberColumns = 12;
 const expiryOf = row => row.expiresAt ? Date.parse(row.expiresAt) : Infinity;
@@ -115,7 +115,7 @@ function resultRow(view, row, cells) {
   });
   // A click on the key's button, by mouse or keyboard, reaches the row.
   return h("tr", { key: row.key, class: view.opened?.key === row.key ? "opens open" : "opens", onclick },
-    h("th", { scope: "row" }, button(row.name, null, { class: "plain cell key", title: row.name }), row.isBinaryKey ? tag("binary") : null),
+    h("th", { scope: "row" }, button(visible(row.name), null, { class: "plain cell key", title: visible(row.name) }), row.isBinaryKey ? tag("binary") : null),
     h("td", { class: "faint" }, typeNames[row.type]), cells, h("td", { class: "number faint" }, bytes(row.bytes)),
     h("td", { class: "number faint" }, row.expiresAt ? `in ${duration(expiryOf(row) - Date.now())}` : "–"));
 }

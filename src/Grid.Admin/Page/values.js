@@ -36,6 +36,9 @@ export function valueBlock(value) {
 /** Names a format that the text of a value does not reveal. */
 export const formatTag = value => value.format === "Decimal" || value.format === "Binary" ? tag(value.format.toLowerCase()) : null;
 
+/** Escapes the characters that would hide or reorder parts of a name. */
+export const visible = name => name.replace(/[\p{Cc}\p{Bidi_Control}]/gu, one => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
 export const tag = text => h("span", { class: "tag" }, text);
 
 export const button = (text, onclick, attributes) => h("button", { type: "button", class: "small", onclick, ...attributes }, text);

@@ -76,8 +76,12 @@ internal sealed class Browser : IAsyncDisposable
 
     public async Task<string> TextAsync(string selector) => (await RunAsync($"return document.querySelector({JsonSerializer.Serialize(selector)})?.innerText ?? ''")).GetString()!;
 
-    /// <summary>Clicks an element as a user would.</summary>
-    public async Task ClickAsync(string selector) => await CallAsync($"element/{await FindAsync(selector)}/click", []);
+    /// <summary>Clicks an element as a user would, after scrolling it out from under the page's header.</summary>
+    public async Task ClickAsync(string selector)
+    {
+        await RunAsync($"document.querySelector({JsonSerializer.Serialize(selector)})?.scrollIntoView({{ block: 'center' }})");
+        await CallAsync($"element/{await FindAsync(selector)}/click", []);
+    }
 
     /// <summary>Types into an element as a user would.</summary>
     public async Task TypeAsync(string selector, string text) => await CallAsync($"element/{await FindAsync(selector)}/value", new JsonObject { ["text"] = text });

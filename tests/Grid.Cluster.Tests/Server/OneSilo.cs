@@ -29,6 +29,6 @@ public sealed class OneSilo : IAsyncLifetime
     internal Task<GridProcesses> StartedAsync() => _started ??= GridProcesses.StartAsync(
         _home.Sub("grid"),
         1,
-        [$"--Grid:ShardCount={Shards}", "--Grid:Replicas=0", $"--Admin:Token={Token}"],
+        [$"--Grid:ShardCount={Shards}", "--Grid:Replicas=0", $"--Admin:Token={Token}", "--Admin:DataAccess=Write"],
         static cluster => cluster.UntilAsync("every shard has a primary", Patience, static status => GridProcesses.IsWhole(status, copies: 1)));
 }

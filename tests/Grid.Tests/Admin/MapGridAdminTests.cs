@@ -89,6 +89,24 @@ public sealed class MapGridAdminTests
     }
 
     [Theory]
+    [InlineData(AdminDataAccess.None, "add change consumers create expire indexes largest plan read search")]
+    [InlineData(AdminDataAccess.Read, "add change create expire")]
+    [InlineData(AdminDataAccess.Write, "")]
+    public async Task The_data_access_limits_the_data_browser(AdminDataAccess access, string expected)
+    {
+        await using Site site = await Site.StartAsync(
+            Environments.Development, app => app.MapGridAdmin("/grid", admin => (admin.ActionPolicy, admin.DataAccess) = ("operators", access)));
+        List<string> forbidden = [];
+        foreach ((_, string path) in site.Endpoints.Where(static endpoint => endpoint.Path.Contains("/data/", StringComparison.Ordinal)))
+        {
+            if (await site.PostAsync(path, "operator") == HttpStatusCode.Forbidden)
+                forbidden.Add(path.Split('/')[^1]);
+        }
+
+        Assert.Equal(expected, string.Join(' ', forbidden.Order(StringComparer.Ordinal)));
+    }
+
+    [Theory]
     [InlineData("application/json", "same-origin", HttpStatusCode.OK)]
     [InlineData("application/json", "same-site", HttpStatusCode.Forbidden)]
     [InlineData("application/json", "cross-site", HttpStatusCode.Forbidden)]
