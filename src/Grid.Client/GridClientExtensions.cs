@@ -21,8 +21,8 @@ namespace Grid.Client;
 /// <summary>Extension methods that register <see cref="IGrid"/> and wait for the cluster.</summary>
 public static class GridClientExtensions
 {
-    /// <summary>An unused keyspace. Reading its statistics is a cheap way to contact every shard.</summary>
-    private const string ReadyKeyspace = "grid-ready";
+    /// <summary>An unused keyspace. Reading its statistics is a cheap way to contact every shard, and needs no permission.</summary>
+    internal const string ReadyKeyspace = "grid-ready";
 
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(30);
 

@@ -217,6 +217,7 @@ public interface IKeyspace
     /// <summary>Gets the keyspace's statistics, summed over all shards.</summary>
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <exception cref="GridAccessDeniedException">The user has no permission on the keyspace.</exception>
     /// <exception cref="GridManyException">Some shards failed.</exception>
     ValueTask<KeyspaceCounts> GetStatisticsAsync(CallOptions options = default, CancellationToken cancellationToken = default);
 }

@@ -120,10 +120,16 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
 
     public async ValueTask<KeyspaceCounts> GetStatisticsAsync(CallOptions options, CancellationToken cancellationToken)
     {
-        KeyspaceCounts all = default;
-        foreach (KeyspaceCounts counts in await calls.OnAllShards(OperationKind.Statistics, Readers.Counts, options, cancellationToken).ConfigureAwait(false))
-            all += counts;
-        return all;
+        try
+        {
+            KeyspaceCounts[] shards =
+                await calls.OnAllShards(OperationKind.Statistics, Readers.Counts, options, cancellationToken).ConfigureAwait(false);
+            return shards.Aggregate(default(KeyspaceCounts), static (all, counts) => all + counts);
+        }
+        catch (GridManyException some) when (some.Failures[0].Error is GridAccessDeniedException denied)
+        {
+            throw denied;
+        }
     }
 
     /// <summary>Handles a miss. This is a separate method so that a hit allocates no closures.</summary>

@@ -1,3 +1,5 @@
+using System.Text;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -19,9 +21,7 @@ internal static class BatchPermissions
         OperationKind.Expire or OperationKind.Increment => GridRights.Write,
         OperationKind.Delete or OperationKind.Clear => GridRights.Delete,
         OperationKind.Scan or OperationKind.Changes => flags.HasFlag(OperationFlags.KeysOnly) ? GridRights.Scan : GridRights.Scan | GridRights.Read,
-
-        // Statistics contain only counts, and clients use them to check that all shards are available.
-        OperationKind.Statistics => GridRights.None,
+        OperationKind.Statistics => GridRights.View,
         _ => GridRights.All,
     };
 
@@ -51,13 +51,13 @@ internal static class BatchPermissions
                 if (operation.Keyspace != keyspace)
                 {
                     keyspace = operation.Keyspace;
-                    rights = user.On(keyspace);
+                    rights = user.EffectiveOn(keyspace);
                 }
 
-                if ((Needed(operation.Kind, operation.Flags) & ~rights) == 0)
+                if ((Needed(operation.Kind, operation.Flags) & ~rights) == 0 || IsReadinessCheck(operation))
                     continue;
                 reader.Refuse(blob.WritableSpan);
-                first ??= new RefusedOperation(operation.Kind, System.Text.Encoding.UTF8.GetString(keyspace));
+                first ??= new RefusedOperation(operation.Kind, Encoding.UTF8.GetString(keyspace));
             }
         }
         catch (MalformedException)
@@ -67,6 +67,10 @@ internal static class BatchPermissions
 
         return first;
     }
+
+    /// <summary>Returns whether an operation only checks that its shard is available, as every client does when it starts.</summary>
+    private static bool IsReadinessCheck(in Operation operation) =>
+        operation.Kind == OperationKind.Statistics && Ascii.Equals(operation.Keyspace, GridClientExtensions.ReadyKeyspace);
 }
 
 /// <summary>An operation that was rejected for lack of permission.</summary>

@@ -28,8 +28,8 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
     public Task FrontAsync(IIncomingGrainCallContext call) => IsFree(call) ? limits.FrontAsync(call) : CheckFrontAsync(call);
 
     /// <summary>
-    /// Authorizes a call to a grain whose methods each require a permission: on the keyspace in the grain key for
-    /// <see cref="IKeyspaceGrain"/>, and on the cluster otherwise.
+    /// Authorizes a call to a grain whose methods each require a permission, on a keyspace or on the cluster. See
+    /// <see cref="MethodPermissions"/>.
     /// </summary>
     /// <param name="call">The call.</param>
     /// <param name="contract">The grain interface that clients use.</param>
@@ -114,8 +114,8 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
         bool isKnown = call.Request.GetInterfaceType() == contract;
         bool isNextPiece = isKnown && MethodPermissions.IsNextPiece(call);
         (_, KnownUser user) = await FindAsync(call, isNextPiece);
-        string? keyspace = contract == typeof(IKeyspaceGrain) ? call.TargetId.Key.ToString() : null;
-        GridRights has = keyspace is null ? user.Everywhere : user.On(Encoding.UTF8.GetBytes(keyspace));
+        string? keyspace = isKnown ? MethodPermissions.KeyspaceOf(call) : null;
+        GridRights has = keyspace is null ? user.Everywhere : user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace));
 
         // Administer and Export imply View.
         if ((has & (GridRights.Administer | GridRights.Export)) != 0)

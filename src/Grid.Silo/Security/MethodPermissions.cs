@@ -9,6 +9,14 @@ internal static class MethodPermissions
     /// <summary>Returns whether a call continues an export or backup whose start is already in the audit log.</summary>
     public static bool IsNextPiece(IIncomingGrainCallContext call) => call.MethodName is nameof(IExportGrain.NextAsync);
 
+    /// <summary>Returns the keyspace on which a call requires its permissions, or null if it requires them on the cluster.</summary>
+    public static string? KeyspaceOf(IIncomingGrainCallContext call) => call.MethodName switch
+    {
+        _ when call.Request.GetInterfaceType() == typeof(IKeyspaceGrain) => call.TargetId.Key.ToString(),
+        nameof(IIndexGrain.GetIndexesAsync) => call.Request.GetArgument(0) as string,
+        _ => null,
+    };
+
     /// <summary>Returns the permissions that a call requires, or null if clients may not make the call.</summary>
     public static GridRights? Of(IIncomingGrainCallContext call) => call.MethodName switch
     {
@@ -16,7 +24,7 @@ internal static class MethodPermissions
         nameof(IKeyspaceGrain.SetAsync) => call.Request.GetArgument(0) is SetRequest { ReturnExisting: true } ? GridRights.Read | GridRights.Write : GridRights.Write,
         nameof(IKeyspaceGrain.ExpireAsync) or nameof(IKeyspaceGrain.IncrementAsync) => GridRights.Write,
         nameof(IKeyspaceGrain.DeleteAsync) or nameof(IKeyspaceGrain.ClearAsync) => GridRights.Delete,
-        nameof(IKeyspaceGrain.GetStatisticsAsync) => GridRights.None,
+        nameof(IKeyspaceGrain.GetStatisticsAsync) => GridRights.View,
 
         nameof(IGridOperatorGrain.GetStatusAsync) or nameof(IGridOperatorGrain.GetEventsAsync) or nameof(IGridOperatorGrain.GetSamplesAsync) or nameof(IGridOperatorGrain.GetKeyspacesAsync)
             or nameof(IGridOperatorGrain.ExamineAsync) or nameof(IGridOperatorGrain.DigestAsync) or nameof(IGridOperatorGrain.PlanLossAsync) => GridRights.View,

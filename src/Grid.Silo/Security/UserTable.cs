@@ -98,6 +98,10 @@ internal sealed class KnownUser
         return rights;
     }
 
+    /// <summary>Like <see cref="On"/>, plus the permission to view the keyspace's statistics and indexes, which any other implies.</summary>
+    public GridRights EffectiveOn(ReadOnlySpan<byte> keyspace) =>
+        On(keyspace) is not GridRights.None and var rights ? rights | GridRights.View : GridRights.None;
+
     /// <summary>Returns the permissions on a keyspace, given its UTF-8 name.</summary>
     public GridRights On(ReadOnlySpan<byte> keyspace)
     {

@@ -44,6 +44,9 @@ public sealed class RespSecurityTests
         Assert.Equal("1;OK;g", await stranger.CallAsync("MSETNX a 1 b 2 c 3 d 4 e 5 f 6", "RENAME a g", "KEYS g"));
         using RespClient shop = await ConnectAsync("shop");
         Assert.StartsWith("1;NOPERM", await shop.CallAsync("GET key", "SET key 2"), StringComparison.Ordinal);
+        Assert.Equal("OK;OK", await stranger.CallAsync("SELECT 1", "SET secret 1"));
+        Assert.Contains("db1:keys=1", await stranger.CallAsync("INFO keyspace"), StringComparison.Ordinal);
+        Assert.Matches(@"^7;# Keyspace\s+db0:keys=7\S+\s*;OK;NOPERM", await shop.CallAsync("DBSIZE", "INFO keyspace", "SELECT 1", "DBSIZE"));
         using RespClient surplus = await ConnectAsync("shop");
         Assert.StartsWith("ERR max number of clients reached", await surplus.ReadAsync(), StringComparison.Ordinal);
         Assert.Contains("User 'shop' logged in from 127.0.0.1 by certificate", log);

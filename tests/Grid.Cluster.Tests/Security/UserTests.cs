@@ -103,6 +103,10 @@ public sealed class UserTests : IAsyncLifetime
         Assert.True((await raw.GetAsync(new GetRequest { Key = "kept"u8.ToArray(), ReadMode = ReadMode.Local })).Found);
         await DeniedAsync(() => raw.SetAsync(new SetRequest { Key = "kept"u8.ToArray(), Value = [1] }).AsTask());
         await DeniedAsync(() => raw.ClearAsync(new CallRequest()).AsTask());
+        Assert.Equal(1, (await typed.GetStatisticsAsync(cancellationToken: Token)).Entries);
+        Assert.Equal(1, (await raw.GetStatisticsAsync(new CallRequest())).Entries);
+        await DeniedAsync(() => EmbeddedHost.GridOf(host).GetKeyspace("logs").GetStatisticsAsync(cancellationToken: Token).AsTask());
+        await DeniedAsync(() => grains.GetGrain<IKeyspaceGrain>("logs").GetStatisticsAsync(new CallRequest()).AsTask());
         IGridOperatorGrain grid = grains.GetGrain<IGridOperatorGrain>(0);
         await DeniedAsync(() => grid.GetStatusAsync());
         await DeniedAsync(() => grid.DropReplicaAsync(0, "silo"));

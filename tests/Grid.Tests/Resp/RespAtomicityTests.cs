@@ -23,6 +23,7 @@ public sealed class RespAtomicityTests : IDisposable
     [InlineData("SELECT 1;SELECT 99;GET e", "-NOPERM")]
     [InlineData("PUBLISH secret x", "-NOPERM")]
     [InlineData("KEYS *", "-NOPERM")]
+    [InlineData("SELECT 2;DBSIZE", "-NOPERM")]
     [InlineData("FLUSHDB", "-NOPERM")]
     [InlineData("FLUSHALL", "-NOPERM")]
     [InlineData("CLIENT LIST", "-NOPERM")]

@@ -119,6 +119,7 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("MULTI;SET a 1;EXEC")]
     [InlineData("SELECT 1;GET a")]
     [InlineData("KEYS *")]
+    [InlineData("SELECT 1;DBSIZE")]
     [InlineData("FLUSHDB")]
     [InlineData("PUBLISH news x")]
     [InlineData("SUBSCRIBE other")]

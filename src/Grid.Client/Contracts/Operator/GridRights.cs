@@ -19,7 +19,7 @@ internal enum GridRights
     /// <summary>List keys.</summary>
     Scan = 8,
 
-    /// <summary>View the status and statistics of silos and keyspaces.</summary>
+    /// <summary>View the status and statistics of silos and keyspaces. Any permission on a keyspace implies it for that one.</summary>
     View = 16,
 
     /// <summary>Export and back up all data.</summary>

@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
@@ -45,7 +46,7 @@ internal static class InfoCommand
         foreach ((string name, Func<RespSession, (string, object)[]> fields) in Sections.Where(section => wantsAll || wanted.Contains(section.Name)))
             Append(text, name, fields(session));
         if (wantsAll || wanted.Contains("Keyspace"))
-            Append(text, "Keyspace", await KeyspacesAsync(session.Server).ConfigureAwait(false));
+            Append(text, "Keyspace", await KeyspacesAsync(session).ConfigureAwait(false));
         reply.Verbatim(text.ToString());
     }
 
@@ -101,20 +102,22 @@ internal static class InfoCommand
         ];
     }
 
-    private static async Task<(string, object)[]> KeyspacesAsync(RespServer server)
+    private static async Task<(string, object)[]> KeyspacesAsync(RespSession session)
     {
-        KeyspaceCounts[] counts = await Task.WhenAll(server.Databases.Select(keyspace => CountAsync(server, keyspace))).ConfigureAwait(false);
+        KeyspaceCounts[] counts = await Task.WhenAll(session.Server.Databases.Select(keyspace => CountAsync(session, keyspace))).ConfigureAwait(false);
         return [.. counts.Index().Where(static database => database.Item.Entries > 0).Select(static database =>
             (FormattableString.Invariant($"db{database.Index}"),
             (object)FormattableString.Invariant($"keys={database.Item.Entries},expires={database.Item.WithExpiry},avg_ttl=0")))];
     }
 
-    /// <returns>No entries if a shard is unavailable, which omits the database.</returns>
-    private static async Task<KeyspaceCounts> CountAsync(RespServer server, string keyspace)
+    /// <returns>No entries if the user has no permission on the keyspace or a shard is unavailable, which omits the database.</returns>
+    private static async Task<KeyspaceCounts> CountAsync(RespSession session, string keyspace)
     {
+        if (session.Server.Missing(session.State, GridRights.View, keyspace) != GridRights.None)
+            return default;
         try
         {
-            return await server.Data.GetKeyspace(keyspace).GetStatisticsAsync(Counting).ConfigureAwait(false);
+            return await session.Server.Data.GetKeyspace(keyspace).GetStatisticsAsync(Counting).ConfigureAwait(false);
         }
         catch (GridException)
         {

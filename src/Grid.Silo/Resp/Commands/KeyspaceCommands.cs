@@ -27,7 +27,7 @@ internal static class KeyspaceCommands
         new("SCAN", -2) { AsyncHandler = ScanAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
         new("KEYS", 2) { AsyncHandler = ListAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
         new("RANDOMKEY", 1) { AsyncHandler = PickAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
-        new("DBSIZE", 1) { AsyncHandler = CountAsync, Traits = CommandTraits.AllShards },
+        new("DBSIZE", 1) { AsyncHandler = CountAsync, Guard = CheckCount, Traits = CommandTraits.AllShards },
         .. FlushCommands.All,
     ];
 
@@ -54,6 +54,9 @@ internal static class KeyspaceCommands
 
     private static void CheckScan(RespSession session, string keyspace, CommandArguments arguments) =>
         session.Server.Demand(session.State, GridRights.Scan, session.Server.Commands.Resolve(arguments).Name, keyspace);
+
+    private static void CheckCount(RespSession session, string keyspace, CommandArguments arguments) =>
+        session.Server.Demand(session.State, GridRights.View, "DBSIZE", keyspace);
 
     private static async Task ScanAsync(RespSession session, RespRequest request, RespWriter reply)
     {
@@ -160,8 +163,11 @@ internal static class KeyspaceCommands
         return position;
     }
 
-    private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply) =>
+    private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply)
+    {
+        CheckCount(session, session.State.Keyspace, request.Arguments);
         reply.Integer((await session.Server.Data.GetKeyspace(session.State.Keyspace).GetStatisticsAsync().ConfigureAwait(false)).Entries);
+    }
 
     private sealed record Query(long Count, byte[] Pattern, byte[] Type);
 }

@@ -84,12 +84,17 @@ internal sealed partial class RespServer(
     /// <exception cref="CommandException">A permission is missing.</exception>
     public void Demand(ClientState state, GridRights needed, string command, string? keyspace = null)
     {
-        if (needed == GridRights.None || Users is not { HasUsers: true } users)
-            return;
-        KnownUser? user = users.Find(state.User);
-        GridRights held = (keyspace is null ? user?.Everywhere : user?.On(Encoding.UTF8.GetBytes(keyspace))) ?? GridRights.None;
-        if ((needed & ~held) is not GridRights.None and var missing)
+        if (Missing(state, needed, keyspace) is not GridRights.None and var missing)
             throw Deny(state, command, missing, keyspace is null ? "the cluster" : $"keyspace '{keyspace}'");
+    }
+
+    /// <summary>Returns the permissions that a connection's user lacks on a keyspace or, if it is null, on the cluster.</summary>
+    public GridRights Missing(ClientState state, GridRights needed, string? keyspace)
+    {
+        if (needed == GridRights.None || Users is not { HasUsers: true } users)
+            return GridRights.None;
+        KnownUser? user = users.Find(state.User);
+        return needed & ~((keyspace is null ? user?.Everywhere : user?.EffectiveOn(Encoding.UTF8.GetBytes(keyspace))) ?? GridRights.None);
     }
 
     /// <summary>Logs a missing permission and returns the error for it.</summary>
