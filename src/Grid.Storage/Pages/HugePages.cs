@@ -13,7 +13,7 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
 {
     public const int PageBytes = 2 << 20;
 
-    public static HugePages OfSystem { get; } = new(Environment.SystemPageSize, static (address, length, advice) =>
+    public static HugePages OfSystem { get; } = new(FindSystemPageBytes(), static (address, length, advice) =>
     {
         if (OperatingSystem.IsLinux())
             _ = Request(address, length, advice);
@@ -23,7 +23,7 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
     /// Whether huge pages have <see cref="PageBytes"/>. A huge page replaces one page of 8-byte table entries, so with 16 or 64 KiB pages
     /// it has 32 or 512 MiB, which is more than a slab.
     /// </summary>
-    private bool AreUsable => systemPageBytes / sizeof(long) * systemPageBytes == PageBytes;
+    private bool AreUsable => (long)systemPageBytes / sizeof(long) * systemPageBytes == PageBytes;
 
     /// <summary>Requests huge pages for a pinned array and commits it by touching each page.</summary>
     public void Back(byte[] pinned)
@@ -75,6 +75,18 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
         Advise(first, end, PageAdvice.DontNeed);
     }
 
+    /// <summary>
+    /// Returns the size to which <c>madvise</c> itself rounds, because too small a guess destroys data. It rejects an address that is not
+    /// a multiple of that size, even for an empty range.
+    /// </summary>
+    private static int FindSystemPageBytes()
+    {
+        int bytes = Environment.SystemPageSize;
+        while (OperatingSystem.IsLinux() && bytes < PageBytes && Request(address: bytes, length: 0, PageAdvice.Normal) != 0)
+            bytes *= 2;
+        return bytes;
+    }
+
     private static nint StartOf(byte[] pinned) => (nint)Unsafe.AsPointer(ref MemoryMarshal.GetArrayDataReference(pinned));
 
     private (nint First, nint End) WholePages(nint start, long length) =>
@@ -94,6 +106,7 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
 /// <summary>The advices of <c>madvise</c>, which have these values on all Linux architectures that .NET supports.</summary>
 internal enum PageAdvice
 {
+    Normal = 0,
     DontNeed = 4,
     HugePage = 14,
     NoHugePage = 15,
