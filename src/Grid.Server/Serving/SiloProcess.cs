@@ -25,9 +25,11 @@ internal static partial class SiloProcess
     {
         StartupFailure.CheckMemory(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
         SiloPorts.Check(settings);
-        using IHost host = await BuildAsync(settings);
+        IHost host = await BuildAsync(settings);
         ILogger logger = host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Grid.Server");
-        using DrainSignals signals = await StartAsync(host, settings, logger);
+        DrainSignals started = await StartOrFlushLogsAsync(host, settings, logger);
+        using IHost running = host;
+        using DrainSignals signals = started;
         ClusterBootstrap bootstrap = host.Services.GetRequiredService<ClusterBootstrap>();
         Task told = new ReadyReport(host, settings, Console.Out).RunAsync();
         await host.WaitForShutdownAsync();
@@ -46,6 +48,26 @@ internal static partial class SiloProcess
         catch (Exception failure) when (failure is not CommandException)
         {
             throw StartupFailure.Explain(failure, settings);
+        }
+    }
+
+    /// <summary>Starts the silo. If that fails, the host must not be disposed, and the process must exit.</summary>
+    /// <remarks>
+    /// Orleans does not stop a silo that never became active. Its background loops would spin on the disposed services, and allocate until
+    /// the runtime aborts for lack of memory.
+    /// </remarks>
+    private static async Task<DrainSignals> StartOrFlushLogsAsync(IHost host, ServerSettings settings, ILogger logger)
+    {
+        try
+        {
+            return await StartAsync(host, settings, logger);
+        }
+        catch
+        {
+            foreach (ILoggerProvider provider in host.Services.GetServices<ILoggerProvider>())
+                provider.Dispose();
+            host.Services.GetService<OpenTelemetry.Logs.LoggerProvider>()?.Dispose();
+            throw;
         }
     }
 
