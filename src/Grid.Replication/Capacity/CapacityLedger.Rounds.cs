@@ -67,11 +67,12 @@ internal sealed partial class CapacityLedger
             foreach (string silo in _remote.Values.Select(static shard => shard.Owner).OfType<string>().Except(peers.Silos).ToArray())
                 Disown(silo);
 
-            // A primary can still hold the account of a silo that has left, until its link ends.
-            foreach (string silo in _silos.Keys.Except(peers.Silos).Except(_local.Values.SelectMany(static shard => shard.Silos)).ToArray())
+            // A primary can still hold the account of a silo that has left.
+            foreach (SiloAccount gone in _silos.Values.Where(silo => !silo.IsOwn && !peers.Silos.Contains(silo.Silo)).ToArray())
             {
-                if (silo != _silo)
-                    _silos.Remove(silo);
+                gone.Usage = MemoryUsage.Unknown;
+                if (!_local.Values.Any(shard => shard.Silos.Contains(gone.Silo)))
+                    _silos.Remove(gone.Silo);
             }
 
             Recount();

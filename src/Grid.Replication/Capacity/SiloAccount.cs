@@ -8,7 +8,7 @@ namespace Grid.Replication.Capacity;
 /// <param name="own">The budget of this silo, or null for another silo.</param>
 internal sealed class SiloAccount(string silo, MemoryBudget? own)
 {
-    private volatile MemoryUsage _reported = new(0, 0, MemoryPressure.None);
+    private volatile MemoryUsage _reported = MemoryUsage.Unknown;
     private volatile Nominees? _nominees;
     private long _dueBytes;
 

@@ -16,7 +16,10 @@ internal sealed record UsageReport(
 /// <param name="UsedBytes">The bytes that count against its limit.</param>
 /// <param name="LimitBytes">The limit, or 0 if there is none or it is unknown.</param>
 /// <param name="Pressure">How close the usage is to the limit.</param>
-internal sealed record MemoryUsage(long UsedBytes, long LimitBytes, MemoryPressure Pressure);
+internal sealed record MemoryUsage(long UsedBytes, long LimitBytes, MemoryPressure Pressure)
+{
+    public static MemoryUsage Unknown { get; } = new(0, 0, MemoryPressure.None);
+}
 
 /// <summary>The usage of one shard.</summary>
 /// <param name="Shard">The shard.</param>

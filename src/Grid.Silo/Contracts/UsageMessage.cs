@@ -21,14 +21,16 @@ internal sealed record UsageMessage(
         report.Memory.UsedBytes,
         report.Memory.LimitBytes,
         (int)report.Memory.Pressure,
-        [.. report.Shards.Select(static shard => new UsageOfShard(shard.Shard, shard.Epoch, shard.Silos, [.. shard.Keyspaces.Select(UsageOfKeyspace.From)]))],
+        [.. report.Shards.Select(static shard =>
+            new UsageOfShard(shard.Shard, shard.Epoch, shard.Silos, [.. shard.Keyspaces.Select(UsageOfKeyspace.From)]))],
         [.. report.Totals.Select(static total => new UsageOfKeyspace(total.Key, total.Value.Entries, total.Value.Bytes))]);
 
     public UsageReport ToReport() => new(
         Silo,
         Sequence,
         new MemoryUsage(UsedBytes, LimitBytes, (MemoryPressure)Pressure),
-        [.. Shards.Select(static shard => new ShardReport(shard.Shard, shard.Epoch, shard.Silos, [.. shard.Keyspaces.Select(static one => one.ToUsage())]))],
+        [.. Shards.Select(static shard =>
+            new ShardReport(shard.Shard, shard.Epoch, shard.Silos, [.. shard.Keyspaces.Select(static one => one.ToUsage())]))],
         Totals.ToDictionary(static total => total.Keyspace, static total => total.ToUsage().Used));
 }
 
@@ -55,5 +57,9 @@ internal readonly record struct UsageOfKeyspace(
         usage.Keyspace, usage.Used.Entries, usage.Used.Bytes, (int)usage.Policy, usage.Nominee?.Score, usage.Nominee?.LastUse ?? 0, usage.Writes);
 
     public KeyspaceUsage ToUsage() => new(
-        Keyspace, (EvictionPolicy)Policy, new Amount(Entries, Bytes), NomineeScore is { } score ? new VictimRank(score, NomineeLastUse) : null, Writes);
+        Keyspace,
+        (EvictionPolicy)Policy,
+        new Amount(Entries, Bytes),
+        NomineeScore is { } score ? new VictimRank(score, NomineeLastUse) : null,
+        Writes);
 }

@@ -1,5 +1,7 @@
 using System.Net.Sockets;
+using System.Text;
 using Grid.Commands;
+using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Tests.Engine;
@@ -16,15 +18,7 @@ public sealed class FullStoreTests
     private const int LimitBytes = 1 << 20;
     private const string LongName = "a-name-that-takes-more-memory-than-the-one-before";
 
-    /// <summary>Runs each of its arguments as a command, as a script, batch or procedure does.</summary>
-    private static readonly CommandTable Commands = CommandTable.Standard.With([new CommandSpec("RUN", -2, KeyAccess.None, static (context, arguments) =>
-    {
-        for (int i = 1; i < arguments.Count; i++)
-        {
-            context.Reply.Buffer.Truncate(0);
-            context.Call(context.Keyspace, CommandRig.Encode(System.Text.Encoding.Latin1.GetString(arguments[i]).Split(' ')), context.Reply);
-        }
-    })]);
+    private static readonly CommandTable Commands = CommandTable.Standard.With([new CommandSpec("RUN", -2, KeyAccess.None, RunEach)]);
 
     public enum Limit
     {
@@ -61,7 +55,8 @@ public sealed class FullStoreTests
         ];
         foreach (string call in consumers)
             Assert.True(Run(rig, call) is { Status: OperationStatus.Ok, Value: [not '-', ..] }, call);
-        foreach (string call in (string[])["SET new v", "RPUSH new v; EXPIRE new 10", "SET new v; LPOP missing", "INCR new; DEL marker; SADD new2 a b"])
+        string[] producers = ["SET new v", "RPUSH new v; EXPIRE new 10", "SET new v; LPOP missing", "INCR new; DEL marker; SADD new2 a b"];
+        foreach (string call in producers)
             Assert.True(Run(rig, call).Status == OperationStatus.Overloaded, call);
     }
 
@@ -106,6 +101,16 @@ public sealed class FullStoreTests
 
         // Newer servers allow XSETID too.
         Assert.Equal(["BLMOVE", "BRPOPLPUSH", "LMOVE", "RPOPLPUSH", "XGROUP"], moreLenient.Except(["XSETID"]).Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>Runs each argument as a command, as a script, batch or procedure does, and returns the last reply.</summary>
+    private static void RunEach(CommandContext context, CommandArguments arguments)
+    {
+        for (int i = 1; i < arguments.Count; i++)
+        {
+            context.Reply.Buffer.Truncate(0);
+            context.Call(context.Keyspace, CommandRig.Encode(Encoding.Latin1.GetString(arguments[i]).Split(' ')), context.Reply);
+        }
     }
 
     private static PrimaryRig Fill(Limit limit)

@@ -42,14 +42,16 @@ internal sealed class LimitCluster
     {
         copy ??= new(shard, new CopyName(silo.Name, Guid.NewGuid()), silo.Pages) { State = CopyState.Complete, Lineage = PrimaryRig.Lineage };
         ShardRecord record = ShardRecord.Fresh(shard, PrimaryRig.Lineage, Guid.NewGuid()).WithPrimary(copy.Name, epoch, [], Guid.NewGuid());
-        return new PrimaryRig(options, copy, record, [.. Silos[1..].Select(static other => other.Name)], primary => primary.ShareLimits(silo.Ledger, () =>
+        string[] others = [.. Silos[1..].Select(static other => other.Name)];
+        return new PrimaryRig(options, copy, record, others, primary => primary.ShareLimits(silo.Ledger, () =>
         {
             if (_woken.Add(shard))
                 _pending.Add(() => Tick(shard));
         }));
     }
 
-    public Ticket Send(int shard, ulong client, params Op[] operations) => Shards[shard].Execute(Requests.Build(operations, client: client, shard: shard));
+    public Ticket Send(int shard, ulong client, params Op[] operations) =>
+        Shards[shard].Execute(Requests.Build(operations, client: client, shard: shard));
 
     /// <summary>Executes an operation and waits for its result.</summary>
     public Result Do(int shard, Op operation)
@@ -147,7 +149,8 @@ internal sealed class LimitCluster
             if (IsSilent || IsOld)
                 return;
             Silo[] peers = [.. _cluster.Silos.Where(silo => silo != this)];
-            UsageReport report = Ledger.BeginRound(new([.. peers.Select(static silo => silo.Name)], peers.Any(static silo => silo.IsOld), _cluster.Shards.Length));
+            UsageReport report = Ledger.BeginRound(
+                new LedgerPeers([.. peers.Select(static silo => silo.Name)], peers.Any(static silo => silo.IsOld), _cluster.Shards.Length));
             int left = peers.Length + 1;
             foreach (Silo peer in peers)
             {
