@@ -15,6 +15,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     private const int SiloPort = 11111;
     private const int GatewayPort = 30000;
+    private const int RespPort = 6380;
     private static readonly TimeSpan StartTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(1);
 
@@ -38,6 +39,9 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     /// <summary>Returns the silos' client endpoints.</summary>
     public static IPEndPoint[] GatewaysOf(int silos) => [.. Enumerable.Range(0, silos).Select(static silo => new IPEndPoint(ChaosNetwork.AddressOf(silo), GatewayPort))];
+
+    /// <summary>Returns a silo's endpoint for Redis clients.</summary>
+    public static IPEndPoint RespEndpointOf(int silo) => new(ChaosNetwork.AddressOf(silo), RespPort);
 
     /// <summary>The number of silos.</summary>
     public int Count => _silos.Length;
@@ -175,6 +179,8 @@ internal sealed class ChaosCluster : IAsyncDisposable
         "--set", string.Create(CultureInfo.InvariantCulture, $"Silo:GatewayPort={GatewayPort}"),
         "--set", string.Create(CultureInfo.InvariantCulture, $"Grid:ShardCount={_options.Shards}"),
         "--set", string.Create(CultureInfo.InvariantCulture, $"Grid:BootstrapSilos={Count}"),
+        "--set", $"Grid:RespAddress={ChaosNetwork.AddressOf(silo)}",
+        "--set", string.Create(CultureInfo.InvariantCulture, $"Grid:RespPort={RespPort}"),
         "--set", "Grid:Replicas=2",
         "--set", "Grid:MinInSync=1",
 

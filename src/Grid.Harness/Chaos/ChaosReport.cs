@@ -50,6 +50,21 @@ internal sealed record ChaosReport
     /// <summary>The banks whose money was not conserved, and the queues whose elements were not popped exactly once.</summary>
     public IReadOnlyList<string> AtomicViolations { get; init; } = [];
 
+    /// <summary>The number of lists whose order was checked after a burst of calls that were not awaited.</summary>
+    public long OrderedLists { get; init; }
+
+    /// <summary>The lists whose calls did not take effect in the order in which they were started.</summary>
+    public IReadOnlyList<string> OrderViolations { get; init; } = [];
+
+    /// <summary>The number of native consumers that waited for an element until they canceled or timed out.</summary>
+    public int NativeConsumers { get; init; }
+
+    /// <summary>The number of consumers on the Redis port that waited for an element and disconnected.</summary>
+    public int RedisConsumers { get; init; }
+
+    /// <summary>The queues that lost an element to a consumer that had left.</summary>
+    public IReadOnlyList<string> ConsumerViolations { get; init; } = [];
+
     /// <summary>The number of shards whose copies differ at the end.</summary>
     public int Differing { get; init; }
 
@@ -69,7 +84,7 @@ internal sealed record ChaosReport
     /// Whether the round passed. With <see cref="MustLose"/>, the checker must have found a violation and no other problem.
     /// </summary>
     public bool IsGood => Violated > 0 == MustLose && GaveUp == 0 && Differing == 0 && Problem is null
-        && (MustLose || FloodWrong.Count + AtomicViolations.Count == 0);
+        && (MustLose || FloodWrong.Count + AtomicViolations.Count + OrderViolations.Count + ConsumerViolations.Count == 0);
 
     /// <summary>Counts the calls with each outcome.</summary>
     public static IReadOnlyDictionary<string, int> Count(History history) => history.Operations

@@ -28,6 +28,10 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
 
     private string FloodKeyspace => string.Create(CultureInfo.InvariantCulture, $"flood-{number}");
 
+    private string OrderKeyspace => string.Create(CultureInfo.InvariantCulture, $"order-{number}");
+
+    private string ConsumerPrefix => string.Create(CultureInfo.InvariantCulture, $"consumer-{number}");
+
     private string AtomicKeyspace => string.Create(CultureInfo.InvariantCulture, $"atomic-{number}");
 
     private bool IsOver(HistoryClock clock) => clock.NowUs >= plan.Time.TotalMicroseconds || (plan.FaultsMax > 0 && _faults.Count >= plan.FaultsMax);
@@ -41,13 +45,15 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         HistoryClock clock = new();
         await using MixedLoad load = new(clients, Keyspace, options, plan, clock);
         await using AtomicLoad atomic = new(clients, AtomicKeyspace, options, plan);
+        await using OrderLoad order = new(clients, OrderKeyspace, options, plan);
+        await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
         await using WriteFlood? flood = options.Flood > 0 ? new WriteFlood(clients, FloodKeyspace, options.Flood, plan.Durability) : null;
         await Task.Delay(Calm, cancellation);
         problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, clock, cancellation);
+        Task<string?> consumersLeft = consumers.StopAsync();
         await Task.Delay(Calm, cancellation);
-        string? unended = await load.StopAsync();
-        string? hung = await atomic.StopAsync();
-        problem ??= unended ?? hung;
+        string?[] hung = await Task.WhenAll(load.StopAsync(), atomic.StopAsync(), order.StopAsync(), consumersLeft);
+        problem ??= hung.OfType<string>().FirstOrDefault();
         if (flood is not null && await flood.StopAsync() is { } left)
             problem ??= left;
         ClusterStatus? status = await observer.UntilAnsweredAsync(WholeTime, cancellation);
@@ -60,11 +66,16 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             problem ??= $"{refused} keys cannot be read although every shard has a primary";
         if (await atomic.FinishAsync(clients[0].Grid, unavailable == 0 ? ReadTries : 1) is > 0 and var unfinished && unavailable == 0)
             problem ??= $"{unfinished} banks or queues cannot be read although every shard has a primary";
+
+        // A round that must lose writes would wait in vain for its lost elements.
+        bool isComplete = unavailable == 0 && !plan.MustLose;
+        if (await consumers.FinishAsync(clients[0].Grid, isComplete ? ReadTries : 1) is > 0 and var unknown && isComplete)
+            problem ??= $"the queues of {unknown} consumers cannot be read although every shard has a primary";
         if (flood is not null)
             await flood.ReadAllAsync(clients[0], FloodKeyspace, cancellation);
         int differing = unavailable == 0 ? await CountDifferingAsync(cancellation) : 0;
         progress($"round {number}: checking {load.Count:N0} calls");
-        return Check(load, atomic, clock, flood, problem, unavailable, differing);
+        return Check(load, atomic, order, consumers, clock, flood, problem, unavailable, differing);
     }
 
     /// <summary>
@@ -156,7 +167,9 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         return differing;
     }
 
-    private ChaosReport Check(MixedLoad load, AtomicLoad atomic, HistoryClock clock, WriteFlood? flood, string? problem, int unavailable, int differing)
+    private ChaosReport Check(
+        MixedLoad load, AtomicLoad atomic, OrderLoad order, ConsumerLoad consumers, HistoryClock clock, WriteFlood? flood,
+        string? problem, int unavailable, int differing)
     {
         History history = load.History();
         IReadOnlyList<KeyVerdict> verdicts = Check(history, clock);
@@ -177,9 +190,14 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Transfers = atomic.Transfers,
             Pops = atomic.Pops,
             AtomicViolations = atomic.Violations,
+            OrderedLists = order.Checked,
+            OrderViolations = order.Violations,
+            NativeConsumers = consumers.Native,
+            RedisConsumers = consumers.Disconnected,
+            ConsumerViolations = consumers.Violations,
             Differing = differing,
             Unavailable = unavailable,
-            Unexpected = [.. load.Unexpected, .. atomic.Unexpected],
+            Unexpected = [.. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. consumers.Unexpected],
             Problem = problem,
         };
         return report.IsGood ? report : report with { Evidence = Keep(history, bad) };

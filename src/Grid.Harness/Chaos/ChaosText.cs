@@ -17,7 +17,11 @@ internal static class ChaosText
                 $"  {report.Keys} keys checked: {report.Violated} not linearizable, {report.GaveUp} too complex to check; shards whose copies differ: {report.Differing}; shards without a primary: {report.Unavailable}"));
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"  {report.Transfers:N0} transfers and {report.Pops:N0} pops checked: {report.AtomicViolations.Count} violations"));
-            foreach (string violation in report.AtomicViolations)
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"  {report.OrderedLists:N0} lists of unawaited calls checked: {report.OrderViolations.Count} violations"));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"  {report.NativeConsumers:N0} native and {report.RedisConsumers:N0} Redis consumers left: {report.ConsumerViolations.Count} violations"));
+            foreach (string violation in report.AtomicViolations.Concat(report.OrderViolations).Concat(report.ConsumerViolations))
                 Console.WriteLine($"  VIOLATED: {violation}");
             if (report.MustLose)
                 Console.WriteLine(report.Violated > 0 ? "  the checker detected the expected write loss" : "  NOT FOUND: this round must lose writes, but the checker detected no loss");

@@ -28,6 +28,7 @@ internal static class ChaosVerb
         Option<bool> overlap = new("--overlap") { Description = "Inject up to three faults at once, without waiting for the cluster to recover." };
         Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all, but KillMost only with --durability Persisted.", AllowMultipleArgumentsPerToken = true };
         Option<Durability> durability = new("--durability") { Description = "The durability of writes. Primary loses acknowledged writes, which the checker must detect with exit code 4.", DefaultValueFactory = _ => round.Durability };
+        Option<int> silos = new("--silos") { Description = "The number of silos.", DefaultValueFactory = _ => defaults.Silos };
         Option<int> shards = new("--shards") { Description = "The number of shards.", DefaultValueFactory = _ => defaults.Shards };
         Option<MetadataStore> provider = ProviderOption();
         Option<int> keys = new("--keys") { Description = "The number of keys that the clients contend for.", DefaultValueFactory = _ => defaults.Keys };
@@ -40,8 +41,9 @@ internal static class ChaosVerb
         Option<string?> within = WithinOption();
         Command chaos = new("chaos", "Start a test cluster, kill, freeze and partition its silos under load, and check the clients' results. Exits with 4 if a check fails.")
         {
-            seconds, rounds, plan, seed, overlap, faults, durability, provider, shards, keys, rate, flood, faultsMax, set, logs, json, within, MeasureVerb.Create(),
+            seconds, rounds, plan, seed, overlap, faults, durability, provider, silos, shards, keys, rate, flood, faultsMax, set, logs, json, within, MeasureVerb.Create(),
         };
+        silos.Limit(3, 9);
         shards.Limit(1, GridOptions.ShardCountMax);
         keys.Limit(1, 1_000_000);
         rate.Limit(1, 1_000_000);
@@ -64,6 +66,7 @@ internal static class ChaosVerb
             {
                 Rounds = parsed.GetValue(plan) is { } file ? RoundsOf(file, first, counted) : RoundsOf(parsed.GetValue(rounds), first),
                 Provider = parsed.GetValue(provider),
+                Silos = parsed.GetValue(silos),
                 Shards = parsed.GetValue(shards),
                 Keys = parsed.GetValue(keys),
                 Rate = parsed.GetValue(rate),
@@ -72,7 +75,7 @@ internal static class ChaosVerb
                 Folder = "",
             };
             return await RunWithinNetworkAsync(
-                parsed.GetValue(within), defaults.Silos, options.Provider, folder, (network, logsGoTo, token) => RunAsync(network, options with { Folder = logsGoTo }, parsed.GetValue(json), token), cancellation);
+                parsed.GetValue(within), options.Silos, options.Provider, folder, (network, logsGoTo, token) => RunAsync(network, options with { Folder = logsGoTo }, parsed.GetValue(json), token), cancellation);
         });
         return chaos;
     }

@@ -12,21 +12,15 @@ internal sealed class AtomicLoad : IAsyncDisposable
     /// <summary>This load's rate is that of the recorded calls divided by this.</summary>
     private const int RateDivisor = 5;
 
-    /// <summary>The time after which a call counts as hung. It is much longer than the call timeout.</summary>
-    private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(30);
-
-    private readonly CancellationTokenSource _stop = new();
+    private readonly PacedCallers _callers = new();
     private readonly AtomicGroup[] _groups;
-    private readonly Task _callers;
 
     /// <summary>Starts the callers.</summary>
     public AtomicLoad(IReadOnlyList<HarnessClient> clients, string keyspace, ChaosOptions options, RoundPlan plan)
     {
         _groups = [.. Enumerable.Range(0, Groups).Select(number => new AtomicGroup(keyspace, number, plan.Durability))];
-        int callers = clients.Count * CallersPerClient;
-        TimeSpan period = TimeSpan.FromSeconds((double)callers * RateDivisor / options.Rate);
-        _callers = Task.WhenAll(Enumerable.Range(0, callers)
-            .Select(i => RunAsync(clients[i % clients.Count].Grid, period, new Random(unchecked((plan.Seed * 104_729) + i)), _stop.Token)));
+        _callers.Start(clients.Count * CallersPerClient, (double)options.Rate / RateDivisor, unchecked(plan.Seed * 104_729), (caller, random) =>
+            _groups[random.Next(Groups)].CallAsync(clients[caller % clients.Count].Grid, random));
     }
 
     /// <summary>The number of transfers that succeeded.</summary>
@@ -44,12 +38,7 @@ internal sealed class AtomicLoad : IAsyncDisposable
 
     /// <summary>Stops the callers after their current calls.</summary>
     /// <returns>Null, or a description of hung calls.</returns>
-    public async Task<string?> StopAsync()
-    {
-        await _stop.CancelAsync();
-        await _callers.WaitAsync(EndTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return _callers.IsCompletedSuccessfully ? null : $"a transfer or queue operation did not complete within {EndTime.TotalSeconds} s";
-    }
+    public Task<string?> StopAsync() => _callers.StopAsync("a transfer or queue operation");
 
     /// <summary>Reads the final state after the callers have stopped.</summary>
     /// <param name="grid">The client to use.</param>
@@ -70,19 +59,5 @@ internal sealed class AtomicLoad : IAsyncDisposable
         return finished.Count(static isFinished => !isFinished);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        _stop.Dispose();
-    }
-
-    private async Task RunAsync(IGrid grid, TimeSpan period, Random random, CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            Task pause = Task.Delay(period * (2 * random.NextDouble()), stop);
-            await _groups[random.Next(Groups)].CallAsync(grid, random).ConfigureAwait(false);
-            await pause.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    public ValueTask DisposeAsync() => _callers.DisposeAsync();
 }

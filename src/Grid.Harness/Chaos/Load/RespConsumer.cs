@@ -1,0 +1,87 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Grid.Harness.Chaos.Load;
+
+/// <summary>How a consumer's call ended.</summary>
+/// <param name="Element">The element that it received, if any.</param>
+/// <param name="IsUnknown">Whether it may have popped an element that it did not receive.</param>
+internal readonly record struct ConsumerResult(long? Element, bool IsUnknown = false)
+{
+    /// <summary>Whether it disconnected without a reply, and its silo has had time to notice that.</summary>
+    public bool IsGone { get; init; }
+
+    /// <summary>Whether the queue's shard did not respond to that silo from before the call until the consumer was gone.</summary>
+    public bool WasShardSilent { get; init; }
+}
+
+/// <summary>A consumer on the Redis port that blocks in BLPOP and then disconnects.</summary>
+internal static class RespConsumer
+{
+    /// <summary>Longer than any freeze of a silo.</summary>
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(15);
+
+    /// <summary>Twice the time for which the port still runs the commands of a client that has closed its socket.</summary>
+    private static readonly TimeSpan NoticeTime = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Sends BLPOP, and closes the connection after the reply or after <paramref name="stay"/>.</summary>
+    public static async Task<ConsumerResult> WaitAndLeaveAsync(IPEndPoint silo, string key, TimeSpan stay)
+    {
+        using CancellationTokenSource timeout = new(MaxDuration);
+        try
+        {
+            using Socket probe = await SendAsync(silo, $"LLEN {key}", timeout.Token).ConfigureAwait(false);
+            using (Socket consumer = await SendAsync(silo, $"BLPOP {key} 0", timeout.Token).ConfigureAwait(false))
+            {
+                await Task.Delay(stay, timeout.Token).ConfigureAwait(false);
+                if (consumer.Available > 0)
+                    return Parse(await ReceiveAsync(consumer, timeout.Token).ConfigureAwait(false));
+            }
+
+            // A frozen silo notices nothing until it runs again.
+            using Socket ping = await SendAsync(silo, "PING", timeout.Token).ConfigureAwait(false);
+            await Task.Delay(NoticeTime, timeout.Token).ConfigureAwait(false);
+            return new ConsumerResult(null, IsUnknown: true) { IsGone = true, WasShardSilent = probe.Available == 0 };
+        }
+        catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException)
+        {
+            return new ConsumerResult(null, IsUnknown: true);
+        }
+    }
+
+    /// <summary>Interprets a reply to BLPOP. An incomplete one leaves the outcome unknown.</summary>
+    public static ConsumerResult Parse(string reply) => reply.Split("\r\n") switch
+    {
+        ["*2", _, _, _, string element, ""] => new ConsumerResult(long.Parse(element, CultureInfo.InvariantCulture)),
+        [['-', .. string error], ""] => new ConsumerResult(null, IsUnknown: error.StartsWith("INDETERMINATE", StringComparison.Ordinal)),
+        _ => new ConsumerResult(null, IsUnknown: true),
+    };
+
+    /// <summary>Sends a command on a new connection, after a PING whose reply shows that the silo has read both.</summary>
+    private static async Task<Socket> SendAsync(IPEndPoint silo, string command, CancellationToken cancellation)
+    {
+        Socket socket = new(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(silo, cancellation).ConfigureAwait(false);
+            await socket.SendAsync(Encoding.ASCII.GetBytes($"PING\r\n{command}\r\n"), cancellation).ConfigureAwait(false);
+            await using NetworkStream replies = new(socket, ownsSocket: false);
+            byte[] pong = new byte["+PONG\r\n".Length];
+            await replies.ReadExactlyAsync(pong, cancellation).ConfigureAwait(false);
+            return pong[0] == '+' ? socket : throw new IOException("The silo refused the connection.");
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private static async Task<string> ReceiveAsync(Socket socket, CancellationToken cancellation)
+    {
+        byte[] reply = new byte[1024];
+        return Encoding.UTF8.GetString(reply, 0, await socket.ReceiveAsync(reply, cancellation).ConfigureAwait(false));
+    }
+}
