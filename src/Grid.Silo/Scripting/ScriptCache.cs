@@ -15,7 +15,7 @@ internal sealed class ScriptCache
 {
     public const int MaxScripts = 1024;
 
-    private const int MaxSourceBytes = 8 << 20;
+    private const int MaxSourceBytes = 4 << 20;
     private static readonly string[] Flags = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
     private readonly RecentScripts<ulong, (byte[] Source, CompiledScript Script)> _scripts = new(MaxScripts, MaxSourceBytes);

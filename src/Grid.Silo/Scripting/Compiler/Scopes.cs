@@ -47,9 +47,12 @@ internal sealed class Scopes(Lexer lexer)
     public Expression Resolve(string name) => _visible.GetValueOrDefault(name) switch
     {
         null => new(ExpressionKind.Global, Function.Constant(name).Index, $"global '{name}'"),
-        var local when local.Owner == Function => new(ExpressionKind.Local, local.Register, $"local '{name}'"),
+        var local when local.Owner == Function => new(ExpressionKind.Local, local.Register, local.Description),
         var local => new(ExpressionKind.Upvalue, Function.Capture(local.Owner, local.Register), $"upvalue '{name}'"),
     };
 
-    private sealed record Local(string Name, FunctionBuilder Owner, int Register, Local? Shadowed);
+    private sealed record Local(string Name, FunctionBuilder Owner, int Register, Local? Shadowed)
+    {
+        public string Description { get; } = $"local '{Name}'";
+    }
 }
