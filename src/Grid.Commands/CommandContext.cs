@@ -179,6 +179,10 @@ internal sealed class CommandContext(Transaction transaction)
     /// <summary>Like <see cref="DemandFormatLevel"/>, but returns false if older silos prevent the level.</summary>
     public bool DemandFormatLevelIfPossible(int level, string feature) => AwaitFormatLevel(level, feature) is null;
 
+    /// <summary>Parses a stored counter. Redis clients get the rules of Redis, and .NET clients those of their other increments.</summary>
+    public bool TryParseCounter(ReadOnlySpan<byte> text, out long number) =>
+        _call.HasLenientIntegers ? NumberText.TryParseLeniently(text, out number) : NumberText.TryParse(text, out number);
+
     /// <summary>Returns a pseudorandom number from 0 up to, but not including, <paramref name="bound"/>.</summary>
     public long NextRandom(long bound)
     {

@@ -38,4 +38,8 @@ internal sealed record CommandHost
 /// <param name="Host">The host.</param>
 /// <param name="Keyspace">The keyspace of the command's keys.</param>
 /// <param name="Principal">The user, or 0 if permissions are not checked.</param>
-internal readonly record struct CommandCall(CommandHost Host, string Keyspace, ulong Principal);
+internal readonly record struct CommandCall(CommandHost Host, string Keyspace, ulong Principal)
+{
+    /// <inheritdoc cref="OperationFlags.LenientIntegers"/>
+    public bool HasLenientIntegers { get; init; }
+}

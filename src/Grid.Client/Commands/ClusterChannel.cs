@@ -68,6 +68,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
     private static Operation Describe(CommandEffect effect, CommandBuilder command) => new()
     {
         Kind = effect == CommandEffect.Read ? OperationKind.ReadCommand : OperationKind.WriteCommand,
+        Flags = OperationFlags.LenientIntegers,
         Value = command.Written,
         Scope = command.Scope,
     };

@@ -102,7 +102,7 @@ internal static class HashCommands
         long increment = arguments.Integer(3), number = 0;
         Collection hash = context.Open(arguments[1]).FindOrCreate(EntryType.Hash);
         bool exists = hash.Find(arguments[2], out long rank);
-        if (exists && !NumberText.TryParse(hash[rank].Value, out number))
+        if (exists && !context.TryParseCounter(hash[rank].Value, out number))
             throw new CommandException("ERR hash value is not an integer");
         number = Arithmetic.Add(number, increment);
         Write(hash, rank, exists, arguments[2], NumberText.Format(number, stackalloc byte[NumberText.MaxLength]));

@@ -214,7 +214,7 @@ internal static class StringCommands
     {
         Entry entry = context.Open(arguments[1]);
         long number = 0;
-        if (entry.TryGetString(out ReadOnlySpan<byte> value) && !NumberText.TryParse(value, out number))
+        if (entry.TryGetString(out ReadOnlySpan<byte> value) && !context.TryParseCounter(value, out number))
             throw CommandException.NotAnInteger();
         number = Arithmetic.Add(number, increment);
         entry.SetString(NumberText.Format(number, stackalloc byte[NumberText.MaxLength]), keepExpiry: true);

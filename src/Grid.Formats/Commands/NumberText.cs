@@ -40,8 +40,12 @@ internal static class NumberText
         ReadOnlySpan<byte> digits = text.StartsWith((byte)'-') ? text[1..] : text;
         if (digits.IsEmpty || digits[0] is < (byte)'1' or > (byte)'9')
             return text.SequenceEqual("0"u8);
-        return Utf8Parser.TryParse(text, out number, out int read) && read == text.Length;
+        return TryParseLeniently(text, out number);
     }
+
+    /// <summary>Parses a decimal integer that may have a plus sign or leading zeros.</summary>
+    public static bool TryParseLeniently(ReadOnlySpan<byte> text, out long number) =>
+        Utf8Parser.TryParse(text, out number, out int read) && read == text.Length;
 
     /// <summary>Parses a decimal number or an infinity. Rejects NaN, spaces, and finite text that overflows.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double number)

@@ -87,6 +87,9 @@ public enum OperationFlags : byte
     /// <summary>On a command: replies in RESP2 instead of RESP3.</summary>
     Resp2 = KeysOnly,
 
+    /// <summary>On a command: increments accept the same stored integers as <see cref="OperationKind.Increment"/>, such as 007 and +5.</summary>
+    LenientIntegers = ExpiresAt,
+
     /// <summary>
     /// In a retried batch (<see cref="RequestHeader.Repeats"/>): returns the recorded result but never executes the operation, because the
     /// client already has the result of a later operation on the same key.
