@@ -64,6 +64,37 @@ public sealed class SerializedNumberTests : InProcessTest
         await Assert.ThrowsAsync<GridCounterException>(() => Keys.GetHash<string, double>("hash").IncrementAsync("f", 1.0).AsTask());
     }
 
+    [Theory]
+    [InlineData("007", 8L)]
+    [InlineData("+5", 6L)]
+    [InlineData("-0", 1L)]
+    [InlineData(" 5", null)]
+    [InlineData("1.0", null)]
+    [InlineData("", null)]
+    public async Task All_increments_agree_about_stored_text(string text, long? expected)
+    {
+        IKeyspace<string, string> counters = Grid.GetKeyspace<string, string>("counters");
+        GridHash<string, string> hash = Keys.GetHash<string, string>("hash");
+        await counters.SetManyAsync([new("plain", text), new("batch", text)]);
+        await hash.SetAsync("field", text);
+        Func<ValueTask<long>>[] increments = [() => counters.IncrementAsync("plain"), () => hash.IncrementAsync("field"), InBatchAsync];
+        foreach (Func<ValueTask<long>> increment in increments)
+        {
+            if (expected is null)
+                await Assert.ThrowsAnyAsync<GridException>(() => increment().AsTask());
+            else
+                Assert.Equal(expected, await increment());
+        }
+
+        async ValueTask<long> InBatchAsync()
+        {
+            GridBatch batch = new();
+            GridBatchValue<long> sum = batch.Increment(counters, "batch");
+            await batch.ExecuteAsync();
+            return sum.Value;
+        }
+    }
+
     private async Task RejectsAsync<T>(T value, Func<GridHash<string, T>, Task> increment)
     {
         GridHash<string, T> hash = Keys.GetHash<string, T>("hash");

@@ -43,7 +43,10 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
         try
         {
             // The seed depends only on the log position and the time, so that a simulation is repeatable.
-            CommandCall call = new(Host, keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace), operation.Principal);
+            CommandCall call = new(Host, keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace), operation.Principal)
+            {
+                HasLenientIntegers = operation.Flags.HasFlag(OperationFlags.LenientIntegers),
+            };
             RespWriter reply = new(_reply.Buffer, isResp3: !operation.Flags.HasFlag(OperationFlags.Resp2));
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
             if (context.HasYielded)
