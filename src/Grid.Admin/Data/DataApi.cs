@@ -27,7 +27,8 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         Read("largest", json.LargestKeys, (keyspace, request, token) => new KeySearch(keyspace, request, time, token).FindLargestAsync());
         Read("indexes", json.IReadOnlyListKeyspaceIndex, static (keyspace, _, token) => new KeyspaceIndexes(keyspace).ListAsync(token).AsTask());
         Read("read", json.ShownEntry, static (keyspace, request, token) => new EntryReader(keyspace, request, token).ReadAsync());
-        Read("consumers", json.ListedShownConsumer, static (keyspace, request, token) => new EntryReader(keyspace, request, token).ReadConsumersAsync());
+        Read("consumers", json.ListedShownConsumer, static (keyspace, request, token) =>
+            new EntryReader(keyspace, request, token).ReadConsumersAsync());
         Write("create", static editor => editor.CreateAsync());
         Write("add", static editor => editor.AddAsync());
         Write("change", static editor => editor.ChangeAsync());
@@ -35,11 +36,12 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
 
         void Read<T>(string name, JsonTypeInfo<T> type, Handler<T> read) => Post(actions, name, AdminDataAccess.Read, type, read);
 
-        void Write(string name, Func<EntryEditor, Task> edit) => Post(actions, name, AdminDataAccess.Write, json.ActionAnswer, async (keyspace, request, token) =>
-        {
-            await edit(new EntryEditor(keyspace, request, token));
-            return new ActionAnswer(null);
-        });
+        void Write(string name, Func<EntryEditor, Task> edit) =>
+            Post(actions, name, AdminDataAccess.Write, json.ActionAnswer, async (keyspace, request, token) =>
+            {
+                await edit(new EntryEditor(keyspace, request, token));
+                return new ActionAnswer(null);
+            });
     }
 
     private void Post<T>(IEndpointRouteBuilder actions, string name, AdminDataAccess needed, JsonTypeInfo<T> type, Handler<T> handle)
@@ -86,13 +88,14 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         }
         catch (GridWrongTypeException)
         {
-            return AdminApi.Error(StatusCodes.Status409Conflict, "the entry has another type now; open it again");
+            return AdminApi.Error(StatusCodes.Status409Conflict, "the entry has another type now; reload it");
         }
         catch (BadHttpRequestException unreadable)
         {
             return AdminApi.Error(unreadable.StatusCode, unreadable.Message);
         }
-        catch (Exception invalid) when (invalid is JsonException or FormatException or ArgumentException or NotSupportedException or GridCommandException)
+        catch (Exception invalid)
+            when (invalid is JsonException or FormatException or ArgumentException or NotSupportedException or GridCommandException)
         {
             return AdminApi.Error(StatusCodes.Status400BadRequest, invalid.Message);
         }

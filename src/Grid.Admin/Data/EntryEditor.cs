@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Grid.Client;
+using Grid.Formats.Commands;
 
 namespace Grid.Admin.Data;
 
@@ -20,10 +21,9 @@ internal sealed class EntryEditor(IKeyspace keyspace, DataRequest request, Cance
 
     private byte[] NewValue => ValueFormats.Encode(Value, request.Format ?? ValueFormat.Text);
 
-    private string Score => Value.Trim() is var score
-        && (score is "inf" or "+inf" or "-inf" || (double.TryParse(score, NumberStyles.Float, CultureInfo.InvariantCulture, out double number) && double.IsFinite(number)))
-            ? score
-            : throw new FormatException("the score must be a number, such as 12.5");
+    private byte[] Score => Encoding.UTF8.GetBytes(Value.Trim()) is var score && NumberText.TryParse(score, out double _)
+        ? score
+        : throw new FormatException("the score must be a number, such as 12.5");
 
     private ulong Version => ulong.TryParse(request.Version, NumberStyles.None, CultureInfo.InvariantCulture, out ulong version) && version > 0
         ? version
@@ -64,7 +64,7 @@ internal sealed class EntryEditor(IKeyspace keyspace, DataRequest request, Cance
             throw Changed();
     }
 
-    private static GridConflictException Changed() => new("the entry has changed since it was shown; open it again");
+    private static GridConflictException Changed() => new("the entry has changed since it was shown; reload it");
 
     private async Task<Reply[]> IfUnchangedAsync(params object[][] commands) => await _entry.IfVersionAsync(Version, commands) ?? throw Changed();
 

@@ -61,7 +61,8 @@ internal sealed class EntryReader(IKeyspace keyspace, DataRequest request, Cance
         int maxBytes = Math.Max(ShownBytes.MaxPreviewBytes, ShownBytes.MaxEditableBytes / Math.Max(1, pairs.Length));
         ShownField[] fields =
         [
-            .. pairs.Take(MaxListed).Select(pair => new ShownField(ShownBytes.Of(pair[0].Bytes, maxBytes).Text, ShownBytes.Of(pair[1].Bytes, maxBytes))),
+            .. pairs.Take(MaxListed).Select(pair =>
+                new ShownField(ShownBytes.Of(pair[0].Bytes, maxBytes).Text, ShownBytes.Of(pair[1].Bytes, maxBytes))),
         ];
         ShownBytes lines = ShownBytes.Of(Encoding.UTF8.GetBytes(string.Concat(fields.Select(static field => $"{field.Name}: {field.Value.Text}\n"))));
         return new(entry.Items[0].Bytes, entry.Items[0].Text, lines with { IsEditable = false }) { Fields = fields, FieldCount = pairs.Length };

@@ -59,7 +59,8 @@ internal sealed class KeyScanner
         // A shard limits the entries that it visits, not those that match. If too many match, the step is repeated with fewer visits.
         for (int visits = _scan.Prefix.IsEmpty ? Math.Max(1, limit) : MaxStepVisits; ;)
         {
-            byte[] page = await _calls.ScanPage(_shards[_shard], _position, _scan, visits, MaxStepBytes, Readers.Page, _calls.Settings(default), _token);
+            byte[] page = await _calls.ScanPage(
+                _shards[_shard], _position, _scan, visits, MaxStepBytes, Readers.Page, _calls.Settings(default), _token);
             int count = new ScanPageReader(page).Count;
             if (count > 0 && limit == 0)
                 return null;

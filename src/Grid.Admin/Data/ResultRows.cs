@@ -52,7 +52,9 @@ internal sealed class ResultRows(IKeyspace keyspace, CancellationToken token)
     {
         ShownBytes value = Preview(field[1].Bytes);
         const NumberStyles Plain = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
-        string kind = value.Format is ValueFormat.Binary or ValueFormat.Json ? "other"
+
+        // A query reads a field as text, so it cannot sort by the other formats.
+        string kind = value.Format is ValueFormat.Binary or ValueFormat.Decimal or ValueFormat.Json ? "other"
             : decimal.TryParse(value.Text, Plain, CultureInfo.InvariantCulture, out _) ? "number"
             : "text";
         return new ShownMember(Preview(field[0].Bytes).Text, value.Text, kind);

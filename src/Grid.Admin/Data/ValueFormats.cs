@@ -71,9 +71,10 @@ internal static partial class ValueFormats
 
     private static FormatException Expected(string expected) => new($"the value must be {expected}");
 
-    private static string? TryInteger(string text) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
-        ? number.ToString(CultureInfo.InvariantCulture)
-        : null;
+    private static string? TryInteger(string text) =>
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
+            ? number.ToString(CultureInfo.InvariantCulture)
+            : null;
 
     private static string? TryGuid(string text) => Guid.TryParseExact(text, "D", out Guid guid) ? guid.ToString() : null;
 

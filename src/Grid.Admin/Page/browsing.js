@@ -51,15 +51,19 @@ export async function open(view, { key, name }, at = { cursors: [null], start: "
   view.opened = { ...entry, key, name, at, consumers: new Map() };
 }
 
-/** Changes an entry, and shows the result. The change can also have removed the entry. */
+/** Changes an entry. Showing the result is separate work, whose failure does not mean that the change failed. */
 export async function write(view, action, entry, body) {
   await request(view, action, { key: entry.key, version: entry.version, ...body });
   view.form = null;
+  run(view, "results", () => refresh(view, entry));
+}
+
+async function refresh(view, entry) {
   try {
     await open(view, entry, entry.at);
   } catch (failure) {
-    if (failure.status !== 404) throw failure;
     view.opened = null;
+    if (failure.status !== 404) throw failure;
     if (view.largest) view.largest.keys = view.largest.keys.filter(row => row.key !== entry.key);
   }
   if (view.found) await search(view, view.found.query, view.found.cursors);

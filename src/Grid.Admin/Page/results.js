@@ -82,7 +82,7 @@ function memberHeading(view, { name, kind }) {
     view.pageOrder = null;
   });
   // In a query, other characters are part of the syntax of a member.
-  const canSort = isSorted || (kind !== "other" && /^[\p{L}_$][\p{L}\p{N}_$-]*$/u.test(name));
+  const canSort = isSorted || (kind !== "other" && kind !== "mixed" && /^[\p{L}_$][\p{L}\p{N}_$-]*$/u.test(name));
   return heading(name, kind === "number" ? kind : null, descending, "Sort all results", canSort ? sort : null);
 }
 

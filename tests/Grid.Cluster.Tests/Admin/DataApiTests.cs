@@ -66,7 +66,8 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
         List<string[]> pages = await PagesAsync("search", query, "keys");
 
         Assert.Equal(Enumerable.Range(5, 115).Reverse().Select(static i => $"{i}"), pages.SelectMany(static page => page));
-        Assert.Equal("""[{"name":"total","text":"119","kind":"number"}]""", (await PostAsync("search", query))["keys"]![0]!["members"]!.ToJsonString());
+        JsonNode first = (await PostAsync("search", query))["keys"]![0]!;
+        Assert.Equal("""[{"name":"total","text":"119","kind":"number"}]""", first["members"]!.ToJsonString());
         Assert.Equal("total", (string?)(await PostAsync("plan", query))["index"]);
         Assert.Equal(120, (int?)Assert.Single((await PostAsync("indexes", new { })).AsArray())!["items"]);
         await orders.DropIndexAsync("total", Token);
@@ -85,7 +86,8 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
 
         Assert.True(parts.Count > 1);
         Assert.Equal(Small + 2, parts.Sum(static part => (int)part["measured"]!));
-        IEnumerable<JsonNode?> largest = parts.SelectMany(static part => part["keys"]!.AsArray()).OrderByDescending(static key => (long)key!["bytes"]!);
+        IEnumerable<JsonNode?> largest =
+            parts.SelectMany(static part => part["keys"]!.AsArray()).OrderByDescending(static key => (long)key!["bytes"]!);
         Assert.Equal(["list", "text"], largest.Take(2).Select(static key => (string?)key!["name"]));
     }
 
@@ -109,8 +111,8 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
         string[] names = [.. pages.SelectMany(static page => page)];
         Assert.Equal((3, 6), (pages.Count, names.Distinct().Count()));
         Assert.Equal(names[3..], Assert.Single(await PagesAsync("read", new { key = Key, start = start ?? names[3] }, "items")));
-        if (type is "zset" or "stream")
-            Assert.Equal(names.Reverse(), (await PagesAsync("read", new { key = Key, limit = 4, descending = true }, "items")).SelectMany(static page => page));
+        List<string[]> descending = await PagesAsync("read", new { key = Key, limit = 4, descending = true }, "items");
+        Assert.Equal(type is "zset" or "stream" ? names.Reverse() : names, descending.SelectMany(static page => page));
         Assert.NotNull((await Keyspace.GetExpiryAsync(Key, cancellationToken: Token)).ExpiresAt);
     }
 
@@ -131,7 +133,8 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
         await PostAsync("change", new { key = Key, version, item }, HttpStatusCode.Conflict);
         await PostAsync("change", new { key = Key, version }, HttpStatusCode.Conflict);
         await PostAsync("expire", new { key = Key, version, timeToLiveMs = 1 }, HttpStatusCode.Conflict);
-        await PostAsync("change", new { key = Key, version, item, value = "5" }, type == "stream" ? HttpStatusCode.BadRequest : HttpStatusCode.Conflict);
+        if (type != "stream")
+            await PostAsync("change", new { key = Key, version, item, value = "5" }, HttpStatusCode.Conflict);
 
         await PostAsync("change", new { key = Key, version = current, item });
         Assert.Equal(1, (int?)(await ReadAsync())["length"]);

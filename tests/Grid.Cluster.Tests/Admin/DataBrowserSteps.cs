@@ -71,7 +71,8 @@ internal sealed class DataBrowserSteps(IGrid grid, Browser browser)
         await ClickAsync("#data-expire");
         await ClickAsync("#data-persist");
         await UntilAsync("#data-entry", "does not expire");
-        Assert.Equal([new("mug", 9m), new("teapot", 24.5m)], await _strings.Bytes.GetHash<string, decimal>("prices €").GetAllAsync(cancellationToken: Token));
+        GridHash<string, decimal> prices = _strings.Bytes.GetHash<string, decimal>("prices €");
+        Assert.Equal([new("mug", 9m), new("teapot", 24.5m)], await prices.GetAllAsync(cancellationToken: Token));
 
         GridStream<string> events = _strings.Bytes.GetStream<string>("events");
         await events.GetGroup("billing").CreateAsync(cancellationToken: Token);

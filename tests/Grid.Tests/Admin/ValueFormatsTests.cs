@@ -24,7 +24,8 @@ public sealed class ValueFormatsTests : IDisposable
         Check(7L, " -8 ", -8L, ValueFormat.Integer);
         Check(Guid.Empty, "FFFFFFFF-FFFF-FFFF-FFFF-FFFFFFFFFFFF", Guid.AllBitsSet, ValueFormat.Guid);
         Check(84.93m, "-90.10", -90.10m, ValueFormat.Decimal);
-        Check(new Line("a", 1), "{\n  \"name\": \"b \\\" c\",\n  \"id\": 18446744073709551615\n}", new Line("b \" c", ulong.MaxValue), ValueFormat.Json);
+        const string Indented = "{\n  \"name\": \"b \\\" c\",\n  \"id\": 18446744073709551615\n}";
+        Check(new Line("a", 1), Indented, new Line("b \" c", ulong.MaxValue), ValueFormat.Json);
 
         void Check<T>(T stored, string typed, T expected, ValueFormat format)
         {
