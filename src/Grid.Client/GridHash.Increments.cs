@@ -35,13 +35,13 @@ public sealed partial class GridHash<TField, TValue>
         }
         catch (GridCounterException)
         {
-            SerializedCounter<TValue> counter = CounterOf(field, options, token, async (sum, version) =>
+            SerializedCounter<TValue> counter = CounterOf(field, options, async (sum, version) =>
             {
                 GridBatch batch = new();
                 batch.RequireVersion(this, version);
                 batch.Add(this, hash => hash.SetAsync(field, sum));
                 return (await batch.ExecuteAsync(options, token).ConfigureAwait(false)).Applied;
-            });
+            }, token);
             TimeSpan timeout = TimeSpan.FromMilliseconds(((ClusterChannel)Channel).Calls.Settings(options).TimeoutMs);
             return await counter.TryIncrementAsync(Key, addition.InClient, timeout, token).ConfigureAwait(false)
                 ?? await addition.AtShard(this, field, addition.Delta, options, token).ConfigureAwait(false);
@@ -58,18 +58,18 @@ public sealed partial class GridHash<TField, TValue>
         }
         catch (GridCounterException)
         {
-            SerializedCounter<TValue> counter = CounterOf(field, default, default, async (sum, _) =>
+            SerializedCounter<TValue> counter = CounterOf(field, default, async (sum, _) =>
             {
                 await SetAsync(field, sum).ConfigureAwait(false);
                 return true;
-            });
+            }, default);
             if (counter.AttemptAsync(addition.InClient).AsTask().GetAwaiter().GetResult().Result is { } result)
                 return new(result);
             throw;
         }
     }
 
-    private SerializedCounter<TValue> CounterOf(TField field, CallOptions options, CancellationToken token, Func<TValue, ulong, ValueTask<bool>> tryWrite)
+    private SerializedCounter<TValue> CounterOf(TField field, CallOptions options, Func<TValue, ulong, ValueTask<bool>> tryWrite, CancellationToken token)
     {
         CallOptions latest = options with { ReadMode = ReadMode.Linearizable };
         return new SerializedCounter<TValue>(KeyspaceName, _values, ReadAsync, tryWrite);

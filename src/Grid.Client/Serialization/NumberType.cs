@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 
 namespace Grid.Client.Serialization;
@@ -17,6 +18,7 @@ internal abstract class NumberType<T>
     /// <exception cref="ArithmeticException">The sum is not finite, or does not fit in the type.</exception>
     public abstract (T Sum, double Result) Add(T value, double delta);
 
+    [SuppressMessage("Performance", "CA1859", Justification = "The results for different types are combined.")]
     private static NumberType<T>? Of<TNumber>()
         where TNumber : struct, INumber<TNumber> => typeof(T) == typeof(TNumber) || typeof(T) == typeof(TNumber?) ? new Number<TNumber>() : null;
 
