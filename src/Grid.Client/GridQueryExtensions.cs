@@ -1,7 +1,7 @@
 using System.Linq.Expressions;
 using System.Text.Json;
 using Grid.Client.Queries;
-using Grid.Formats.Queries;
+using Grid.Client.Queries.Linq;
 
 namespace Grid.Client;
 
@@ -19,6 +19,7 @@ public static class GridQueryExtensions
         this IKeyspace<TKey, TValue> keyspace, JsonSerializerOptions? json = null, CallOptions options = default)
         where TKey : notnull
     {
+        ArgumentNullException.ThrowIfNull(keyspace);
         QuerySource<TKey, TValue> source = new(keyspace, json, options);
         return new GridQuery<TKey, TValue>(source, source.StartQuery());
     }
@@ -31,7 +32,10 @@ public static class GridQueryExtensions
     /// <typeparam name="TValue">The type of the values.</typeparam>
     /// <typeparam name="TMembers">The type of the selector's result.</typeparam>
     /// <param name="keyspace">The keyspace. It can have up to 16 indexes.</param>
-    /// <param name="members">Selects a member, or up to eight as an anonymous object. One can be an array, whose elements are indexed.</param>
+    /// <param name="members">
+    /// Selects or computes a value, or up to eight as an anonymous object. One can be a list, whose elements are indexed, or select a value
+    /// from each element, as in <c>order.Lines.Select(line => line.Sku)</c>.
+    /// </param>
     /// <param name="json">The options that name the stored members. Pass them only if the keyspace has a custom serializer.</param>
     /// <param name="cancellationToken">Stops waiting. The index is still built.</param>
     /// <exception cref="NotSupportedException">A member cannot be indexed, or the values are not stored as JSON.</exception>
@@ -43,15 +47,10 @@ public static class GridQueryExtensions
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(members);
-        QueryBuilder query = new(new QuerySource<TKey, TValue>(keyspace, json, default).Json);
-        IEnumerable<Expression> parts = members.Body is NewExpression composite ? composite.Arguments : [members.Body];
-        IndexDefinition definition = new([.. parts.Select(part => query.MemberOf(part, members.Parameters[0]))
-            .Select(static member => member.ElementsField() ?? member.ToField())]);
-        return definition.IsValid
-            ? new KeyspaceIndexes(keyspace.Bytes).CreateAsync(definition, cancellationToken)
-            : throw new NotSupportedException(
-                $"Cannot index '{members.Body}'. An index has 1 to {IndexDefinition.MaxFields} members that are strings, numbers, Booleans, enums, " +
-                "dates, times or GUIDs. One of them can be an array of such values.");
+        ArgumentNullException.ThrowIfNull(keyspace);
+        Translator translator = new QuerySource<TKey, TValue>(keyspace, json, default).Translator;
+        Expression selected = Inliner.Apply(members, QuerySource<TKey, TValue>.Value);
+        return new KeyspaceIndexes(keyspace.Bytes).CreateAsync(IndexColumns.Translate(translator, selected), cancellationToken);
     }
 
     /// <summary>Drops an index. It needs the permission to administer the cluster.</summary>
@@ -84,8 +83,8 @@ public static class GridQueryExtensions
 }
 
 /// <summary>An index of a keyspace, as the primaries report it.</summary>
-/// <param name="Name">The JSON names of its members, such as <c>customer,placed</c>, or <c>tags[]</c> for the elements of an array.</param>
+/// <param name="Name">The JSON names of its members, such as <c>customer,placed</c>, or <c>lines[].sku</c> for those of a list.</param>
 /// <param name="IsReady">Whether every primary has built it.</param>
-/// <param name="Items">The number of items: one for each entry, or for each distinct element of its array.</param>
+/// <param name="Items">The number of items: one for each entry, or for each distinct element of its list.</param>
 /// <param name="Bytes">The memory that it uses on the primaries.</param>
 public sealed record KeyspaceIndex(string Name, bool IsReady, long Items, long Bytes);

@@ -1,5 +1,4 @@
-using System.Buffers.Text;
-using System.IO.Hashing;
+using System.Linq.Expressions;
 using System.Text.Json;
 using Grid.Client.Keyspaces;
 using Grid.Client.Queries;
@@ -11,32 +10,37 @@ namespace Grid.Client;
 /// <typeparam name="T">The type of a result.</typeparam>
 /// <remarks>
 /// Results are committed and unexpired when their shard reads them. An entry that does not change during the enumeration is returned exactly
-/// once, even if a silo fails. An entry that changes can be missed or returned again.
+/// once, even if a silo fails. An entry that changes can be missed or returned again. The operators that this class declares run at the
+/// shards, and throw <see cref="NotSupportedException"/> for an expression that the shards cannot evaluate. Strings compare by their
+/// ordinal values.
 /// </remarks>
-public class QueryResults<T> : IAsyncEnumerable<T>
+public partial class QueryResults<T> : IAsyncEnumerable<T>
 {
     private const int MaxPageSize = 100_000;
 
-    private readonly KeyspaceCalls _calls;
-    private readonly CallOptions _options;
     private readonly Func<QueryRow, T> _read;
 
-    internal QueryResults(KeyspaceCalls calls, CallOptions options, QueryBuilder builder, Func<QueryRow, T> read) =>
-        (_calls, _options, Builder, _read) = (calls, options, builder, read);
+    internal QueryResults(QuerySource source, QueryBuilder builder, Expression element, Func<QueryRow, T> read) =>
+        (Source, Builder, Element, _read) = (source, builder, element, read);
+
+    private protected QuerySource Source { get; }
 
     private protected QueryBuilder Builder { get; }
 
+    /// <summary>A result, as an expression on the entry.</summary>
+    private protected Expression Element { get; }
+
     /// <inheritdoc/>
-    /// <exception cref="GridCommandException">An entry is not JSON.</exception>
+    /// <exception cref="GridCommandException">An entry is not JSON, or the query has no value for it.</exception>
     /// <exception cref="GridSerializationException">An entry cannot be read as the result type.</exception>
     public async IAsyncEnumerator<T> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
-        await foreach (QueryRow row in QueryRun.ReadRowsAsync(_calls, Builder.Build(), [], Builder.Limit, _options, cancellationToken).ConfigureAwait(false))
+        await foreach (QueryRow row in Source.ReadRowsAsync(Builder, [], cancellationToken).ConfigureAwait(false))
             yield return Read(row);
     }
 
     /// <summary>Returns one page of results, and a token for the next page. The token never expires and works in any process.</summary>
-    /// <param name="size">The maximum number of results, from 1 to 100,000. A limit from <c>Take</c> also applies to each page.</param>
+    /// <param name="size">The maximum number of results, from 1 to 100,000. A limit from <c>Take</c> applies to all pages together.</param>
     /// <param name="continuationToken">The token of the previous page of the same query, or null for the first page.</param>
     /// <param name="cancellationToken">Cancels the query.</param>
     /// <exception cref="ArgumentException">The token is invalid or belongs to another query.</exception>
@@ -44,17 +48,15 @@ public class QueryResults<T> : IAsyncEnumerable<T>
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(size);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(size, MaxPageSize);
-        size = Math.Min(size, Builder.Limit ?? size);
-        (Query Query, byte[] Encoded) query = Builder.Build();
+        PageToken start = continuationToken is null ? new([], 0) : PageToken.Parse(continuationToken, Builder)
+            ?? throw new ArgumentException("The continuation token is invalid or belongs to another query.", nameof(continuationToken));
 
-        // A position has a meaning only in the order that produced it.
-        byte[] check = XxHash32.Hash((query.Query with { Filter = Condition.True }).Encode());
-        byte[] token = continuationToken is null ? check : Base64Url.IsValid(continuationToken) ? Base64Url.DecodeFromChars(continuationToken) : [];
-        if (!token.AsSpan().StartsWith(check))
-            throw new ArgumentException("The continuation token is invalid or belongs to another query.", nameof(continuationToken));
-        List<QueryRow> rows = await QueryRun.ReadRowsAsync(_calls, query, token[check.Length..], size + 1, _options, cancellationToken)
+        // One more row shows whether there is another page.
+        int wanted = Math.Clamp(Builder.Limit - start.Returned ?? int.MaxValue, 0, size + 1);
+        QueryBuilder page = Builder with { Offset = continuationToken is null ? Builder.Offset : 0, Limit = wanted };
+        List<QueryRow> rows = await Source.ReadRowsAsync(page, start.Position, cancellationToken)
             .ToListAsync(cancellationToken).ConfigureAwait(false);
-        string? next = size > 0 && rows.Count > size ? Base64Url.EncodeToString([.. check, .. rows[size - 1].Position]) : null;
+        string? next = rows.Count > size ? new PageToken(rows[size - 1].Position, start.Returned + size).Format(Builder) : null;
         return new QueryPage<T>([.. rows.Take(size).Select(Read)], next);
     }
 
@@ -62,7 +64,7 @@ public class QueryResults<T> : IAsyncEnumerable<T>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async ValueTask<QueryPlan> ExplainAsync(CancellationToken cancellationToken = default)
     {
-        using QueryRun run = new(_calls, Builder.Build(), _options, cancellationToken);
+        using QueryRun run = await Source.StartAsync(Builder, cancellationToken).ConfigureAwait(false);
         string[] choices = await run.ExplainAsync(Builder.Limit).ConfigureAwait(false);
         string[] indexes = [.. choices.Where(static index => index.Length > 0)];
         string? usual = indexes.CountBy(static index => index).OrderByDescending(static index => index.Value).FirstOrDefault().Key;
@@ -78,8 +80,9 @@ public class QueryResults<T> : IAsyncEnumerable<T>
         catch (Exception failure) when (failure is JsonException or FormatException or NotSupportedException)
         {
             throw new GridSerializationException(
-                $"Entry {KeyText.Of(row.Key)} in keyspace '{_calls.Name}' matches the query but could not be read: {failure.Message}", failure)
-            { Keyspace = _calls.Name };
+                $"Entry {KeyText.Of(row.Key)} in keyspace '{Source.Calls.Name}' matches the query but could not be read: {failure.Message}",
+                failure)
+            { Keyspace = Source.Calls.Name };
         }
     }
 }

@@ -43,14 +43,15 @@ public readonly ref struct EntryView
     public bool IsExpiredAt(long nowMs) => ExpiryUnixMs != 0 && ExpiryUnixMs <= nowMs;
 
     /// <summary>Reads the fields of a string or hash. Returns false if a value is not JSON, and null for an entry of another type.</summary>
+    /// <param name="key">The entry's key.</param>
     /// <param name="reader">Receives the fields.</param>
     /// <param name="hash">A working copy, which is opened on the entry if it is a hash.</param>
-    internal bool? ReadFields(FieldReader reader, OpenCollection hash)
+    internal bool? ReadFields(ReadOnlySpan<byte> key, TermEvaluator reader, OpenCollection hash)
     {
         if (Type != EntryType.Hash)
-            return _isCollection ? null : reader.TryRead(Stored);
+            return _isCollection ? null : reader.TryRead(key, Stored);
         hash.Open(Stored);
-        return reader.TryRead(hash);
+        return reader.TryRead(key, default, hash);
     }
 }
 

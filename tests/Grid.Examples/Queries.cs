@@ -10,6 +10,34 @@ public sealed class Queries(RunningGrid running)
     public record Purchase(string Customer, decimal Total, DateTime Placed, string[] Tags);
     #endregion
 
+    #region query-renamed
+    public record Account
+    {
+        public string? Email { get; init; }
+
+        public string? Mail { init => Email = value; }    // The old name. It is read, and never written.
+    }
+    #endregion
+
+    [Fact]
+    public async Task A_renamed_member_is_found_after_the_entries_are_rewritten()
+    {
+        await running.Grid.GetKeyspace<int, string>("renamed-accounts").SetAsync(1, """{"mail":"ada@example.com"}""");
+        IKeyspace<int, Account> accounts = running.Grid.GetKeyspace<int, Account>("renamed-accounts");
+        await Assert.ThrowsAsync<GridCommandException>(async () => await accounts.Query().AnyAsync(a => a.Email == "ada@example.com"));
+
+        #region query-rewrite
+        await foreach (int id in accounts.Query().WithKeys().Select(entry => entry.Key))
+        {
+            GridEntry<Account> entry = await accounts.GetEntryAsync(id);
+            if (entry.Found)    // If the version has changed meanwhile, the entry is already in the new form.
+                await accounts.SetAsync(id, entry.Value!, SetOptions.IfVersion(entry.Version) with { KeepTimeToLive = true });
+        }
+        #endregion
+
+        Assert.True(await accounts.Query().AnyAsync(a => a.Email == "ada@example.com"));
+    }
+
     [Fact]
     public async Task Purchases_are_found_by_their_contents()
     {
@@ -39,18 +67,19 @@ public sealed class Queries(RunningGrid running)
         Assert.Equal("ada", Assert.Single(page.Items).Customer);
 
         #region query-aggregates
-        long gifts = await purchases.Query().Where(p => p.Tags.Contains("gift")).CountAsync();
-        var totals = await purchases.Query()
-            .GroupBy(p => p.Customer)
-            .Select(g => new { Customer = g.Key, Count = g.Count(), Total = g.Sum(p => p.Total) })
+        int gifts = await purchases.Query().CountAsync(p => p.Tags.Contains("gift"));
+        var days = await purchases.Query()
+            .GroupBy(p => p.Placed.Date)
+            .Select(g => new { Day = g.Key, Large = g.Count(p => p.Total > 100), Revenue = g.Sum(p => p.Total) })
             .ToListAsync();
         #endregion
 
-        Assert.Equal((1, 250), (gifts, Assert.Single(totals).Total));
+        Assert.Equal((1, 250), (gifts, Assert.Single(days).Revenue));
 
         #region query-indexes
         await purchases.CreateIndexAsync(p => new { p.Customer, p.Placed });    // Equality on the first member, order on the second.
         await purchases.CreateIndexAsync(p => p.Tags);                          // Tags.Contains(tag)
+        await purchases.CreateIndexAsync(p => p.Customer.ToUpperInvariant());   // Customer.Equals(name, StringComparison.OrdinalIgnoreCase)
         QueryPlan plan = await recent.ExplainAsync();                           // plan.Index is "customer,placed".
         #endregion
 

@@ -1,7 +1,5 @@
 using Grid.Client;
-using Grid.Client.Commands;
 using Grid.Client.Queries;
-using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Admin.Data;
@@ -30,7 +28,7 @@ internal sealed class KeySearch(IKeyspace keyspace, DataRequest request, TimePro
         string.IsNullOrWhiteSpace(request.Filter) && string.IsNullOrEmpty(request.OrderBy) ? ScanAsync() : QueryAsync();
 
     /// <summary>Returns how the shards would run the query for one page.</summary>
-    public Task<QueryPlan> ExplainAsync() => BuildQuery(limit: request.PageSize + 1).ExplainAsync(token).AsTask();
+    public async Task<QueryPlan> ExplainAsync() => await (await BuildQueryAsync(limit: request.PageSize + 1, token)).ExplainAsync(token);
 
     public async Task<LargestKeys> FindLargestAsync()
     {
@@ -70,7 +68,7 @@ internal sealed class KeySearch(IKeyspace keyspace, DataRequest request, TimePro
         QueryPage<QueryRow> page;
         try
         {
-            page = await BuildQuery(limit: null).ToPageAsync(request.PageSize, request.Cursor, ended.Token);
+            page = await (await BuildQueryAsync(limit: null, ended.Token)).ToPageAsync(request.PageSize, request.Cursor, ended.Token);
         }
         catch (OperationCanceledException) when (!token.IsCancellationRequested)
         {
@@ -85,12 +83,14 @@ internal sealed class KeySearch(IKeyspace keyspace, DataRequest request, TimePro
         return new SearchResult(found, page.ContinuationToken is null, page.ContinuationToken);
     }
 
-    private QueryResults<QueryRow> BuildQuery(int? limit)
+    private async Task<QueryResults<QueryRow>> BuildQueryAsync(int? limit, CancellationToken cancellation)
     {
-        QueryBuilder query = new(JsonSettings.Options) { KeyPrefix = request.Prefix ?? "", Limit = limit };
-        query.Filter = FilterText.Parse(query, request.Filter ?? "");
-        if (!string.IsNullOrEmpty(request.OrderBy))
-            query.Order.Add(new QueryOrder(query.Add(FilterText.ParseMember(request.OrderBy)), request.Descending));
-        return new QueryResults<QueryRow>(ClusterChannel.Of(keyspace).Calls, default, query, static row => row);
+        QuerySource source = new(keyspace, default);
+        QueryBuilder query = new() { KeyPrefix = request.Prefix ?? "", Filter = FilterText.Parse(request.Filter ?? ""), Limit = limit };
+        if (string.IsNullOrEmpty(request.OrderBy))
+            return source.Rows(query);
+        (string path, FieldType? type) = FilterText.ParseOrder(request.OrderBy);
+        type ??= await MemberTypes.FindAsync(source, path, cancellation);
+        return source.Rows(query.Sort(FilterText.MemberAt(path, type ?? FieldType.Text), request.Descending, isFirst: true));
     }
 }

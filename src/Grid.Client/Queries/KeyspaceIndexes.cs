@@ -3,6 +3,7 @@ using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;
@@ -37,14 +38,23 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     /// <summary>Stores a definition, and waits until every primary has built the index.</summary>
     public async ValueTask<KeyspaceIndex> CreateAsync(IndexDefinition definition, CancellationToken token)
     {
+        // During a rolling upgrade, an index with the rules of level 2 serves as far as the entries do not depend on the difference.
+        await _calls.Dispatcher.OpenAsync(_calls.Settings(default).TimeoutMs, token).ConfigureAwait(false);
+        if (definition.IsExtended && Level2Format.TryEncode(definition) is { } basic
+            && await _calls.Dispatcher.HasSilosBelowAsync(FormatLevels.Extended, token).ConfigureAwait(false))
+        {
+            definition = IndexDefinition.Decode(basic);
+        }
+
         // The first command raises the format level, which keeps out the silos that would drop the definition.
-        await ReadShardsAsync(token).ConfigureAwait(false);
+        byte[]? awaited = definition.IsExtended ? definition.Encode() : null;
+        await ReadShardsAsync(awaited, token).ConfigureAwait(false);
         await Store.SetIndexAsync(_calls.Name, definition.Name, definition, token).ConfigureAwait(false);
         TimeProvider time = TimeProvider.System;
         (KeyspaceIndex? previous, long changedAt) = (null, 0);
         while (true)
         {
-            KeyspaceIndex index = Combine(definition.Name, await ReadShardsAsync(token).ConfigureAwait(false));
+            KeyspaceIndex index = Combine(definition.Name, await ReadShardsAsync(awaited, token).ConfigureAwait(false));
             if (index.IsReady)
                 return index;
             (previous, changedAt) = (index, index == previous ? changedAt : time.GetTimestamp());
@@ -65,7 +75,7 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     public async ValueTask<IReadOnlyList<KeyspaceIndex>> ListAsync(CancellationToken token)
     {
         IndexDefinition[] definitions = await Store.GetIndexesAsync(_calls.Name, token).ConfigureAwait(false);
-        List<KeyspaceIndex>?[] shards = definitions.Length == 0 ? [] : await ReadShardsAsync(token).ConfigureAwait(false);
+        List<KeyspaceIndex>?[] shards = definitions.Length == 0 ? [] : await ReadShardsAsync(awaited: null, token).ConfigureAwait(false);
         return [.. definitions.Select(definition => Combine(definition.Name, shards))];
     }
 
@@ -76,13 +86,17 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     }
 
     /// <summary>Returns the indexes of each shard's primary, or null for a shard without entries.</summary>
-    private async Task<List<KeyspaceIndex>?[]> ReadShardsAsync(CancellationToken token)
+    /// <param name="awaited">A definition of format level 3. An index that it replaces is then not reported as ready.</param>
+    /// <param name="token">Cancels the call.</param>
+    private async Task<List<KeyspaceIndex>?[]> ReadShardsAsync(byte[]? awaited, CancellationToken token)
     {
-        CallSettings settings = _calls.Settings(default);
+        CallSettings settings = _calls.Settings(default) with { FormatLevel = awaited is null ? 0 : FormatLevels.Extended };
         await _calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
         return await Task.WhenAll(_calls.Dispatcher.Shards.Select(shard =>
         {
-            using CommandBuilder command = CommandBuilder.Start("GRID.INDEXES"u8);
+            using CommandBuilder command = awaited is null
+                ? CommandBuilder.Start("GRID.INDEXES"u8)
+                : CommandBuilder.Start("GRID.INDEXES"u8).Add(awaited);
             return _calls.ReadShard(shard, command.Written, ReadStatus, settings, token).AsTask();
         })).ConfigureAwait(false);
     }

@@ -14,7 +14,7 @@ namespace Grid.Client.Queries;
 /// Keeps track of the entries that match a query. It watches the keys that change, without values, and has each key's shard evaluate the
 /// query on the current entry. After missed changes or a clear, it runs the whole query again and reports the differences.
 /// </summary>
-internal sealed class LiveQuery(KeyspaceCalls calls, (Query Query, byte[] Encoded) query, CallOptions options)
+internal sealed class LiveQuery(PreparedQuery query)
 {
     public const int MaxMatches = 1_000_000;
 
@@ -34,7 +34,7 @@ internal sealed class LiveQuery(KeyspaceCalls calls, (Query Query, byte[] Encode
         // Null stands for all keys. The position precedes the first run, so that no change falls between them.
         Channel<string?> changed = Channel.CreateBounded<string?>(MaxPendingChanges);
         changed.Writer.TryWrite(null);
-        ChangePosition position = await Watching.NowAsync(calls, options, token).ConfigureAwait(false);
+        ChangePosition position = await Watching.NowAsync(query.Calls, query.Options, token).ConfigureAwait(false);
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token);
         Task watching = WatchAsync(keyspace, position, changed.Writer, ended.Token);
         try
@@ -77,7 +77,7 @@ internal sealed class LiveQuery(KeyspaceCalls calls, (Query Query, byte[] Encode
     private async IAsyncEnumerable<(string, QueryRow?)> ReadAllAsync([EnumeratorCancellation] CancellationToken token)
     {
         HashSet<string> gone = [.. _matches.Keys];
-        await foreach (QueryRow row in QueryRun.ReadRowsAsync(calls, query, [], limit: null, options, token).ConfigureAwait(false))
+        await foreach (QueryRow row in QueryRun.ReadRowsAsync(query, [], limit: null, token).ConfigureAwait(false))
         {
             string key = Encoding.Latin1.GetString(row.Key);
             gone.Remove(key);
@@ -97,7 +97,8 @@ internal sealed class LiveQuery(KeyspaceCalls calls, (Query Query, byte[] Encode
         {
             byte[] key = Encoding.Latin1.GetBytes(text);
             using CommandBuilder command = CommandBuilder.Start("GRID.MATCH"u8).Add(key).Add(query.Encoded);
-            return calls.Command(key, new Operation { Kind = OperationKind.ReadCommand, Value = command.Written }, ReadMatch, null, options, token);
+            Operation operation = new() { Kind = OperationKind.ReadCommand, Value = command.Written };
+            return query.Calls.Command(key, operation, ReadMatch, null, query.Options, token, formatLevel: query.FormatLevel);
         }
     }
 
@@ -108,7 +109,12 @@ internal sealed class LiveQuery(KeyspaceCalls calls, (Query Query, byte[] Encode
             return _matches.Remove(key) ? QueryChangeKind.Removed : null;
         bool isKnown = _matches.TryGetValue(key, out ulong version);
         if (!isKnown && _matches.Count == MaxMatches)
-            throw new GridOverloadedException($"A live query on keyspace '{calls.Name}' has more than {MaxMatches} matches. Filter it further.") { Keyspace = calls.Name };
+        {
+            throw new GridOverloadedException(
+                $"A live query on keyspace '{query.Calls.Name}' has more than {MaxMatches} matches. Filter it further.")
+            { Keyspace = query.Calls.Name };
+        }
+
         _matches[key] = row.Version;
         return !isKnown ? QueryChangeKind.Added : version != row.Version ? QueryChangeKind.Updated : null;
     }

@@ -1,108 +1,85 @@
-using System.Linq.Expressions;
+using System.Collections.Immutable;
 using System.Text;
-using System.Text.Json;
-using Grid.Formats.Binary;
+using Grid.Client.Queries.Linq;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;
 
-/// <summary>Collects the parts of a query. The public query types copy it for each step, so that they are immutable.</summary>
-internal sealed class QueryBuilder(JsonSerializerOptions json)
+/// <summary>The steps of a query so far. Each method returns a new instance.</summary>
+internal sealed record QueryBuilder
 {
-    private readonly List<QueryField> _fields = [];
-
-    public JsonSerializerOptions Json => json;
-
     public string KeyPrefix { get; init; } = "";
 
     public string KeySuffix { get; init; } = "";
 
-    public Condition Filter { get; set; } = Condition.True;
+    public Term Filter { get; init; } = Term.True;
 
-    public List<QueryOrder> Order { get; } = [];
+    public ImmutableList<QueryOrder> Order { get; init; } = [];
 
-    /// <summary>The number of levels at the start of <see cref="Order"/> that the last <c>OrderBy</c> and its <c>ThenBy</c> calls added.</summary>
-    public int OpenOrderLevels { get; set; }
+    public QueryOutput Output { get; init; }
 
-    public QueryOutput Output { get; set; }
+    public IReadOnlyList<Term> Selected { get; init; } = [];
 
-    public List<int> Selected { get; } = [];
+    public IReadOnlyList<Term> Aggregated { get; init; } = [];
 
-    public List<int> Aggregated { get; } = [];
+    /// <summary>The number of results to leave out at the start.</summary>
+    public int Offset { get; init; }
 
     /// <summary>The maximum number of results, or null for all.</summary>
-    public int? Limit { get; set; }
+    public int? Limit { get; init; }
 
-    public static NotSupportedException Untranslatable(Expression part, string reason) =>
-        new($"The query cannot run at the shards because of '{part}': {reason}.");
+    /// <summary>The steps up to a <c>Take</c> or <c>Skip</c> that other steps follow. They run first, and their keys become a filter.</summary>
+    public QueryBuilder? Source { get; init; }
 
-    /// <summary>Removes conversions that do not change how a value compares.</summary>
-    public static Expression Unconverted(Expression expression)
+    /// <summary>The number of levels at the start of <see cref="Order"/> that the last <c>OrderBy</c> and its <c>ThenBy</c> calls added.</summary>
+    private int OpenOrderLevels { get; init; }
+
+    public QueryBuilder Where(Term condition) => Unlimited() with { Filter = Term.And(Filter, condition) };
+
+    public QueryBuilder Sort(Term key, bool isDescending, bool isFirst)
     {
-        while (expression is UnaryExpression { NodeType: ExpressionType.Convert } conversion && IsWidening(conversion.Operand.Type, conversion.Type))
-            expression = conversion.Operand;
-        return expression;
+        int level = isFirst ? 0 : OpenOrderLevels;
+        return Unlimited() with { Order = Order.Insert(level, new QueryOrder(key, isDescending)), OpenOrderLevels = level + 1 };
     }
 
-    public QueryBuilder Copy()
+    /// <remarks>The direction of the first level is also that of the keys' hashes, so a query without an order gets a constant level.</remarks>
+    public QueryBuilder Reverse() => Unlimited() with
     {
-        QueryBuilder copy = new(json) { Filter = Filter, OpenOrderLevels = OpenOrderLevels, Limit = Limit, KeyPrefix = KeyPrefix, KeySuffix = KeySuffix };
-        copy._fields.AddRange(_fields);
-        copy.Order.AddRange(Order);
-        return copy;
-    }
+        Order = [.. Order.DefaultIfEmpty(new QueryOrder(Term.Null, false))
+            .Select(static level => level with { IsDescending = !level.IsDescending })],
+    };
 
-    /// <summary>Returns the index of a field, adding it if it is new.</summary>
-    public int Add(QueryField field)
+    public QueryBuilder Take(int count) => this with { Limit = Math.Min(count, Limit ?? count) };
+
+    public QueryBuilder Skip(int count) =>
+        this with { Offset = int.CreateSaturating((long)Offset + count), Limit = Limit is { } limit ? Math.Max(0, limit - count) : null };
+
+    /// <summary>Replaces <see cref="Source"/> with the condition that an entry is one of its results.</summary>
+    public QueryBuilder Within(Term isInSource) => this with { Filter = Term.And(isInSource, Filter), Source = null };
+
+    /// <summary>Returns the query with rows that have only a key.</summary>
+    public QueryBuilder KeysOnly() => this with { Output = QueryOutput.Fields, Selected = [] };
+
+    public QueryBuilder Grouped(IReadOnlyList<Term> keys, IReadOnlyList<Term> aggregated) =>
+        Unlimited() with { Output = QueryOutput.Groups, Order = [], Selected = keys, Aggregated = aggregated };
+
+    /// <summary>Returns the query that the shards run, apart from <see cref="Source"/>.</summary>
+    public Query Build() => new(Filter)
     {
-        if (!_fields.Contains(field))
-            _fields.Add(field);
-        return _fields.IndexOf(field);
-    }
+        KeyPrefix = Encoding.UTF8.GetBytes(KeyPrefix),
+        KeySuffix = Encoding.UTF8.GetBytes(KeySuffix),
+        Order = Order,
+        Output = Output,
+        Selected = Selected,
+        Aggregated = Aggregated,
+    };
 
-    /// <summary>Returns the stored member that an expression reads.</summary>
-    /// <exception cref="NotSupportedException">The expression is something else.</exception>
-    public JsonMember MemberOf(Expression expression, ParameterExpression root) => JsonMember.Find(Unconverted(expression), root, json)
-        ?? throw Untranslatable(expression, "it is not a member that is stored in the JSON of the value");
-
-    /// <summary>Like <see cref="MemberOf"/>, for a member whose values must be comparable.</summary>
-    public JsonMember ComparableMemberOf(Expression expression, ParameterExpression root) =>
-        MemberOf(expression, root) is var member && member.ToField().Type != FieldType.Json ? member : throw NotComparable(expression);
-
-    public static NotSupportedException NotComparable(Expression part) => Untranslatable(
-        part, "only strings, numbers, Booleans, enums, dates, times and GUIDs without a custom JSON converter can be compared");
-
-    /// <exception cref="NotSupportedException">The query exceeds a limit.</exception>
-    public (Query Query, byte[] Encoded) Build()
+    private QueryBuilder Unlimited() => (Offset, Limit) switch
     {
-        Query query = new(_fields, Filter)
-        {
-            KeyPrefix = Encoding.UTF8.GetBytes(KeyPrefix),
-            KeySuffix = Encoding.UTF8.GetBytes(KeySuffix),
-            Order = Output == QueryOutput.Groups ? [] : Order,
-            Output = Output,
-            Selected = Selected,
-            Aggregated = Aggregated,
-        };
-        byte[] encoded = query.Encode();
-        try
-        {
-            return (Query.Decode(encoded), encoded);
-        }
-        catch (MalformedException tooLarge)
-        {
-            throw new NotSupportedException(tooLarge.Message, tooLarge);
-        }
-    }
-
-    private static bool IsWidening(Type from, Type to)
-    {
-        (from, to) = (Nullable.GetUnderlyingType(from) ?? from, Nullable.GetUnderlyingType(to) ?? to);
-        (TypeCode source, TypeCode target) = (Type.GetTypeCode(from), Type.GetTypeCode(to));
-        if (source is < TypeCode.Char or > TypeCode.Decimal || target is < TypeCode.Char or > TypeCode.Decimal)
-            return to.IsAssignableFrom(from);
-        bool losesSign = source is TypeCode.SByte or TypeCode.Int16 or TypeCode.Int32 or TypeCode.Int64
-            && target is TypeCode.Byte or TypeCode.UInt16 or TypeCode.UInt32 or TypeCode.UInt64;
-        return target >= source && !losesSign && !(source is TypeCode.Single or TypeCode.Double && target == TypeCode.Decimal);
-    }
+        (0, null) => this,
+        _ when (Limit ?? Offset) > Term.MaxKeys => throw Refusal.Of(
+            Limit is null ? $"Skip({Offset})" : $"Take({Limit})",
+            $"other steps can follow it only for up to {Term.MaxKeys} results. Make it the last step"),
+        _ => this with { Offset = 0, Limit = null, Source = this },
+    };
 }

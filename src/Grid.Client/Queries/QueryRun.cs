@@ -36,20 +36,31 @@ internal sealed class QueryRun : IDisposable
     private readonly CancellationToken _token;
     private readonly SemaphoreSlim _permits = new(MaxConcurrentSlices);
 
-    public QueryRun(KeyspaceCalls calls, (Query Query, byte[] Encoded) query, in CallOptions options, CancellationToken token)
+    public QueryRun(PreparedQuery query, CancellationToken token)
     {
-        (_calls, _query, _encoded, _settings) = (calls, query.Query, query.Encoded, calls.Settings(options));
+        (_calls, _query, _encoded) = (query.Calls, query.Query, query.Encoded);
+        _settings = _calls.Settings(query.Options) with { FormatLevel = query.FormatLevel };
         _ended = CancellationTokenSource.CreateLinkedTokenSource(token);
         _token = _ended.Token;
     }
 
-    /// <summary>Enumerates the rows after a position, in the query's order.</summary>
+    /// <summary>Enumerates the results of a query after a position, in its order.</summary>
     public static async IAsyncEnumerable<QueryRow> ReadRowsAsync(
-        KeyspaceCalls calls, (Query, byte[]) query, byte[] after, int? limit, CallOptions options, [EnumeratorCancellation] CancellationToken token)
+        KeyspaceCalls calls, CallOptions options, QueryBuilder query, byte[] after, [EnumeratorCancellation] CancellationToken token)
     {
-        if (limit == 0)
+        if (query.Limit == 0)
             yield break;
-        using QueryRun run = new(calls, query, options, token);
+        PreparedQuery prepared = await PreparedQuery.CreateAsync(calls, options, query, token).ConfigureAwait(false);
+        await foreach (QueryRow row in ReadRowsAsync(prepared, after, (long)query.Offset + query.Limit, token)
+            .Skip(query.Offset).ConfigureAwait(false))
+            yield return row;
+    }
+
+    /// <summary>Enumerates up to <paramref name="limit"/> rows after a position, in the query's order.</summary>
+    public static async IAsyncEnumerable<QueryRow> ReadRowsAsync(
+        PreparedQuery query, byte[] after, long? limit, [EnumeratorCancellation] CancellationToken token)
+    {
+        using QueryRun run = new(query, token);
         ShardPipeline[] shards = await run.OpenAsync().ConfigureAwait(false);
         int pageRows = PageRows(limit, shards.Length);
         ShardRows[] sources = [.. shards.Select(shard => new ShardRows(run, shard, after, pageRows, prefetches: limit is null))];
@@ -69,14 +80,6 @@ internal sealed class QueryRun : IDisposable
             if (await source.MoveNextAsync().ConfigureAwait(false))
                 heads.Enqueue(source, source.Current.Position);
         }
-    }
-
-    /// <summary>Returns the aggregates of all matching entries, and changes the query's output to groups.</summary>
-    public static async Task<QueryGroup> AggregateAsync(KeyspaceCalls calls, QueryBuilder query, CallOptions options, CancellationToken token)
-    {
-        query.Output = QueryOutput.Groups;
-        using QueryRun run = new(calls, query.Build(), options, token);
-        return (await run.ReadGroupsAsync().ConfigureAwait(false)).FirstOrDefault() ?? new QueryGroup([], query.Aggregated.Count);
     }
 
     /// <summary>Returns the groups in the order of their keys.</summary>
@@ -131,7 +134,8 @@ internal sealed class QueryRun : IDisposable
         _ended.Dispose();
     }
 
-    private static int PageRows(int? limit, int shards) => Math.Min(limit ?? int.MaxValue, Math.Max(MinRowsPerShard, MaxBufferedRows / shards));
+    private static int PageRows(long? limit, int shards) =>
+        (int)Math.Min(limit ?? int.MaxValue, Math.Max(MinRowsPerShard, MaxBufferedRows / shards));
 
     private void Merge(SortedDictionary<byte[], QueryGroup> groups, byte[] key, QueryGroup group)
     {

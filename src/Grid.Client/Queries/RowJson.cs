@@ -24,9 +24,12 @@ internal static class RowJson
             string name = Encoding.UTF8.GetString(field.Key);
             Type? type = contract?.ElementType ?? contract?.Properties.FirstOrDefault(property => property.Name == name)?.PropertyType;
             json.WriteByte(json.Length == 0 ? (byte)'{' : (byte)',');
-            FieldReader.WriteAsJson(json, field.Key, FieldType.Text);
+            StoredScalar.WriteQuoted(json, field.Key);
             json.WriteByte((byte)':');
-            FieldReader.WriteAsJson(json, field.Value, type is null || type == typeof(string) ? FieldType.Text : FieldType.Json);
+            if (type is not null && type != typeof(string) && StoredScalar.IsJson(field.Value, FieldType.Json))
+                json.Write(field.Value);
+            else
+                StoredScalar.WriteQuoted(json, field.Value);
         }
 
         byte[] bytes = [.. json.Span, (byte)'}'];

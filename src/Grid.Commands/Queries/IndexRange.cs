@@ -5,84 +5,114 @@ namespace Grid.Commands.Queries;
 
 /// <summary>The items of an index that can match a query. The query's filter is still evaluated for each of their entries.</summary>
 /// <param name="Index">The index.</param>
-/// <param name="Prefix">The sort keys of the leading fields that the filter fixes.</param>
-/// <param name="Start">The rank of the first item.</param>
-/// <param name="End">The rank after the last item.</param>
-/// <param name="IsSorted">Whether the rest of each item's key is its position in the query's order, inverted if that is descending.</param>
-internal sealed record IndexRange(SecondaryIndex Index, byte[] Prefix, long Start, long End, bool IsSorted)
+/// <param name="Prefix">The ordered keys of the leading columns that the filter fixes.</param>
+/// <param name="Items">The items.</param>
+internal sealed record IndexRange(SecondaryIndex Index, byte[] Prefix, Ranks Items)
 {
-    public long Count => End - Start;
+    public long Count { get; } = Items.Count;
 
-    /// <summary>Returns the range that a query needs, or null if the index does not have an item for each matching entry.</summary>
+    /// <summary>Whether the rest of each item's key is its position in the query's order, inverted if that is descending.</summary>
+    public bool IsSorted { get; init; }
+
+    /// <summary>Whether the filter constrains a column.</summary>
+    public bool IsNarrowed { get; init; }
+
+    /// <summary>Whether an entry can have several of the items, because they are elements of its list.</summary>
+    public bool RepeatsEntries { get; init; }
+
+    /// <summary>
+    /// Returns the range that a query needs, or null if the index is useless or does not have an item for each matching entry.
+    /// </summary>
     public static IndexRange? For(Query query, SecondaryIndex index)
     {
-        Condition[] conjuncts = query.Filter.Kind == ConditionKind.And ? query.Filter.Operands : [query.Filter];
-        IReadOnlyList<QueryField> fields = index.Definition.Fields;
+        IReadOnlyList<Term> columns = index.Definition.Columns;
         byte[] prefix = [];
-        int fixedFields = 0;
-        for (; fixedFields < fields.Count && Array.Find(conjuncts, IsEquality) is { } equality; fixedFields++)
-            prefix = [.. prefix, .. equality.Keys[0]];
+        int next = 0;
+        for (; next < columns.Count && FixedKey(query.Filter, new IndexColumn(index, next), columns[next]) is { } key; next++)
+            prefix = [.. prefix, .. key];
 
-        // An entry has any number of items for an array, but exactly one for a given element.
-        bool isSorted = query.Order.Count == fields.Count - fixedFields;
-        for (int i = fixedFields; i < fields.Count; i++)
+        // An entry whose list is empty has no item, so the filter must ask for an element.
+        Ranks? narrowed = next < columns.Count
+            ? new Narrowing(index, prefix, new IndexColumn(index, next)).Of(query.Filter, columns[next])
+            : null;
+        if (columns.Skip(narrowed is null ? next : next + 1).Any(static column => column.Kind == TermKind.Each))
+            return null;
+        bool isSorted = query.Order.Count == columns.Count - next && query.Order.Index().All(level =>
+            level.Item.IsDescending == query.Order[0].IsDescending
+            && new IndexColumn(index, next + level.Index) is var column && column.Agree(level.Item.Term, column.Term));
+        return !isSorted && next == 0 && narrowed is null ? null : new IndexRange(index, prefix, narrowed ?? new Ranks(AllWith(index, prefix)))
         {
-            if (fields[i].IsArray)
-                return null;
-            isSorted = isSorted && query.Order[i - fixedFields] is var level
-                && level.IsDescending == query.Order[0].IsDescending && query.Fields[level.Field].Equals(fields[i]);
-        }
-
-        long start = index.RankOf(prefix), end = RankAfter(index, prefix, []);
-        foreach (Condition test in fixedFields < fields.Count ? conjuncts : [])
-        {
-            if (Narrows(test))
-                Narrow(index, prefix, test, ref start, ref end);
-        }
-
-        return new IndexRange(index, prefix, start, Math.Max(start, end), isSorted);
-
-        bool IsEquality(Condition test) => test is { Kind: ConditionKind.In, Keys.Length: 1 } && Narrows(test);
-
-        // Whether every entry that passes a test has an item that passes it in the next field of the index.
-        bool Narrows(Condition test)
-        {
-            QueryField indexed = fields[fixedFields];
-            if (test.Kind < ConditionKind.In || test.Keys.Length == 0 || !query.Fields[test.Field].ReadsSameMemberAs(indexed))
-                return false;
-            if (query.Fields[test.Field].MissingIsZero == indexed.MissingIsZero)
-                return true;
-            return indexed.MissingIsZero
-                ? !OrderedKey.Null.SequenceEqual(test.Keys[0])
-                : index.RankOf([.. prefix, .. OrderedKey.Null]) == RankAfter(index, prefix, [.. OrderedKey.Null]);
-        }
+            IsSorted = isSorted,
+            IsNarrowed = next > 0 || narrowed is not null,
+            RepeatsEntries = next < columns.Count && columns[next].Kind == TermKind.Each,
+        };
     }
 
-    private static void Narrow(SecondaryIndex index, byte[] prefix, Condition test, ref long start, ref long end)
+    /// <summary>Returns the items with a prefix, without those of unreadable entries.</summary>
+    private static (long Start, long End) AllWith(SecondaryIndex index, byte[] prefix) =>
+        prefix.Length > 0 ? Ranks.StartingWith(index, prefix) : (index.RankOf(OrderedKey.Null), index.Count);
+
+    /// <summary>Returns the key that a part of a column has for every entry that passes a condition, or null.</summary>
+    private static byte[]? FixedKey(Term condition, IndexColumn column, Term indexed)
     {
-        (byte[] lowest, byte[] highest) = (test.Keys[0], test.Keys[^1]);
-        start = Math.Max(start, test.Kind switch
+        foreach (Term test in condition.Conjuncts)
         {
-            ConditionKind.Less or ConditionKind.LessOrEqual => index.RankOf([.. prefix, .. OrderedKey.AnyValue]),
-            ConditionKind.Greater => RankAfter(index, prefix, lowest),
-            _ => index.RankOf([.. prefix, .. lowest]),
-        });
-        end = Math.Min(end, test.Kind switch
-        {
-            ConditionKind.Greater or ConditionKind.GreaterOrEqual => end,
-            ConditionKind.Less => index.RankOf([.. prefix, .. highest]),
-            _ => RankAfter(index, prefix, highest),
-        });
+            if (indexed.Kind != TermKind.Each && test is { Kind: TermKind.In, Keys: [var key] } && column.Covers(test, indexed))
+                return key;
+            if (AsksForElement(test, column, indexed) && FixedKey(test.Operands[1], column, indexed.Operands[2]) is { } element)
+                return element;
+        }
+
+        return null;
     }
 
-    /// <summary>Returns the rank after all items that start with the prefix and the key.</summary>
-    private static long RankAfter(SecondaryIndex index, byte[] prefix, byte[] key)
+    /// <summary>Returns whether a condition holds only for entries with an element that a list column includes.</summary>
+    private static bool AsksForElement(Term condition, IndexColumn column, Term indexed) =>
+        condition.Kind == TermKind.Any && indexed.Kind == TermKind.Each && column.Enumerates(condition, indexed)
+        && indexed.Operands[1].Conjuncts.All(required => condition.Operands[1].Conjuncts.Any(asked => column.Agree(asked, required)));
+
+    /// <summary>Finds the items with a prefix whose next column can satisfy a condition.</summary>
+    private sealed class Narrowing(SecondaryIndex index, byte[] prefix, IndexColumn column)
     {
-        byte[] successor = [.. prefix, .. key];
-        int last = successor.AsSpan().LastIndexOfAnyExcept(byte.MaxValue);
-        if (last < 0)
-            return index.Count;
-        successor[last]++;
-        return index.RankOf(successor.AsSpan(0, last + 1));
+        /// <summary>Returns null if the condition does not constrain the column.</summary>
+        public Ranks? Of(Term condition, Term indexed) => condition.Kind switch
+        {
+            TermKind.And => OfAll(condition.Operands, indexed),
+            TermKind.Or => OfAny(condition.Operands, indexed),
+            _ when indexed.Kind == TermKind.Each =>
+                AsksForElement(condition, column, indexed) ? Of(condition.Operands[1], indexed.Operands[2]) : null,
+            TermKind.Not when condition.Operands[0] is { IsTest: true } test && column.Agree(test.Operands[0], indexed) =>
+                new Ranks(AllWith(index, prefix)).Except(OfTest(test)),
+            _ => condition.IsTest && column.Covers(condition, indexed) ? OfTest(condition) : null,
+        };
+
+        /// <remarks>Two conditions on a list can be met by different elements, so only one of them can be used.</remarks>
+        private Ranks? OfAll(Term[] conditions, Term indexed) =>
+            conditions.Aggregate((Ranks?)null, (all, condition) => Of(condition, indexed) switch
+        {
+            null => all,
+            var own when all is null => own,
+            var own when indexed.Kind == TermKind.Each => own.Count < all.Count ? own : all,
+            var own => all.Intersect(own),
+        });
+
+        private Ranks? OfAny(Term[] conditions, Term indexed) =>
+            conditions.Aggregate((Ranks?)new Ranks(), (any, condition) => any is null ? null : Of(condition, indexed)?.Union(any));
+
+        private Ranks OfTest(Term test)
+        {
+            if (test.Kind is TermKind.In or TermKind.KeyStartsWith)
+                return new Ranks(test.Keys.Select(With));
+            ((long Start, long End) values, (long Start, long End) equal) = (With([.. OrderedKey.AnyValue]), With(test.Keys[0]));
+            return !OrderedKey.IsValue(test.Keys[0]) ? new Ranks() : new Ranks(test.Kind switch
+            {
+                TermKind.Less => (values.Start, equal.Start),
+                TermKind.LessOrEqual => (values.Start, equal.End),
+                TermKind.Greater => (equal.End, values.End),
+                _ => (equal.Start, values.End),
+            });
+        }
+
+        private (long Start, long End) With(byte[] key) => Ranks.StartingWith(index, [.. prefix, .. key]);
     }
 }

@@ -11,7 +11,7 @@ namespace Grid.Commands.Queries;
 internal static class QueryCommands
 {
     private const int MaxVisits = 4096;
-    private const int MaxCachedQueryBytes = 4096;
+    private const int MaxCachedQueryBytes = 16 << 10;
 
     /// <summary>The last query, because one thread usually runs it on many shards in a row.</summary>
     [ThreadStatic]
@@ -21,7 +21,7 @@ internal static class QueryCommands
     [
         new("GRID.QUERY", 7, KeyAccess.Read | KeyAccess.Scan, RunSlice) { Keys = (0, 0, 0) },
         new("GRID.MATCH", 3, KeyAccess.Read, Match),
-        new("GRID.INDEXES", 1, KeyAccess.Scan, ListIndexes) { Keys = (0, 0, 0) },
+        new("GRID.INDEXES", -1, KeyAccess.Scan, ListIndexes) { Keys = (0, 0, 0) },
     ];
 
     /// <summary><c>GRID.QUERY query after bound cursor rows visits</c> replies with a <see cref="QuerySlice"/>.</summary>
@@ -60,7 +60,10 @@ internal static class QueryCommands
         encoded.Release();
     }
 
-    /// <summary><c>GRID.INDEXES</c> replies with the name, readiness, items and bytes of each index, or null if the shard has no entries.</summary>
+    /// <summary>
+    /// <c>GRID.INDEXES [definition]</c> replies with the name, readiness, items and bytes of each index, or null if the shard has no entries.
+    /// If a definition is given, only an index with that definition is ready.
+    /// </summary>
     private static void ListIndexes(CommandContext context, CommandArguments arguments)
     {
         if (context.Transaction.Scan(context.Keyspace, out _) is not Keyspace { Entries: > 0 } keyspace)
@@ -69,12 +72,13 @@ internal static class QueryCommands
             return;
         }
 
+        IndexDefinition? awaited = arguments.Count > 1 ? IndexDefinition.Decode(arguments[1]) : null;
         context.Reply.Array(keyspace.Indexes.Length);
         foreach (SecondaryIndex index in keyspace.Indexes)
         {
             context.Reply.Array(4);
             context.Reply.Bulk(index.Definition.Name);
-            context.Reply.Integer(index.IsReady);
+            context.Reply.Integer(index.IsReady && awaited?.Equals(index.Definition) != false);
             context.Reply.Integer(index.Count);
             context.Reply.Integer(index.Bytes);
         }

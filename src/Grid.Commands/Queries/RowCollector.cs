@@ -10,22 +10,39 @@ using Grid.Storage.Collections;
 namespace Grid.Commands.Queries;
 
 /// <summary>Evaluates a query on entries, and collects the rows of one slice. Reusable and not thread-safe.</summary>
-internal sealed class RowCollector(byte[] encodedQuery)
+internal sealed class RowCollector
 {
     /// <summary>The size of the rows after which a slice ends.</summary>
     private const int MaxSliceBytes = 256 << 10;
+
+    /// <summary>The number of list elements after which a slice ends.</summary>
+    private const int MaxSliceSteps = 16 << 10;
     private const int MaxHashBytes = 16 << 20;
 
     private readonly ReusableBuffer _position = new();
     private readonly ReusableBuffer _body = new();
-    private readonly SortedDictionary<byte[], QueryGroup> _groups = new(ByteOrder.Instance);
-    private FieldReader? _reader;
+    private readonly Dictionary<byte[], QueryGroup> _groups = new(ByteOrder.Instance);
+    private readonly TermEvaluator _evaluator = new();
+    private readonly BoundTerm _filter;
+    private readonly BoundTerm[] _order;
+    private readonly BoundTerm[] _selected;
+    private readonly BoundTerm[] _aggregated;
     private List<QueryRow> _rows = [];
     private long _bytes;
+    private long _steps;
 
-    public byte[] EncodedQuery => encodedQuery;
+    public RowCollector(byte[] encodedQuery)
+    {
+        (EncodedQuery, Query) = (encodedQuery, Query.Decode(encodedQuery));
+        _filter = _evaluator.Bind(Query.Filter);
+        _order = [.. Query.Order.Select(level => _evaluator.Bind(level.Term))];
+        _selected = [.. Query.Selected.Select(_evaluator.Bind)];
+        _aggregated = [.. Query.Aggregated.Select(_evaluator.Bind)];
+    }
 
-    public Query Query { get; } = Query.Decode(encodedQuery);
+    public byte[] EncodedQuery { get; }
+
+    public Query Query { get; }
 
     /// <summary>Rows up to and including this position are skipped.</summary>
     public byte[] After { get; private set; } = [];
@@ -35,18 +52,14 @@ internal sealed class RowCollector(byte[] encodedQuery)
 
     public int RowCount => _rows.Count;
 
-    public bool IsFull => _bytes >= MaxSliceBytes;
+    public bool IsFull => _bytes >= MaxSliceBytes || _steps >= MaxSliceSteps;
 
     /// <summary>Whether entries that are equal in the query's order are in descending hash order.</summary>
     public bool IsDescending => Query.Order is [{ IsDescending: true }, ..];
 
-    public static CommandException NotJson(ReadOnlySpan<byte> key) => new(
-        $"NOTJSON The value of key '{CommandException.Quote(key)}' is not JSON, so the keyspace cannot be queried. Values of a type with " +
-        "[GenerateSerializer] are stored in Orleans' binary form: store a type without that attribute, or move the key to another keyspace");
-
     public void Begin(ReadOnlySpan<byte> after, ReadOnlySpan<byte> bound)
     {
-        (After, Bound, _rows, _bytes) = (after.ToArray(), bound.ToArray(), [], 0);
+        (After, Bound, _rows, _bytes, _steps) = (after.ToArray(), bound.ToArray(), [], 0, 0);
         _groups.Clear();
     }
 
@@ -54,30 +67,28 @@ internal sealed class RowCollector(byte[] encodedQuery)
     /// <param name="key">The key.</param>
     /// <param name="entry">The entry.</param>
     /// <param name="hash">A working copy for reading hashes.</param>
-    /// <exception cref="CommandException">The entry is not JSON.</exception>
+    /// <exception cref="CommandException">The entry is not JSON, or a term has no value for it.</exception>
     public void Visit(ReadOnlySpan<byte> key, in EntryView entry, OpenCollection hash)
     {
         if (!Query.Considers(key))
             return;
-        FieldReader reader = _reader ??= new FieldReader(Query.Fields);
-        bool? isRead = entry.ReadFields(reader, hash);
+        bool? isRead = entry.ReadFields(key, _evaluator, hash);
         if (isRead == false)
             throw NotJson(key);
-        if (isRead is null || !Query.Filter.Holds(reader))
-            return;
-        _position.Clear();
-        if (Query.Output == QueryOutput.Groups)
+        try
         {
-            AddToGroup(reader);
-            return;
+            if (isRead == true && _evaluator.Holds(_filter))
+                Add(key, entry, hash);
+            _steps += _evaluator.Steps;
         }
-
-        ReadOnlySpan<byte> position = PositionOf(key, reader);
-        if (position.SequenceCompareTo(After) <= 0 || (Bound.Length > 0 && position.SequenceCompareTo(Bound) > 0))
-            return;
-        _rows.Add(new QueryRow(position.ToArray(), key.ToArray(), entry.Version, entry.Type, BodyOf(key, entry, reader, hash)));
-        _bytes += position.Length + key.Length + _rows[^1].Body.Length;
+        catch (EvaluationException failure)
+        {
+            throw new CommandException($"ERR The query cannot be evaluated for key '{CommandException.Quote(key)}': {failure.Message}");
+        }
     }
+
+    /// <summary>Counts a list element that was read for the slice outside of the query.</summary>
+    public void CountStep() => _steps++;
 
     /// <summary>Returns all groups, or the first rows in the query's order.</summary>
     public List<QueryRow> TakeRows(int maxRows)
@@ -97,14 +108,35 @@ internal sealed class RowCollector(byte[] encodedQuery)
         return rows;
     }
 
-    private ReadOnlySpan<byte> PositionOf(ReadOnlySpan<byte> key, FieldReader reader)
+    private static CommandException NotJson(ReadOnlySpan<byte> key) => new(
+        $"NOTJSON The value of key '{CommandException.Quote(key)}' is not JSON, so the keyspace cannot be queried. Values of a type with " +
+        "[GenerateSerializer] are stored in Orleans' binary form: store a type without that attribute, or move the key to another keyspace");
+
+    private void Add(ReadOnlySpan<byte> key, in EntryView entry, OpenCollection hash)
+    {
+        _position.Clear();
+        if (Query.Output == QueryOutput.Groups)
+        {
+            AddToGroup();
+            return;
+        }
+
+        ReadOnlySpan<byte> position = PositionOf(key);
+        if (position.SequenceCompareTo(After) <= 0 || (Bound.Length > 0 && position.SequenceCompareTo(Bound) > 0))
+            return;
+        _rows.Add(new QueryRow(position.ToArray(), key.ToArray(), entry.Version, entry.Type, BodyOf(key, entry, hash)));
+        _bytes += position.Length + key.Length + _rows[^1].Body.Length;
+    }
+
+    private ReadOnlySpan<byte> PositionOf(ReadOnlySpan<byte> key)
     {
         PooledBuffer position = _position.Buffer;
-        foreach (QueryOrder level in Query.Order)
+        for (int level = 0; level < _order.Length; level++)
         {
-            position.Write(reader.Key(level.Field));
-            if (level.IsDescending)
-                OrderedKey.Invert(position.WritableSpan[^reader.Key(level.Field).Length..]);
+            int start = position.Length;
+            position.Write(_evaluator.KeyOf(_order[level]));
+            if (Query.Order[level].IsDescending)
+                OrderedKey.Invert(position.WritableSpan[start..]);
         }
 
         int tieBreak = position.Length;
@@ -116,13 +148,13 @@ internal sealed class RowCollector(byte[] encodedQuery)
         return position.Span;
     }
 
-    private byte[] BodyOf(ReadOnlySpan<byte> key, in EntryView entry, FieldReader reader, OpenCollection hash)
+    private byte[] BodyOf(ReadOnlySpan<byte> key, in EntryView entry, OpenCollection hash)
     {
         if (Query.Output == QueryOutput.Values && entry.Type == EntryType.String)
             return entry.Value.ToArray();
         _body.Clear();
-        foreach (int field in Query.Selected)
-            _body.Buffer.WriteBytes(reader.Json(field));
+        foreach (BoundTerm term in _selected)
+            _body.Buffer.WriteBytes(_evaluator.ResultOf(term));
         if (Query.Output == QueryOutput.Values && entry.ValueBytes > MaxHashBytes)
             throw CommandException.Limit($"the hash '{CommandException.Quote(key)}' is too large to return from a query; select some of its fields");
         for (long rank = 0; Query.Output == QueryOutput.Values && rank < hash.Count; rank++)
@@ -130,17 +162,18 @@ internal sealed class RowCollector(byte[] encodedQuery)
         return _body.Buffer.Span.ToArray();
     }
 
-    private void AddToGroup(FieldReader reader)
+    private void AddToGroup()
     {
-        foreach (int field in Query.Selected)
-            _position.Buffer.Write(reader.Key(field));
-        byte[] position = _position.Buffer.Span.ToArray();
-        if (!_groups.TryGetValue(position, out QueryGroup? group))
+        foreach (BoundTerm term in _selected)
+            _position.Buffer.Write(_evaluator.KeyOf(term));
+        ReadOnlySpan<byte> position = _position.Buffer.Span;
+        if (!_groups.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(position, out QueryGroup? group))
         {
-            _groups[position] = group = new QueryGroup([.. Query.Selected.Select(field => reader.Json(field).ToArray())], Query.Aggregated.Count);
+            group = new QueryGroup([.. _selected.Select(term => _evaluator.ResultOf(term).ToArray())], _aggregated.Length);
+            _groups.Add(position.ToArray(), group);
             _bytes += 2 * position.Length;
         }
 
-        group.Add(reader, Query);
+        group.Add(_evaluator, _aggregated);
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Queries;
 using Grid.Storage;
@@ -25,6 +26,14 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
     private const int ScanStepEntries = 32;
     private const int ScanStepBytes = 64 << 10;
 
+    /// <summary>A range of this size is read in one slice, so its order does not matter.</summary>
+    private const int SmallRangeItems = 32;
+
+    /// <summary>An index is not used if more of its unreadable entries than this would have to be checked.</summary>
+    private const int MaxUnreadableChecks = 256;
+
+    private readonly ReusableBuffer _items = new();
+
     private Query Query => rows.Query;
 
     private bool IsGrouped => Query.Output == QueryOutput.Groups;
@@ -38,12 +47,27 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
         string name = Encoding.UTF8.GetString(reader.ReadBytes());
         if (name.Length == 0)
             return Scan(BinaryPrimitives.ReverseEndianness(reader.ReadUInt64()));
-        return Array.Find(keyspace.Indexes, index => index.IsReady && index.Definition.Name == name) is { } same && IndexRange.For(Query, same) is { } range
+        return Array.Find(keyspace.Indexes, index => index.Definition.Identity == name) is { } same && RangeOf(same) is { } range
             ? ReadIndex(range with { IsSorted = false }, reader.Read(reader.Remaining))
             : new QuerySlice(SliceEnd.Restart, [], "", []);
     }
 
     void IEntrySink.OnEntry(ReadOnlySpan<byte> key, in EntryView entry) => rows.Visit(key, entry, hash);
+
+    /// <summary>Returns the range of an index that has every entry that the query would return or fail on, or null.</summary>
+    private IndexRange? RangeOf(SecondaryIndex index)
+    {
+        if (!index.IsReady || IndexRange.For(Query, index) is not { } range)
+            return null;
+        (long start, long end) = Ranks.StartingWith(index, IndexItems.UnreadablePrefix(Query.KeySuffix));
+        for (long rank = start; rank < end; rank++)
+        {
+            if (end - start > MaxUnreadableChecks || Query.Considers(index.Read().At(rank).Value))
+                return null;
+        }
+
+        return range;
+    }
 
     /// <summary>Returns the index range that is cheapest to read, or null if a scan is cheaper.</summary>
     private IndexRange? Choose()
@@ -52,12 +76,12 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
         double lowest = CostOf(keyspace.Entries, isSorted: Query.Order.Count == 0);
         foreach (SecondaryIndex index in keyspace.Indexes)
         {
-            if (!index.IsReady || IndexRange.For(Query, index) is not { } range)
+            if (RangeOf(index) is not { } range)
                 continue;
 
             // An index that neither narrows nor sorts is useless. One that narrows wins a tie, so that small shards agree with large ones.
-            double cost = CostOf(range.Count, range.IsSorted);
-            if (cost < lowest || (best is null && cost == lowest && (range.IsSorted || range.Prefix.Length > 0)))
+            double cost = range.IsNarrowed && range.Count <= SmallRangeItems ? range.Count : CostOf(range.Count, range.IsSorted);
+            if (cost < lowest || (cost == lowest && (best is null ? range.IsSorted || range.IsNarrowed : range.IsSorted && !best.IsSorted)))
                 (best, lowest) = (range, cost);
         }
 
@@ -81,68 +105,81 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
 
         byte[] position = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(position, next);
-        return isSorted ? EndSorted("", next == 0 ? null : position) : EndUnsorted("", next == 0 ? null : position);
+        return isSorted ? EndSorted("", next == 0 ? null : position) : EndUnsorted(index: null, next == 0 ? null : position);
     }
 
     private QuerySlice ReadIndex(IndexRange range, ReadOnlySpan<byte> from)
     {
-        SecondaryIndex index = range.Index;
-        TreeReader items = index.Read();
-        ThrowIfUnreadable(index, ref items);
+        TreeReader items = range.Index.Read();
         if (range.IsSorted && !IsGrouped)
             return ReadSorted(range, ref items);
-        long rank = Math.Max(range.Start, index.RankOf(from));
-        for (int visits = 0; rank < range.End && visits < maxVisits && !rows.IsFull; visits++)
-            Visit(items.At(rank++));
-        return EndUnsorted(index.Definition.Name, rank < range.End ? items.At(rank).Key.ToArray() : null);
+        Ranks rest = range.Items.Within(range.Index.RankOf(from), long.MaxValue);
+        long rank = rest.Next(-1);
+        for (int visits = 0; rank >= 0 && visits < maxVisits && !rows.IsFull; visits++, rank = rest.Next(rank))
+            Visit(range, items.At(rank));
+        _items.Clear(isReused: false);
+        return EndUnsorted(range.Index, rank >= 0 ? items.At(rank).Key.ToArray() : null);
     }
 
     private QuerySlice ReadSorted(IndexRange range, ref TreeReader items)
     {
-        (long start, long end) = (range.Start, range.End);
+        Ranks rest = range.Items;
         if (rows.After.Length > 0)
         {
             // Continue after the item at that position, whether or not it still exists.
             byte[] last = [.. range.Prefix, .. rows.After];
             if (rows.IsDescending)
                 OrderedKey.Invert(last.AsSpan(range.Prefix.Length));
-            (start, end) = rows.IsDescending
-                ? (start, Math.Min(end, range.Index.RankOf(last)))
-                : (Math.Max(start, range.Index.RankOf([.. last, 0])), end);
+            rest = rows.IsDescending ? rest.Within(0, range.Index.RankOf(last)) : rest.Within(range.Index.RankOf([.. last, 0]), long.MaxValue);
         }
 
         Item item = default;
-        for (int visits = 0; start < end && visits < maxVisits && !rows.IsFull && rows.RowCount < maxRows; visits++)
-            Visit(item = items.At(rows.IsDescending ? --end : start++));
-        byte[]? position = start < end ? item.Key[range.Prefix.Length..].ToArray() : null;
+        long rank = rows.IsDescending ? rest.Previous(long.MaxValue) : rest.Next(-1);
+        for (int visits = 0; rank >= 0 && visits < maxVisits && !rows.IsFull && rows.RowCount < maxRows; visits++)
+        {
+            Visit(range, item = items.At(rank));
+            rank = rows.IsDescending ? rest.Previous(rank) : rest.Next(rank);
+        }
+
+        byte[]? position = rank >= 0 ? item.Key[range.Prefix.Length..].ToArray() : null;
         if (rows.IsDescending)
             OrderedKey.Invert(position);
         return EndSorted(range.Index.Definition.Name, position);
     }
 
-    /// <summary>Fails as a scan would if the keyspace has a live entry that is not JSON.</summary>
-    private void ThrowIfUnreadable(SecondaryIndex index, ref TreeReader items)
+    private void Visit(IndexRange range, Item item)
     {
-        for (long rank = 0; rank < index.Count && rank < maxVisits && items.At(rank) is var item && item.Key.StartsWith(SecondaryIndex.Unreadable); rank++)
-        {
-            if (Query.Considers(item.Value) && keyspace.Lookup(item.Value, KeyHash.Compute(item.Value), clockMs, out _) == EntryState.Live)
-                throw RowCollector.NotJson(item.Value);
-        }
+        ulong keyHash = KeyHash.Compute(item.Value);
+        if (keyspace.Lookup(item.Value, keyHash, clockMs, out EntryView entry) != EntryState.Live)
+            return;
+        if (!range.RepeatsEntries || IsFirstItem(range, item, keyHash, entry))
+            rows.Visit(item.Value, entry, hash);
     }
 
-    private void Visit(Item item)
+    /// <summary>Returns whether an item is its entry's first in a range, so that an entry with several matching elements counts once.</summary>
+    private bool IsFirstItem(IndexRange range, Item item, ulong keyHash, in EntryView entry)
     {
-        if (keyspace.Lookup(item.Value, KeyHash.Compute(item.Value), clockMs, out EntryView entry) == EntryState.Live)
-            rows.Visit(item.Value, entry, hash);
+        _items.Clear();
+        range.Index.Items.Write(_items.Buffer, item.Value, keyHash, entry, hash);
+        for (SpanReader others = new(_items.Buffer.Span); others.Remaining > 0;)
+        {
+            ReadOnlySpan<byte> other = others.ReadBytes();
+            rows.CountStep();
+            if (other.SequenceCompareTo(item.Key) < 0 && range.Items.Contains(range.Index.RankOf(other)))
+                return false;
+        }
+
+        return true;
     }
 
     private QuerySlice EndSorted(string index, byte[]? position) =>
         new(position is null ? SliceEnd.Done : SliceEnd.Position, position ?? [], index, rows.TakeRows(int.MaxValue));
 
-    private QuerySlice EndUnsorted(string index, byte[]? next)
+    private QuerySlice EndUnsorted(SecondaryIndex? index, byte[]? next)
     {
-        byte[] name = Encoding.UTF8.GetBytes(index), length = new byte[BufferFields.VarIntBytesMax];
+        byte[] name = Encoding.UTF8.GetBytes(index is null || next is null ? "" : index.Definition.Identity);
+        byte[] length = new byte[BufferFields.VarIntBytesMax];
         byte[] cursor = next is null ? [] : [.. length.AsSpan(0, BufferFields.WriteVarInt(length, name.Length)), .. name, .. next];
-        return new QuerySlice(next is null ? SliceEnd.Done : SliceEnd.Cursor, cursor, index, rows.TakeRows(maxRows));
+        return new QuerySlice(next is null ? SliceEnd.Done : SliceEnd.Cursor, cursor, index?.Definition.Name ?? "", rows.TakeRows(maxRows));
     }
 }

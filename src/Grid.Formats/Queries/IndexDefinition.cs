@@ -1,43 +1,62 @@
+using System.Buffers.Text;
+using System.IO.Hashing;
 using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
-/// <summary>An index on one or more fields, at most one of which is an array.</summary>
-internal sealed record IndexDefinition(IReadOnlyList<QueryField> Fields)
+/// <summary>An index on one or more terms, at most one of which is <see cref="TermKind.Each"/>.</summary>
+internal sealed record IndexDefinition(IReadOnlyList<Term> Columns)
 {
-    public const int MaxFields = 8;
+    public const int MaxColumns = 8;
 
     /// <summary>The maximum number of indexes of a keyspace.</summary>
     public const int MaxPerKeyspace = 16;
 
-    /// <summary>The name, which is the fields' paths, such as <c>customer,placed</c> or <c>tags[]</c>.</summary>
-    public string Name { get; } = string.Join(',', Fields);
+    /// <summary>The name, such as <c>customer,placed</c>, <c>tags[]</c> or <c>lines[].sku</c>.</summary>
+    public string Name { get; } = string.Join(',', Columns);
 
-    /// <summary>Whether the fields can form an index.</summary>
-    public bool IsValid => Fields.Count is > 0 and <= MaxFields && Fields.Count(static member => member.IsArray) <= 1
-        && Fields.All(static member => member.Type != FieldType.Json);
+    /// <summary>Whether the columns can form an index.</summary>
+    public bool IsValid => Columns.Count is > 0 and <= MaxColumns && Columns.Count(static column => column.Kind == TermKind.Each) <= 1
+        && Columns.All(IsComparable);
 
+    /// <summary>Whether only format level 3 can express the definition.</summary>
+    public bool IsExtended => Encode()[0] == TermCodec.Marker;
+
+    /// <summary>Identifies the index in a cursor, which is invalid for another definition with the same name.</summary>
+    public string Identity => field ??= IsExtended ? $"{Name}#{XxHash3.HashToUInt64(Encode())}" : Name;
+
+    /// <summary>Decodes a definition of any format level, or of a listing.</summary>
     /// <exception cref="MalformedException">The definition is invalid.</exception>
     public static IndexDefinition Decode(ReadOnlySpan<byte> bytes)
     {
-        List<QueryField> fields = [];
-        for (SpanReader reader = new(bytes); reader.Remaining > 0 && fields.Count <= MaxFields;)
-            fields.Add(QueryField.Read(ref reader));
-        return new IndexDefinition(fields) is { IsValid: true } index ? index : throw new MalformedException("The index definition is invalid.");
+        bool isExtended = bytes.StartsWith(TermCodec.Marker);
+        SpanReader reader = new(isExtended ? bytes[1..] : bytes);
+        IndexDefinition index = new(isExtended ? new TermCodec().Read(ref reader, areColumns: true) : Level2Format.ReadColumns(ref reader));
+        if (!isExtended && index.Columns is [{ Field: { Type: FieldType.Text, EnumNames: [{ Value: TermCodec.Marker, Key: var listed }] } }]
+            && Base64.IsValid(listed) && Convert.FromBase64String(listed) is [TermCodec.Marker, ..] whole)
+        {
+            return Decode(whole);
+        }
+
+        return index.IsValid && reader.Remaining == 0 ? index : throw new MalformedException("The index definition is invalid.");
     }
 
-    public byte[] Encode()
+    /// <summary>Encodes the definition in the lowest format level that expresses it exactly.</summary>
+    public byte[] Encode() => Level2Format.TryEncode(this) is { } basic && Decode(basic).Equals(this) ? basic : QueryParts.Encode(buffer =>
     {
-        PooledBuffer buffer = PooledBuffer.Rent(64);
-        foreach (QueryField field in Fields)
-            field.Write(buffer);
-        byte[] bytes = buffer.Span.ToArray();
-        buffer.Release();
-        return bytes;
-    }
+        buffer.WriteByte(TermCodec.Marker);
+        new TermCodec().Write(buffer, Columns);
+    });
 
-    public bool Equals(IndexDefinition? other) => other is not null && Fields.SequenceEqual(other.Fields);
+    /// <summary>Encodes the definition for a client of any version.</summary>
+    /// <remarks>Version 0.2.0 needs only the name, so it gets a text member of that name, with the real definition as its enum name.</remarks>
+    public byte[] EncodeForListing() => !IsExtended ? Encode() : Level2Format.TryEncode(new IndexDefinition(
+        [Term.Member(QueryField.Of(FieldType.Text, Name) with { EnumNames = [new(Convert.ToBase64String(Encode()), TermCodec.Marker)] })]))!;
+
+    public bool Equals(IndexDefinition? other) => other is not null && Columns.SequenceEqual(other.Columns);
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
+
+    private static bool IsComparable(Term column) =>
+        column.Kind == TermKind.Each ? IsComparable(column.Operands[2]) : column is not { Kind: TermKind.Member, Field.Type: FieldType.Json };
 }

@@ -2,10 +2,8 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Globalization;
-using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
-using Grid.Formats.Commands;
 
 namespace Grid.Formats.Queries;
 
@@ -38,27 +36,63 @@ internal static class OrderedKey
     /// <summary>A prefix of exactly the keys that are neither null nor NaN.</summary>
     public static ReadOnlySpan<byte> AnyValue => [ValueTag];
 
-    /// <summary>Appends the key of a value that is given as text: an unescaped JSON string, a JSON literal, or a hash field's value.</summary>
-    public static void Write(PooledBuffer keys, QueryField field, ReadOnlySpan<byte> text)
+    /// <summary>Returns whether a key is neither null nor NaN.</summary>
+    public static bool IsValue(ReadOnlySpan<byte> key) => key[0] == ValueTag;
+
+    public static byte[] Of(QueryValue value) => QueryParts.Encode(buffer => Write(buffer, value));
+
+    /// <summary>Appends the key of a value. Numbers of all kinds sort together, a floating-point number by its shortest text.</summary>
+    public static void Write(PooledBuffer keys, in QueryValue value)
     {
-        int start = keys.Length;
-        keys.WriteByte(ValueTag);
-        if (TryWriteValue(keys, field, text))
+        if (value.IsNumber)
+        {
+            WriteNumber(keys, value);
             return;
-        keys.Truncate(start);
-        keys.WriteByte(field.Type == FieldType.Number && text.SequenceEqual("NaN"u8) ? NaNTag : NullTag);
+        }
+
+        if (value.Kind != ValueKind.Key)
+            keys.WriteByte(value.IsNull ? NullTag : ValueTag);
+        switch (value.Kind)
+        {
+            case ValueKind.Key:
+                keys.Write(value.Bytes);
+                break;
+            case ValueKind.Text:
+                WriteText(keys, value.Bytes);
+                break;
+            case ValueKind.Boolean:
+                keys.WriteByte(value.IsTrue ? (byte)1 : (byte)0);
+                break;
+            case ValueKind.Time or ValueKind.Instant or ValueKind.Duration:
+                BinaryPrimitives.WriteInt64BigEndian(keys.GetSpan(sizeof(long)), value.Int64 ^ long.MinValue);
+                keys.Advance(sizeof(long));
+                break;
+            case ValueKind.Guid:
+                value.Guid.TryWriteBytes(keys.GetSpan(16), bigEndian: true, out int written);
+                keys.Advance(written);
+                break;
+        }
     }
 
-    /// <summary>Appends the key of the default value of a field's value type.</summary>
-    public static void WriteZero(PooledBuffer keys, QueryField field) => Write(keys, field, field.Type switch
+    /// <summary>Appends the sign, the decimal exponent and the significant digits of a number, so that no precision is lost.</summary>
+    /// <returns>False, with nothing appended, if the text is not a number.</returns>
+    public static bool TryWriteNumber(PooledBuffer keys, ReadOnlySpan<byte> text)
     {
-        FieldType.Text => "\0"u8,
-        FieldType.Boolean => "false"u8,
-        FieldType.Time or FieldType.Instant => "0001-01-01"u8,
-        FieldType.Duration => "00:00:00"u8,
-        FieldType.Guid => "00000000-0000-0000-0000-000000000000"u8,
-        _ => "0"u8,
-    });
+        bool isNegative = text.StartsWith((byte)'-');
+        if (!TrySplitNumber(isNegative ? text[1..] : text, out ReadOnlySpan<byte> whole, out ReadOnlySpan<byte> fraction, out int exponent))
+            return false;
+        int digits = whole.Length + fraction.Length;
+        Span<byte> key = keys.GetSpan(digits + 5)[..(digits + 5)];
+        (key[0], key[1]) = (ValueTag, (byte)(digits == 0 ? NumberClass.Zero : isNegative ? NumberClass.Negative : NumberClass.Positive));
+        BinaryPrimitives.WriteUInt16BigEndian(key[2..], (ushort)(exponent + MaxExponent));
+        whole.CopyTo(key[4..]);
+        fraction.CopyTo(key[(4 + whole.Length)..]);
+        key[^1] = 0;
+        if (isNegative)
+            Invert(key[2..]);
+        keys.Advance(digits == 0 ? 2 : key.Length);
+        return true;
+    }
 
     /// <summary>Appends bytes, escaped and terminated. UTF-8 text then sorts like UTF-16 does.</summary>
     public static void WriteText(PooledBuffer keys, ReadOnlySpan<byte> text)
@@ -82,92 +116,23 @@ internal static class OrderedKey
             value = (byte)~value;
     }
 
-    private static bool TryWriteValue(PooledBuffer keys, QueryField field, ReadOnlySpan<byte> text)
+    private static void WriteNumber(PooledBuffer keys, in QueryValue value)
     {
-        switch (field.Type)
+        Span<byte> text = stackalloc byte[40];
+        int length;
+        _ = value.Kind switch
         {
-            case FieldType.Text:
-                WriteText(keys, text);
-                return true;
-            case FieldType.Number:
-                return TryWriteNumber(keys, text) || TryWriteEnum(keys, field, text);
-            case FieldType.Boolean when Utf8Parser.TryParse(text, out bool isTrue, out int read) && read == text.Length:
-                keys.WriteByte(isTrue ? (byte)1 : (byte)0);
-                return true;
-            case FieldType.Time or FieldType.Instant when TryParseTime(text, out DateTimeOffset time):
-                return WriteTicks(keys, field.Type == FieldType.Time ? time.Ticks : time.UtcTicks);
-            case FieldType.Duration when Utf8Parser.TryParse(text, out TimeSpan duration, out int read, 'c') && read == text.Length:
-                return WriteTicks(keys, duration.Ticks);
-            case FieldType.Guid when Utf8Parser.TryParse(text, out Guid guid, out int read) && read == text.Length:
-                guid.TryWriteBytes(keys.GetSpan(16), bigEndian: true, out int written);
-                keys.Advance(written);
-                return true;
-            default:
-                return field.Type == FieldType.Json;
-        }
-    }
-
-    private static bool TryParseTime(ReadOnlySpan<byte> text, out DateTimeOffset time)
-    {
-        time = default;
-        Span<char> chars = stackalloc char[48];
-        if (Ascii.ToUtf16(text, chars, out int length) != OperationStatus.Done || text is not [_, _, _, _, (byte)'-', _, _, (byte)'-', ..])
-            return false;
-        return DateTimeOffset.TryParse(chars[..length], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time);
-    }
-
-    private static bool WriteTicks(PooledBuffer keys, long ticks)
-    {
-        BinaryPrimitives.WriteInt64BigEndian(keys.GetSpan(sizeof(long)), ticks ^ long.MinValue);
-        keys.Advance(sizeof(long));
-        return true;
-    }
-
-    /// <summary>Writes the number of an enum's name, or of a list of flags.</summary>
-    private static bool TryWriteEnum(PooledBuffer keys, QueryField field, ReadOnlySpan<byte> text)
-    {
-        if (field.EnumNames.Count == 0)
-            return false;
-        long number = 0;
-        foreach (string name in Encoding.UTF8.GetString(text).Split(',', StringSplitOptions.TrimEntries))
-        {
-            if (field.EnumNames.FirstOrDefault(known => known.Key.Equals(name, StringComparison.OrdinalIgnoreCase)) is not { Key: not null } found)
-                return false;
-            number |= found.Value;
-        }
-
-        return TryWriteNumber(keys, NumberText.Format(number, stackalloc byte[NumberText.MaxLength]));
-    }
-
-    /// <summary>Writes the sign, the decimal exponent and the significant digits, so that no precision is lost.</summary>
-    private static bool TryWriteNumber(PooledBuffer keys, ReadOnlySpan<byte> text)
-    {
-        bool isNegative = text.StartsWith((byte)'-');
-        text = isNegative ? text[1..] : text;
-        if (text.SequenceEqual("Infinity"u8))
-        {
-            keys.WriteByte((byte)(isNegative ? NumberClass.NegativeInfinity : NumberClass.PositiveInfinity));
-            return true;
-        }
-
-        if (!TrySplitNumber(text, out ReadOnlySpan<byte> whole, out ReadOnlySpan<byte> fraction, out int exponent))
-            return false;
-        if (whole.IsEmpty && fraction.IsEmpty)
-        {
-            keys.WriteByte((byte)NumberClass.Zero);
-            return true;
-        }
-
-        keys.WriteByte((byte)(isNegative ? NumberClass.Negative : NumberClass.Positive));
-        int start = keys.Length;
-        BinaryPrimitives.WriteUInt16BigEndian(keys.GetSpan(sizeof(ushort)), (ushort)(exponent + MaxExponent));
-        keys.Advance(sizeof(ushort));
-        keys.Write(whole);
-        keys.Write(fraction);
-        keys.WriteByte(0);
-        if (isNegative)
-            Invert(keys.WritableSpan[start..]);
-        return true;
+            ValueKind.Integer => Utf8Formatter.TryFormat(value.Int64, text, out length),
+            ValueKind.Decimal => value.Decimal.TryFormat(text, out length, default, CultureInfo.InvariantCulture),
+            ValueKind.Single => ((float)value.Double).TryFormat(text, out length, default, CultureInfo.InvariantCulture),
+            _ => value.Double.TryFormat(text, out length, default, CultureInfo.InvariantCulture),
+        };
+        if (TryWriteNumber(keys, text[..length]))
+            return;
+        if (double.IsNaN(value.Double))
+            keys.WriteByte(NaNTag);
+        else
+            keys.Write([ValueTag, (byte)(value.Double < 0 ? NumberClass.NegativeInfinity : NumberClass.PositiveInfinity)]);
     }
 
     /// <summary>Finds the significant digits of an unsigned number, and the power of ten that places the point before the first one.</summary>

@@ -1,5 +1,4 @@
 using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
@@ -9,18 +8,18 @@ internal enum QueryOutput : byte
     /// <summary>The whole value of each entry.</summary>
     Values = 0,
 
-    /// <summary>The JSON of the selected fields of each entry.</summary>
+    /// <summary>The result of each selected term for each entry.</summary>
     Fields = 1,
 
-    /// <summary>A <see cref="QueryGroup"/> for each combination of values of the selected fields.</summary>
+    /// <summary>A <see cref="QueryGroup"/> for each combination of values of the selected terms.</summary>
     Groups = 2,
 }
 
 /// <summary>One level of a query's order.</summary>
-internal readonly record struct QueryOrder(int Field, bool IsDescending);
+internal readonly record struct QueryOrder(Term Term, bool IsDescending);
 
-/// <summary>A query as a shard executes it. All other members refer to <see cref="Fields"/> by index.</summary>
-internal sealed record Query(IReadOnlyList<QueryField> Fields, Condition Filter)
+/// <summary>A query as a shard executes it.</summary>
+internal sealed record Query(Term Filter)
 {
     public const int MaxFields = 64;
 
@@ -35,67 +34,52 @@ internal sealed record Query(IReadOnlyList<QueryField> Fields, Condition Filter)
 
     public QueryOutput Output { get; init; }
 
-    /// <summary>The fields to return or to group by.</summary>
-    public IReadOnlyList<int> Selected { get; init; } = [];
+    /// <summary>The terms to return or to group by.</summary>
+    public IReadOnlyList<Term> Selected { get; init; } = [];
 
-    /// <summary>The fields whose sum, minimum and maximum each group has.</summary>
-    public IReadOnlyList<int> Aggregated { get; init; } = [];
+    /// <summary>The terms whose sum, minimum and maximum each group has.</summary>
+    public IReadOnlyList<Term> Aggregated { get; init; } = [];
 
+    /// <summary>Decodes a query of any format level.</summary>
     /// <exception cref="MalformedException">The query is invalid or exceeds a limit.</exception>
     public static Query Decode(ReadOnlySpan<byte> bytes)
     {
         SpanReader reader = new(bytes);
-        var fields = new QueryField[reader.ReadCount(MaxFields, "members")];
-        for (int i = 0; i < fields.Length; i++)
-            fields[i] = QueryField.Read(ref reader);
-        Query query = new(fields, Condition.Read(ref reader, fields.Length))
-        {
-            KeyPrefix = reader.ReadBytes().ToArray(),
-            KeySuffix = reader.ReadBytes().ToArray(),
-            Order = [.. ReadNumbers(ref reader).Select(static number => new QueryOrder(number >> 1, (number & 1) != 0))],
-            Output = (QueryOutput)reader.ReadByte(),
-            Selected = ReadNumbers(ref reader),
-            Aggregated = ReadNumbers(ref reader),
-        };
-        bool areScalars = query.Order.Select(static level => level.Field).Concat(query.Selected).Concat(query.Aggregated)
-            .All(field => field < fields.Length && !fields[field].IsArray);
-        return areScalars && query.Output <= QueryOutput.Groups && reader.Remaining == 0
-            ? query
-            : throw new MalformedException("The query is invalid or not known to this version.");
+        Query query = bytes.StartsWith(TermCodec.Marker) ? Read(ref reader) : Level2Format.ReadQuery(ref reader);
+        return query.Output <= QueryOutput.Groups && reader.Remaining == 0 ? query : throw Invalid();
     }
+
+    public static MalformedException Invalid() => new("The query is invalid or not known to this version.");
 
     public bool Considers(ReadOnlySpan<byte> key) => key.StartsWith(KeyPrefix) && key.EndsWith(KeySuffix);
 
-    public byte[] Encode()
+    /// <summary>Encodes the query in the form of format level 3.</summary>
+    public byte[] Encode() => QueryParts.Encode(buffer =>
     {
-        PooledBuffer buffer = PooledBuffer.Rent(256);
-        buffer.WriteVarInt(Fields.Count);
-        foreach (QueryField field in Fields)
-            field.Write(buffer);
-        Filter.Write(buffer);
+        TermCodec codec = new();
+        buffer.Write([TermCodec.Marker, (byte)Output]);
+        codec.Write(buffer, [Filter]);
         buffer.WriteBytes(KeyPrefix);
         buffer.WriteBytes(KeySuffix);
-        WriteNumbers(buffer, [.. Order.Select(static level => (level.Field << 1) | (level.IsDescending ? 1 : 0))]);
-        buffer.WriteByte((byte)Output);
-        WriteNumbers(buffer, Selected);
-        WriteNumbers(buffer, Aggregated);
-        byte[] bytes = buffer.Span.ToArray();
-        buffer.Release();
-        return bytes;
-    }
+        codec.Write(buffer, [.. Order.Select(static level => level.IsDescending ? new Term(TermKind.Descending, level.Term) : level.Term)]);
+        codec.Write(buffer, Selected);
+        codec.Write(buffer, Aggregated);
+    });
 
-    private static int[] ReadNumbers(ref SpanReader reader)
+    private static Query Read(ref SpanReader reader)
     {
-        int[] numbers = new int[reader.ReadCount(MaxFields, "members")];
-        for (int i = 0; i < numbers.Length; i++)
-            numbers[i] = reader.ReadVarInt();
-        return numbers;
-    }
+        TermCodec codec = new();
+        var output = (QueryOutput)reader.Read(2)[1];
+        return new Query(codec.Read(ref reader) is [var filter] ? filter : throw Invalid())
+        {
+            Output = output,
+            KeyPrefix = reader.ReadBytes().ToArray(),
+            KeySuffix = reader.ReadBytes().ToArray(),
+            Order = [.. codec.Read(ref reader).Select(LevelOf)],
+            Selected = codec.Read(ref reader),
+            Aggregated = codec.Read(ref reader),
+        };
 
-    private static void WriteNumbers(PooledBuffer buffer, IReadOnlyList<int> numbers)
-    {
-        buffer.WriteVarInt(numbers.Count);
-        foreach (int number in numbers)
-            buffer.WriteVarInt(number);
+        static QueryOrder LevelOf(Term term) => term.Kind == TermKind.Descending ? new(term.Operands[0], true) : new(term, false);
     }
 }

@@ -4,16 +4,16 @@ using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
-/// <summary>How a member's values are compared. The numbers are stored in index definitions; never reuse one.</summary>
+/// <summary>How a member's JSON is read. The numbers are stored in index definitions; never reuse one.</summary>
 internal enum FieldType : byte
 {
-    /// <summary>Any JSON. It can be selected and compared with null.</summary>
+    /// <summary>Any JSON. It can be selected, enumerated and compared with null.</summary>
     Json = 0,
 
     /// <summary>A string, in ordinal order.</summary>
     Text = 1,
 
-    /// <summary>A number of any size and precision, or an enum.</summary>
+    /// <summary>A number with all of its digits, or an enum.</summary>
     Number = 2,
 
     Boolean = 3,
@@ -28,48 +28,108 @@ internal enum FieldType : byte
     Duration = 6,
 
     Guid = 7,
+
+    /// <summary>A number that is rounded to a <see cref="double"/>.</summary>
+    Double = 8,
+
+    /// <summary>A number that is rounded to a <see cref="float"/>.</summary>
+    Single = 9,
 }
 
-/// <summary>A member of a JSON value or hash, and how to compare it.</summary>
-/// <param name="Path">The names of the nested members. An empty path is the value itself.</param>
-/// <param name="Type">The type of the member, or of its elements.</param>
-internal sealed record QueryField(IReadOnlyList<string> Path, FieldType Type)
+/// <summary>How a step of a path finds its value. The numbers are stored.</summary>
+internal enum StepKind : byte
 {
-    private const int MaxPathLength = 16;
-    private const int MaxEnumNames = 4096;
+    /// <summary>An object's member, regardless of ASCII case.</summary>
+    Member = 0,
 
-    /// <summary>Whether the member is an array that stands for its elements.</summary>
-    public bool IsArray { get; init; }
+    /// <summary>An object's member with exactly this name.</summary>
+    ExactMember = 1,
 
-    /// <summary>Whether a member that its object lacks is zero instead of null, as for a value type that is not nullable.</summary>
-    public bool MissingIsZero { get; init; }
+    /// <summary>An array's element. The name is its decimal index.</summary>
+    Element = 2,
+}
+
+/// <summary>The value that a field has if a step of its path is missing. The numbers are stored.</summary>
+internal enum MissingValue : byte
+{
+    Null = 0,
+
+    /// <summary>The default value of the field's value type.</summary>
+    Zero = 1,
+
+    /// <summary><see cref="PathStep.DefaultJson"/>.</summary>
+    Json = 2,
+
+    /// <summary>Deserialization gives no constant value, so reading the field fails.</summary>
+    Unknown = 3,
+}
+
+/// <summary>One step from a JSON value to a value that it contains.</summary>
+/// <param name="Name">The member's name, or the element's index.</param>
+/// <param name="Kind">How the name is matched.</param>
+/// <param name="Missing">The value of the whole field if this is the first step that is missing.</param>
+/// <param name="DefaultJson">That value, for <see cref="MissingValue.Json"/>.</param>
+internal readonly record struct PathStep(
+    string Name, StepKind Kind = StepKind.Member, MissingValue Missing = MissingValue.Null, string DefaultJson = "");
+
+/// <summary>A member of a JSON value or hash, and the rules by which the application's deserializer reads it.</summary>
+/// <param name="Path">The steps to the member. An empty path is the value itself.</param>
+/// <param name="Type">The type of the member.</param>
+internal sealed record QueryField(IReadOnlyList<PathStep> Path, FieldType Type)
+{
+    public const int MaxPathLength = 16;
+    public const int MaxEnumNames = 4096;
 
     /// <summary>The names of an enum that is stored as text.</summary>
     public IReadOnlyList<KeyValuePair<string, long>> EnumNames { get; init; } = [];
+
+    /// <summary>
+    /// The zone to which a time with an offset is converted, and in which an instant without one is read. Without a zone, a time keeps its
+    /// clock time and an instant is in UTC.
+    /// </summary>
+    public ZoneOffsets? Zone { get; init; }
+
+    /// <summary>Creates a field whose steps ignore case and are null if they are missing.</summary>
+    public static QueryField Of(FieldType type, params IEnumerable<string> names) =>
+        new([.. names.Select(static name => new PathStep(name))], type);
 
     /// <exception cref="MalformedException">The field is invalid.</exception>
     public static QueryField Read(ref SpanReader reader)
     {
         var type = (FieldType)reader.ReadByte();
-        byte flags = reader.ReadByte();
-        if (type > FieldType.Guid || flags > 3)
-            throw new MalformedException($"Field type {(byte)type} with flags {flags:x2} is not known to this version.");
-        string[] path = new string[reader.ReadCount(MaxPathLength, "nested members")];
+        var path = new PathStep[reader.ReadCount(MaxPathLength, "nested members")];
         for (int i = 0; i < path.Length; i++)
-            path[i] = Encoding.UTF8.GetString(reader.ReadBytes());
+            path[i] = new PathStep(reader.ReadText(), (StepKind)reader.ReadByte(), (MissingValue)reader.ReadByte(), reader.ReadText());
+        if (type > FieldType.Single || path.Any(static step => step.Kind > StepKind.Element || step.Missing > MissingValue.Unknown))
+            throw new MalformedException("A member of the query is invalid or not known to this version.");
+        return new QueryField(path, type) { EnumNames = ReadEnumNames(ref reader), Zone = ZoneOffsets.Decode(reader.ReadBytes()) };
+    }
+
+    public static KeyValuePair<string, long>[] ReadEnumNames(ref SpanReader reader)
+    {
         var names = new KeyValuePair<string, long>[reader.ReadCount(MaxEnumNames, "enum names")];
         for (int i = 0; i < names.Length; i++)
-            names[i] = new(Encoding.UTF8.GetString(reader.ReadBytes()), reader.ReadInt64());
-        return new QueryField(path, type) { IsArray = (flags & 1) != 0, MissingIsZero = (flags & 2) != 0, EnumNames = names };
+            names[i] = new(reader.ReadText(), reader.ReadInt64());
+        return names;
     }
 
     public void Write(PooledBuffer buffer)
     {
         buffer.WriteByte((byte)Type);
-        buffer.WriteByte((byte)((IsArray ? 1 : 0) | (MissingIsZero ? 2 : 0)));
         buffer.WriteVarInt(Path.Count);
-        foreach (string name in Path)
-            buffer.WriteText(name);
+        foreach (PathStep step in Path)
+        {
+            buffer.WriteText(step.Name);
+            buffer.Write([(byte)step.Kind, (byte)step.Missing]);
+            buffer.WriteText(step.DefaultJson);
+        }
+
+        WriteEnumNames(buffer);
+        buffer.WriteBytes(Zone?.Encoded);
+    }
+
+    public void WriteEnumNames(PooledBuffer buffer)
+    {
         buffer.WriteVarInt(EnumNames.Count);
         foreach ((string name, long value) in EnumNames)
         {
@@ -78,22 +138,31 @@ internal sealed record QueryField(IReadOnlyList<string> Path, FieldType Type)
         }
     }
 
-    /// <summary>Returns whether both fields give every entry the same sort keys.</summary>
-    public bool Equals(QueryField? other) => other is not null && MissingIsZero == other.MissingIsZero && ReadsSameMemberAs(other);
+    public bool Equals(QueryField? other) => other is not null && Type == other.Type && Equals(Zone, other.Zone)
+        && Path.SequenceEqual(other.Path) && EnumNames.SequenceEqual(other.EnumNames);
 
-    /// <summary>Returns whether both fields give the same sort keys to every entry that has the member.</summary>
-    public bool ReadsSameMemberAs(QueryField other) =>
-        (Type, IsArray) == (other.Type, other.IsArray) && Path.SequenceEqual(other.Path) && EnumNames.SequenceEqual(other.EnumNames);
+    public override int GetHashCode() => HashCode.Combine(Type, Path.Count == 0 ? "" : Path[^1].Name);
 
-    public override int GetHashCode() => HashCode.Combine(Type, Path.Count == 0 ? "" : Path[^1]);
-
-    public override string ToString() => string.Join('.', Path) + (IsArray ? "[]" : "");
+    public override string ToString() => string.Join('.', Path.Select(static step => step.Name));
 }
 
-/// <summary>Reads the lengths of the lists in a query.</summary>
-internal static class QueryCounts
+/// <summary>Reads and writes the small parts of queries.</summary>
+internal static class QueryParts
 {
     /// <exception cref="MalformedException">The count exceeds <paramref name="max"/>.</exception>
-    public static int ReadCount(this ref SpanReader reader, int max, string description) =>
-        reader.ReadVarInt() is var count && count <= max ? count : throw new MalformedException($"A query can have at most {max} {description}.");
+    public static int ReadCount(this ref SpanReader reader, int max, string description) => reader.ReadVarInt() is var count && count <= max
+        ? count
+        : throw new MalformedException($"A query can have at most {max} {description}.");
+
+    public static string ReadText(this ref SpanReader reader) => Encoding.UTF8.GetString(reader.ReadBytes());
+
+    /// <summary>Returns the bytes that an action writes.</summary>
+    public static byte[] Encode(Action<PooledBuffer> write)
+    {
+        PooledBuffer buffer = PooledBuffer.Rent(256);
+        write(buffer);
+        byte[] bytes = buffer.Span.ToArray();
+        buffer.Release();
+        return bytes;
+    }
 }

@@ -5,11 +5,11 @@ using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
-/// <summary>The aggregates of the entries with equal values in the selected fields. Shards compute parts, and the client merges them.</summary>
-internal sealed class QueryGroup(byte[][] keyJson, int aggregates)
+/// <summary>The aggregates of the entries with equal values in the selected terms. Shards compute parts, and the client merges them.</summary>
+internal sealed class QueryGroup(byte[][] keyResults, int aggregates)
 {
-    /// <summary>The JSON of each selected field.</summary>
-    public byte[][] KeyJson { get; } = keyJson;
+    /// <summary>The <see cref="TermEvaluator.ResultOf">result</see> of each selected term.</summary>
+    public byte[][] KeyResults { get; } = keyResults;
 
     public long Count { get; private set; }
 
@@ -21,18 +21,19 @@ internal sealed class QueryGroup(byte[][] keyJson, int aggregates)
     {
         SpanReader reader = new(bytes);
         QueryGroup group = new(new byte[query.Selected.Count][], query.Aggregated.Count) { Count = reader.ReadInt64() };
-        for (int i = 0; i < group.KeyJson.Length; i++)
-            group.KeyJson[i] = reader.ReadBytes().ToArray();
+        for (int i = 0; i < group.KeyResults.Length; i++)
+            group.KeyResults[i] = reader.ReadBytes().ToArray();
         foreach (Aggregate aggregate in group.Aggregates)
             aggregate.Read(ref reader);
         return group;
     }
 
-    public void Add(FieldReader entry, Query query)
+    /// <summary>Adds the entry that <paramref name="entry"/> read last.</summary>
+    public void Add(TermEvaluator entry, BoundTerm[] aggregated)
     {
         Count++;
         for (int i = 0; i < Aggregates.Length; i++)
-            Aggregates[i].Add(entry.Key(query.Aggregated[i]), entry.Json(query.Aggregated[i]));
+            Aggregates[i].Add(entry, aggregated[i]);
     }
 
     public void Merge(QueryGroup other)
@@ -45,49 +46,51 @@ internal sealed class QueryGroup(byte[][] keyJson, int aggregates)
     public void Write(PooledBuffer buffer)
     {
         buffer.WriteInt64(Count);
-        foreach (byte[] json in KeyJson)
-            buffer.WriteBytes(json);
+        foreach (byte[] result in KeyResults)
+            buffer.WriteBytes(result);
         foreach (Aggregate aggregate in Aggregates)
             aggregate.Write(buffer);
     }
 }
 
-/// <summary>The sum, minimum and maximum of a field's values other than null.</summary>
+/// <summary>The sum, minimum and maximum of a term's values other than null.</summary>
 internal sealed class Aggregate
 {
-    private (byte[] Key, byte[] Json) _min = ([], []);
-    private (byte[] Key, byte[] Json) _max = ([], []);
+    private (byte[] Key, byte[] Result) _min = ([], []);
+    private (byte[] Key, byte[] Result) _max = ([], []);
 
     /// <summary>The number of values.</summary>
     public long Count { get; private set; }
 
-    /// <summary>The exact sum, or null if it or a value is out of range.</summary>
+    /// <summary>The exact sum, or null if it is out of range or a value is a floating-point number.</summary>
     public decimal? ExactSum { get; private set; } = 0;
 
     public double Sum { get; private set; }
 
-    /// <summary>The JSON of the minimum. It is empty if the member was missing.</summary>
-    public byte[] MinJson => _min.Json;
+    /// <summary>The ordered key and the <see cref="TermEvaluator.ResultOf">result</see> of the minimum.</summary>
+    public (byte[] Key, byte[] Result) Min => _min;
 
-    public byte[] MaxJson => _max.Json;
+    public (byte[] Key, byte[] Result) Max => _max;
 
-    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> json)
+    public void Add(TermEvaluator entry, BoundTerm term)
     {
-        if (key.SequenceEqual(OrderedKey.Null))
+        ReadOnlySpan<byte> key = entry.KeyOf(term, out QueryValue value);
+        if (value.IsNull)
             return;
-        Extend(key, json);
-        Count++;
-        ReadOnlySpan<byte> text = json.IsEmpty ? "0"u8 : json.Trim((byte)'"');
-        Sum += Utf8Parser.TryParse(text, out double number, out _) ? number : 0;
-        AddExactly(Utf8Parser.TryParse(text, out decimal exact, out _) ? exact : null);
+        if (Count++ == 0 || key.SequenceCompareTo(_min.Key) < 0 || key.SequenceCompareTo(_max.Key) > 0)
+            Extend((key.ToArray(), entry.ResultOf(term).ToArray()));
+        if (!value.IsNumber)
+            return;
+        Sum += value.Double;
+        AddExactly(value.IsFloatingPoint ? null : value.Decimal);
     }
 
     public void Merge(Aggregate other)
     {
         if (other.Count == 0)
             return;
-        Extend(other._min.Key, other._min.Json);
-        Extend(other._max.Key, other._max.Json);
+        Extend(other._min);
+        Extend(other._max);
         Count += other.Count;
         Sum += other.Sum;
         AddExactly(other.ExactSum);
@@ -98,7 +101,7 @@ internal sealed class Aggregate
         buffer.WriteInt64(Count);
         buffer.WriteUInt64(BitConverter.DoubleToUInt64Bits(Sum));
         buffer.WriteText(ExactSum?.ToString(CultureInfo.InvariantCulture) ?? "");
-        foreach (byte[] bytes in (ReadOnlySpan<byte[]>)[_min.Key, _min.Json, _max.Key, _max.Json])
+        foreach (byte[] bytes in (ReadOnlySpan<byte[]>)[_min.Key, _min.Result, _max.Key, _max.Result])
             buffer.WriteBytes(bytes);
     }
 
@@ -111,12 +114,12 @@ internal sealed class Aggregate
         _max = (reader.ReadBytes().ToArray(), reader.ReadBytes().ToArray());
     }
 
-    private void Extend(ReadOnlySpan<byte> key, ReadOnlySpan<byte> json)
+    private void Extend((byte[] Key, byte[] Result) value)
     {
-        if (_min.Key.Length == 0 || key.SequenceCompareTo(_min.Key) < 0)
-            _min = (key.ToArray(), json.ToArray());
-        if (key.SequenceCompareTo(_max.Key) > 0)
-            _max = (key.ToArray(), json.ToArray());
+        if (_min.Key.Length == 0 || ByteOrder.Instance.Compare(value.Key, _min.Key) < 0)
+            _min = value;
+        if (ByteOrder.Instance.Compare(value.Key, _max.Key) > 0)
+            _max = value;
     }
 
     private void AddExactly(decimal? value)

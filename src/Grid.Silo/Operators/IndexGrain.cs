@@ -17,7 +17,7 @@ internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate) : Gr
     {
         Checks.KeyspaceName(keyspace);
         KeyspacesState state = (await keyspaces.LookAsync()).State;
-        return [.. IndexRules.Decode(state).GetValueOrDefault(keyspace, []).Select(static index => index.Encode())];
+        return [.. IndexRules.Decode(state).GetValueOrDefault(keyspace, []).Select(static index => index.EncodeForListing())];
     }
 
     public Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition)

@@ -1,8 +1,6 @@
-using System.Buffers.Binary;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
-using Grid.Formats.Queries;
 using Grid.Storage.Collections;
 
 namespace Grid.Storage.SecondaryIndexes;
@@ -12,31 +10,16 @@ internal sealed class IndexSet : IEntrySink
 {
     private readonly Keyspace _keyspace;
     private readonly OpenCollection _hash;
-    private readonly FieldReader _reader;
 
-    /// <summary>For each index, the numbers of its fields in <see cref="_reader"/>.</summary>
-    private readonly int[][] _fields;
-
-    /// <summary>For each index, the item keys of the entry that is changing, each with a varint length.</summary>
-    private readonly ReusableBuffer[] _before;
+    /// <summary>For each index, the item keys of the entry that is changing, each with a varint length, and the rules that mattered.</summary>
+    private readonly (ReusableBuffer Items, ulong Rules)[] _before;
     private readonly ReusableBuffer _after = new();
-    private readonly ReusableBuffer _item = new();
     private int _building;
 
     public IndexSet(Keyspace keyspace, OpenCollection hash, SecondaryIndex[] indexes)
     {
         (_keyspace, _hash, All) = (keyspace, hash, indexes);
-        List<QueryField> fields = [.. indexes.SelectMany(static index => index.Definition.Fields).Distinct()];
-        _reader = new FieldReader(fields);
-        _fields = [.. indexes.Select(index => index.Definition.Fields.Select(field => fields.IndexOf(field)).ToArray())];
-        _before = [.. indexes.Select(static _ => new ReusableBuffer())];
-    }
-
-    private enum Content
-    {
-        None,
-        Readable,
-        Unreadable,
+        _before = [.. indexes.Select(static _ => (new ReusableBuffer(), 0UL))];
     }
 
     public SecondaryIndex[] All { get; }
@@ -55,9 +38,9 @@ internal sealed class IndexSet : IEntrySink
     /// <summary>Notes the items of an entry that is about to change. It changes nothing.</summary>
     public void BeforeChange(ReadOnlySpan<byte> key, ulong hash)
     {
-        Content content = Read(key, hash);
+        bool exists = TryFind(key, hash, out EntryView entry);
         for (int i = 0; i < All.Length; i++)
-            WriteItems(_before[i], i, content, key, hash);
+            _before[i].Rules = WriteItems(_before[i].Items, All[i], exists, key, hash, entry);
     }
 
     /// <summary>Replaces the items that <see cref="BeforeChange"/> noted. It does not fail, because the entry has already changed.</summary>
@@ -65,13 +48,16 @@ internal sealed class IndexSet : IEntrySink
     {
         try
         {
-            Content content = Read(key, hash);
+            bool exists = TryFind(key, hash, out EntryView entry);
             for (int i = 0; i < All.Length; i++)
             {
-                WriteItems(_after, i, content, key, hash);
-                if (!All[i].Covers(hash) || _after.Buffer.Span.SequenceEqual(_before[i].Buffer.Span))
+                if (!All[i].Covers(hash))
                     continue;
-                for (SpanReader old = new(_before[i].Buffer.Span); old.Remaining > 0;)
+                All[i].CountRules(_before[i].Rules, -1);
+                All[i].CountRules(WriteItems(_after, All[i], exists, key, hash, entry), 1);
+                if (_after.Buffer.Span.SequenceEqual(_before[i].Items.Buffer.Span))
+                    continue;
+                for (SpanReader old = new(_before[i].Items.Buffer.Span); old.Remaining > 0;)
                     All[i].Remove(old.ReadBytes());
                 AddItems(All[i], key);
             }
@@ -110,7 +96,7 @@ internal sealed class IndexSet : IEntrySink
 
     void IEntrySink.OnEntry(ReadOnlySpan<byte> key, in EntryView entry)
     {
-        WriteItems(_after, _building, Read(entry), key, KeyHash.Compute(key));
+        All[_building].CountRules(WriteItems(_after, All[_building], exists: true, key, KeyHash.Compute(key), entry), 1);
         AddItems(All[_building], key);
     }
 
@@ -121,35 +107,12 @@ internal sealed class IndexSet : IEntrySink
     }
 
     /// <summary>Reads an entry even if it has expired, because an index does not depend on the time.</summary>
-    private Content Read(ReadOnlySpan<byte> key, ulong hash) =>
-        _keyspace.Lookup(key, hash, nowMs: 0, out EntryView entry) == EntryState.Missing ? Content.None : Read(entry);
+    private bool TryFind(ReadOnlySpan<byte> key, ulong hash, out EntryView entry) =>
+        _keyspace.Lookup(key, hash, nowMs: 0, out entry) != EntryState.Missing;
 
-    private Content Read(in EntryView entry) => entry.ReadFields(_reader, _hash) switch
-    {
-        null => Content.None,
-        true => Content.Readable,
-        false => Content.Unreadable,
-    };
-
-    /// <summary>Writes an entry's item keys for one index: one, or one for each element of its array field.</summary>
-    private void WriteItems(ReusableBuffer items, int index, Content content, ReadOnlySpan<byte> key, ulong hash)
+    private ulong WriteItems(ReusableBuffer items, SecondaryIndex index, bool exists, ReadOnlySpan<byte> key, ulong hash, in EntryView entry)
     {
         items.Clear();
-        int count = content == Content.None ? 0 : 1;
-        foreach (int field in content == Content.Readable ? _fields[index] : [])
-            count *= _reader.KeyCount(field);
-        for (int element = 0; element < count; element++)
-        {
-            _item.Clear();
-            PooledBuffer item = _item.Buffer;
-            if (content == Content.Unreadable)
-                item.Write(SecondaryIndex.Unreadable);
-            foreach (int field in content == Content.Readable ? _fields[index] : [])
-                item.Write(_reader.Key(field, Math.Min(element, _reader.KeyCount(field) - 1)));
-            BinaryPrimitives.WriteUInt64BigEndian(item.GetSpan(sizeof(ulong)), hash);
-            item.Advance(sizeof(ulong));
-            OrderedKey.WriteText(item, key);
-            items.Buffer.WriteBytes(item.Span);
-        }
+        return exists ? index.Items.Write(items.Buffer, key, hash, entry, _hash) : 0;
     }
 }

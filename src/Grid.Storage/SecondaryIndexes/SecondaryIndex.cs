@@ -1,3 +1,4 @@
+using System.Numerics;
 using Grid.Formats.Collections;
 using Grid.Formats.Queries;
 using Grid.Storage.Collections;
@@ -5,19 +6,20 @@ using Grid.Storage.Collections;
 namespace Grid.Storage.SecondaryIndexes;
 
 /// <summary>
-/// One copy's index on fields of a keyspace's entries. An item's key is the fields' sort keys, the big-endian hash of the entry's key, and
+/// One copy's index of a keyspace's entries. An item's key is the ordered keys of the columns, the big-endian hash of the entry's key, and
 /// that key as terminated text. Its value is the entry's key.
 /// </summary>
 /// <remarks>No snapshot includes an index, so its nodes are never shared.</remarks>
 internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, TreeEditor editor)
 {
+    /// <summary>For each bit of each column's <see cref="ReadingRules"/>, the number of entries for which it is set.</summary>
+    private readonly long[] _ruleCounts = new long[8 * definition.Columns.Count];
     private Tree _tree;
     private bool _hasTree;
 
-    /// <summary>Takes the place of the sort keys for an entry that is not JSON. Such items come first.</summary>
-    public static ReadOnlySpan<byte> Unreadable => [0];
-
     public IndexDefinition Definition => definition;
+
+    public IndexItems Items { get; } = new(definition);
 
     /// <summary>Whether the index covers all entries.</summary>
     public bool IsReady { get; set; }
@@ -42,6 +44,22 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     }
 
     public bool Covers(ulong hash) => IsReady || hash < BuiltTo;
+
+    /// <summary>Returns the rules on which a column's value depends for at least one entry.</summary>
+    public ReadingRules RulesOf(int column)
+    {
+        int rules = 0;
+        for (int bit = 0; bit < 8; bit++)
+            rules |= _ruleCounts[(8 * column) + bit] > 0 ? 1 << bit : 0;
+        return (ReadingRules)rules;
+    }
+
+    /// <summary>Adds or subtracts the rules that <see cref="IndexItems"/> returned for an entry.</summary>
+    public void CountRules(ulong rules, int change)
+    {
+        for (; rules != 0; rules &= rules - 1)
+            _ruleCounts[BitOperations.TrailingZeroCount(rules)] += change;
+    }
 
     /// <summary>Adds an item, unless another element of the same array has already added it.</summary>
     public void Add(Item item)
@@ -68,5 +86,6 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
         if (_hasTree)
             heap.Abandon(_tree);
         (_tree, _hasTree, IsReady, BuiltTo) = (default, false, isReady, 0);
+        Array.Clear(_ruleCounts);
     }
 }

@@ -98,6 +98,6 @@ public sealed class QueryPropertyTests
                 .Select(g => new { g.Key, Count = g.Count(), Points = g.Sum(o => o.Points), First = g.Min(o => o.Placed), Lightest = g.Min(o => o.Weight) }),
             await query.GroupBy(o => new { o.Named, o.IsGift })
                 .Select(g => new { g.Key, Count = g.Count(), Points = g.Sum(o => o.Points), First = g.Min(o => o.Placed), Lightest = g.Min(o => o.Weight) })
-                .ToListAsync(Token));
+                .OrderBy(g => g.Key.Named).ThenBy(g => g.Key.IsGift).ToListAsync(Token));
     }
 }

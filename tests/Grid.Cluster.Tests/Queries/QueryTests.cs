@@ -1,4 +1,3 @@
-using System.Linq.Expressions;
 using Grid.Client;
 using Grid.Testing;
 using Microsoft.Extensions.Time.Testing;
@@ -22,22 +21,6 @@ public sealed class QueryTests : IDisposable
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public void Dispose() => _grid.Dispose();
-
-    [Fact]
-    public void An_expression_that_cannot_run_at_the_shards_is_named()
-    {
-        Assert.Contains("o.Customer.Length", Refusal(o => o.Customer!.Length > 3));
-        Assert.Contains("o.Unstored", Refusal(o => o.Unstored == "1"));
-        Assert.Contains("o.Id + 1", Refusal(o => o.Id + 1 == 2));
-        Assert.Contains("o.Id == o.Priority", Refusal(o => o.Id == o.Priority));
-        Assert.Contains("Convert(o.Weight", Refusal(o => (int)o.Weight == 1));
-        Assert.Contains("OrdinalIgnoreCase", Refusal(o => o.Customer!.StartsWith("a", StringComparison.OrdinalIgnoreCase)));
-        Assert.Throws<NotSupportedException>(() => _orders.Query().OrderBy(o => o.Address));
-        Assert.Throws<NotSupportedException>(() => _orders.Query().Take(1).Where(o => o.IsGift));
-        Assert.Throws<NotSupportedException>(() => _orders.Query().GroupBy(o => o.State).Select(g => g.First()));
-
-        string Refusal(Expression<Func<Order, bool>> predicate) => Assert.Throws<NotSupportedException>(() => _orders.Query().Where(predicate)).Message;
-    }
 
     [Fact]
     public async Task A_predicate_that_is_too_large_is_rejected()

@@ -1,6 +1,5 @@
 using System.Text;
 using Grid.Client.Queries;
-using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 using Xunit;
 
@@ -11,7 +10,7 @@ public sealed class FilterTextTests
 {
     private const string Value = """
         { "customer": "o'neil", "total": 100.50, "gift": true, "placed": "2026-01-31T10:00:00Z", "address": { "zip": 7 },
-          "tags": ["x", "y"], "wrapped": { "$type": "List", "$values": [1, 2] }, "note": null }
+          "tags": ["x", "y"], "wrapped": { "$type": "List", "$values": [1, 2] }, "note": null, "lines": [{ "sku": "tea" }] }
         """;
 
     [Theory]
@@ -28,15 +27,14 @@ public sealed class FilterTextTests
     [InlineData("tags contains 'z'", false)]
     [InlineData("customer startswith 'o'", true)]
     [InlineData("placed > time'2026-01-31' and placed < instant'2026-01-31T11:30:00+01:00'", true)]
+    [InlineData("lines[].sku = 'tea' and wrapped[] > 1 and not tags[] startswith 'z'", true)]
     [InlineData("customer > 5", false)]
     public void A_filter_is_evaluated(string filter, bool matches)
     {
-        QueryBuilder builder = new(JsonSettings.Options);
-        builder.Filter = FilterText.Parse(builder, filter);
-        Query query = builder.Build().Query;
-        FieldReader reader = new(query.Fields);
-        Assert.True(reader.TryRead(Encoding.UTF8.GetBytes(Value)));
-        Assert.Equal(matches, query.Filter.Holds(reader));
+        TermEvaluator evaluator = new();
+        BoundTerm condition = evaluator.Bind(Query.Decode(new Query(FilterText.Parse(filter)).Encode()).Filter);
+        Assert.True(evaluator.TryRead([], Encoding.UTF8.GetBytes(Value)));
+        Assert.Equal(matches, evaluator.Holds(condition));
     }
 
     [Theory]
@@ -50,5 +48,5 @@ public sealed class FilterTextTests
     [InlineData("total startswith 5", "text in quotes")]
     [InlineData("((((((((((((((((((((((((((((((((((a = 1", "nested")]
     public void An_invalid_filter_is_explained(string filter, string explanation) =>
-        Assert.Contains(explanation, Assert.Throws<FormatException>(() => FilterText.Parse(new QueryBuilder(JsonSettings.Options), filter)).Message);
+        Assert.Contains(explanation, Assert.Throws<FormatException>(() => FilterText.Parse(filter)).Message);
 }

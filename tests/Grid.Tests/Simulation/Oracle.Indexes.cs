@@ -11,7 +11,7 @@ namespace Grid.Tests.Simulation;
 /// <content>Builds indexes in small slices while the copies change, and checks that each one equals an index built from the data.</content>
 internal sealed partial class Oracle
 {
-    private static readonly IndexDefinition ByText = new([new QueryField([], FieldType.Text)]);
+    private static readonly IndexDefinition ByText = new([Grid.Formats.Queries.Term.Member(QueryField.Of(FieldType.Text))]);
 
     private static readonly Dictionary<string, IndexDefinition[]> Indexes = new() { ["ks0"] = [ByText], [SimCommands.Bank] = [ByText] };
 

@@ -15,26 +15,28 @@ internal static class IndexVerb
 
     private static Command List() => WithAction(
         new("list", "List a keyspace's indexes, with their readiness, items and bytes."),
-        static async (indexes, _, json, cancellation) =>
+        static async (keyspace, _, json, cancellation) =>
         {
-            foreach (KeyspaceIndex index in await indexes.ListAsync(cancellation))
+            foreach (KeyspaceIndex index in await new KeyspaceIndexes(keyspace).ListAsync(cancellation))
                 Print(index, json);
             return ExitCode.Done;
         });
 
     private static Command Add()
     {
-        Argument<IndexDefinition?> members = new("MEMBER")
+        Argument<string[]> members = new("MEMBER")
         {
-            Description = "The members, such as customer, placed:time or tags[].",
+            Description = "The members, such as customer, zip:text, tags[] or lines[].sku.",
             Arity = ArgumentArity.OneOrMore,
             CustomParser = Parse,
         };
         return WithAction(
             new("create", "Create an index unless it exists, and wait until it is built.") { members },
-            async (indexes, parsed, json, cancellation) =>
+            async (keyspace, parsed, json, cancellation) =>
             {
-                Print(await indexes.CreateAsync(parsed.GetValue(members)!, cancellation), json);
+                if (await Members.ResolveAsync(new QuerySource(keyspace, default), parsed.GetValue(members)!, cancellation) is not { } columns)
+                    return ExitCode.Usage;
+                Print(await new KeyspaceIndexes(keyspace).CreateAsync(new IndexDefinition(columns), cancellation), json);
                 return ExitCode.Done;
             });
     }
@@ -44,38 +46,40 @@ internal static class IndexVerb
         Argument<string> name = new("NAME") { Description = "The index's name, as 'grid index list' shows it." };
         return WithAction(
             new("drop", "Drop an index.") { name },
-            async (indexes, parsed, _, cancellation) =>
+            async (keyspace, parsed, _, cancellation) =>
             {
-                if (await indexes.DropAsync(parsed.GetValue(name)!, cancellation))
+                if (await new KeyspaceIndexes(keyspace).DropAsync(parsed.GetValue(name)!, cancellation))
                     return ExitCode.Done;
                 Terminal.Note($"the keyspace has no index '{parsed.GetValue(name)}'. 'grid index list' shows its indexes.");
                 return ExitCode.No;
             });
     }
 
-    private static Command WithAction(Command command, Func<KeyspaceIndexes, ParseResult, bool, CancellationToken, Task<int>> action)
+    private static Command WithAction(Command command, Func<IKeyspace, ParseResult, bool, CancellationToken, Task<int>> action)
     {
         EntryOptions entry = new();
         entry.AddTo(command);
         command.SetAction((parsed, cancellation) =>
-            entry.RunAsync(parsed, keyspace => action(new KeyspaceIndexes(keyspace), parsed, parsed.GetValue(entry.Json), cancellation), cancellation));
+            entry.RunAsync(parsed, keyspace => action(keyspace, parsed, parsed.GetValue(entry.Json), cancellation), cancellation));
         return command;
     }
 
-    private static IndexDefinition? Parse(ArgumentResult result)
+    private static string[] Parse(ArgumentResult result)
     {
         try
         {
-            if (new IndexDefinition([.. result.Tokens.Select(static token => FilterText.ParseMember(token.Value))]) is { IsValid: true } definition)
-                return definition;
-            result.AddError($"An index has at most {IndexDefinition.MaxFields} members, and at most one of them is an array.");
+            string[] members = [.. result.Tokens.Select(static token => token.Value)];
+            if (new IndexDefinition(
+                [.. members.Select(static member => FilterText.MemberAt(FilterText.ParseMember(member).Path, FieldType.Text))]).IsValid)
+                return members;
+            result.AddError($"An index has at most {IndexDefinition.MaxColumns} members, and at most one of them is an array.");
         }
         catch (FormatException invalid)
         {
             result.AddError(invalid.Message);
         }
 
-        return null;
+        return [];
     }
 
     private static void Print(KeyspaceIndex index, bool json)

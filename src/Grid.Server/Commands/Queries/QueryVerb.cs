@@ -1,9 +1,6 @@
 using System.CommandLine;
 using Grid.Client;
-using Grid.Client.Commands;
-using Grid.Client.Keyspaces;
 using Grid.Client.Queries;
-using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;
@@ -16,7 +13,8 @@ internal static class QueryVerb
     public static Command Create()
     {
         Argument<string?> filter = new("FILTER") { Description = "The condition, such as \"customer = 'ada' and total > 100\".", Arity = ArgumentArity.ZeroOrOne };
-        Option<string[]> orderBy = new("--order-by") { Description = "Sort by this member, such as total:number. Can be repeated.", HelpName = "MEMBER" };
+        Option<string[]> orderBy =
+            new("--order-by") { Description = "Sort by this member, such as total or zip:text. Can be repeated.", HelpName = "MEMBER" };
         Option<bool> descending = new("--descending") { Description = "Reverse the order." };
         Option<int?> limit = new("--limit") { Description = "The maximum number of entries.", HelpName = "NUMBER" };
         Option<bool> count = new("--count") { Description = "Print only the number of matching entries." };
@@ -33,7 +31,9 @@ internal static class QueryVerb
                     return;
                 if (result.GetValue(limit) < 1)
                     result.AddError("--limit must be at least 1.");
-                Build(result.GetValue(filter), result.GetValue(orderBy), isDescending: false).Build();
+                QueryOrder[] order = [.. (result.GetValue(orderBy) ?? [])
+                    .Select(static member => new QueryOrder(FilterText.MemberAt(FilterText.ParseOrder(member).Path, FieldType.Text), false))];
+                PreparedQuery.Validated(new Query(FilterText.Parse(result.GetValue(filter) ?? "")) { Order = order }.Encode());
             }
             catch (Exception invalid) when (invalid is FormatException or NotSupportedException)
             {
@@ -44,29 +44,27 @@ internal static class QueryVerb
             parsed,
             async keyspace =>
             {
-                QueryBuilder builder = Build(parsed.GetValue(filter), parsed.GetValue(orderBy), parsed.GetValue(descending));
-                builder.Limit = parsed.GetValue(limit);
-                KeyspaceCalls calls = ClusterChannel.Of(keyspace).Calls;
-                QueryResults<QueryRow> rows = new(calls, default, builder, static row => row);
+                QuerySource source = new(keyspace, default);
+                if (await Members.ResolveAsync(source, parsed.GetValue(orderBy) ?? [], cancellation) is not { } order)
+                    return ExitCode.Usage;
+                QueryBuilder builder = new()
+                {
+                    Filter = FilterText.Parse(parsed.GetValue(filter) ?? ""),
+                    Order = [.. order.Select(member => new QueryOrder(member, parsed.GetValue(descending)))],
+                    Limit = parsed.GetValue(limit),
+                };
+                QueryResults<QueryRow> rows = source.Rows(builder);
                 bool json = parsed.GetValue(entry.Json);
                 if (parsed.GetValue(explain))
                     Print(await rows.ExplainAsync(cancellation), json);
                 else if (parsed.GetValue(count))
-                    Console.Out.WriteLine((await QueryRun.AggregateAsync(calls, builder, default, cancellation)).Count);
+                    Console.Out.WriteLine(await source.CountAsync(builder with { Limit = null }, cancellation));
                 else
                     await PrintAsync(rows, json, cancellation);
                 return ExitCode.Done;
             },
             cancellation));
         return query;
-    }
-
-    private static QueryBuilder Build(string? filter, string[]? orderBy, bool isDescending)
-    {
-        QueryBuilder builder = new(JsonSettings.Options);
-        builder.Filter = FilterText.Parse(builder, filter ?? "");
-        builder.Order.AddRange((orderBy ?? []).Select(member => new QueryOrder(builder.Add(FilterText.ParseMember(member)), isDescending)));
-        return builder;
     }
 
     private static async Task PrintAsync(QueryResults<QueryRow> rows, bool json, CancellationToken cancellation)

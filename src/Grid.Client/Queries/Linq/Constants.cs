@@ -1,0 +1,38 @@
+using System.Linq.Expressions;
+using System.Reflection;
+
+namespace Grid.Client.Queries.Linq;
+
+/// <summary>Finds and evaluates the parts of a query's expressions that do not depend on the entry.</summary>
+internal static class Constants
+{
+    /// <summary>Returns whether an expression has a node that matches.</summary>
+    public static bool Has(this Expression expression, Func<Expression, bool> matches)
+    {
+        Search search = new(matches);
+        search.Visit(expression);
+        return search.IsFound;
+    }
+
+    /// <summary>Prefers the interpreter, which starts much faster than compiled code but does not support spans.</summary>
+    public static TDelegate ToDelegate<TDelegate>(this Expression<TDelegate> lambda) =>
+        lambda.Compile(preferInterpretation: !lambda.Has(static node => node.Type.IsByRefLike));
+
+    public static object? Evaluate(Expression expression) => expression switch
+    {
+        ConstantExpression constant => constant.Value,
+        MemberExpression { Member: FieldInfo captured, Expression: ConstantExpression { Value: { } closure } } => captured.GetValue(closure),
+        _ => Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object))).ToDelegate()(),
+    };
+
+    private sealed class Search(Func<Expression, bool> matches) : ExpressionVisitor
+    {
+        public bool IsFound { get; private set; }
+
+        public override Expression? Visit(Expression? node)
+        {
+            IsFound |= node is not null && matches(node);
+            return IsFound ? node : base.Visit(node);
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using System.Linq.Expressions;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using Grid.Client.Queries.Model;
+
+namespace Grid.Client.Queries.Linq;
+
+/// <summary>Applies a lambda to an expression, and replaces each member of an object that the expression creates with its value.</summary>
+internal sealed class Inliner(ParameterExpression parameter, Expression argument) : ExpressionVisitor
+{
+    /// <exception cref="NotSupportedException">The function is not a lambda with one parameter.</exception>
+    public static Expression Apply(Expression function, Expression argument) =>
+        function is LambdaExpression { Parameters: [var parameter] } lambda
+            ? new Inliner(parameter, argument).Visit(lambda.Body)
+            : throw Refusal.Of(function, "the shards cannot call a delegate. Write a lambda with one parameter in its place");
+
+    /// <summary>Returns the expression that creates a <see cref="KeyValuePair{TKey, TValue}"/>.</summary>
+    public static NewExpression Pair(Expression key, Expression value) =>
+        Expression.New(typeof(KeyValuePair<,>).MakeGenericType(key.Type, value.Type).GetConstructor([key.Type, value.Type])!, key, value);
+
+    /// <summary>Returns the constructor argument that a member returns unchanged, or null.</summary>
+    public static Expression? ArgumentFor(NewExpression created, MemberInfo member)
+    {
+        if (created.Members is { } members)
+            return created.Arguments.Where((_, i) => members[i].Name == member.Name).FirstOrDefault();
+        ParameterInfo[] parameters = created.Constructor?.GetParameters() ?? [];
+        int at = Array.FindIndex(parameters, candidate => string.Equals(candidate.Name, member.Name, StringComparison.OrdinalIgnoreCase));
+        return at >= 0 && (IsTuple(created.Type) || ReturnsArgument(created.Constructor!, at, member)) ? created.Arguments[at] : null;
+    }
+
+    public static bool IsTuple(Type type) => type.Assembly == typeof(ITuple).Assembly
+        && (typeof(ITuple).IsAssignableFrom(type) || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>)));
+
+    protected override Expression VisitParameter(ParameterExpression node) => node != parameter ? node
+        : node.Type == argument.Type ? argument
+        : Expression.Convert(argument, node.Type);
+
+    protected override Expression VisitMember(MemberExpression node)
+    {
+        Expression? owner = Visit(node.Expression);
+        Expression? value = owner switch
+        {
+            NewExpression created => ArgumentFor(created, node.Member),
+            MemberInitExpression initialized when node.Member.IsAutomatic() =>
+                initialized.Bindings.OfType<MemberAssignment>().LastOrDefault(binding => binding.Member.Name == node.Member.Name)?.Expression,
+            _ => null,
+        };
+        return value?.Type == node.Type ? value : node.Update(owner);
+    }
+
+    private static bool ReturnsArgument(ConstructorInfo constructor, int at, MemberInfo member)
+    {
+        ParameterInfo[] parameters = constructor.GetParameters();
+        return Scalars.SamplesOf(parameters[at].ParameterType) is [_, ..] samples && samples.All(sample =>
+        {
+            object?[] arguments =
+                [.. parameters.Select((other, i) => i == at ? sample : Scalars.SamplesOf(other.ParameterType).ElementAtOrDefault(1))];
+            return StoredType.TryRun(() => member.ValueOf(constructor.Invoke(arguments)), out object? value) && sample.Equals(value);
+        });
+    }
+}

@@ -1,0 +1,152 @@
+using System.Collections;
+using System.Globalization;
+using System.Reflection;
+using Grid.Formats.Queries;
+
+namespace Grid.Client.Queries.Model;
+
+/// <summary>A place in the JSON of an entry or of a list's element, with the value that deserialization gives it if it is missing.</summary>
+/// <param name="Stored">The type of the value.</param>
+/// <param name="Scope">0 for an entry, and n for the element of the nth enclosing loop.</param>
+internal sealed record StoredMember(StoredType Stored, int Scope)
+{
+    private const int MaxDefaultLength = 4096;
+
+    /// <summary>For each step, samples of this member's value if that step is the first one missing, or null if there are none.</summary>
+    private (string Name, StepKind Kind, object?[]? Defaults)[] Steps { get; init; } = [];
+
+    public bool IsRoot => Steps.Length == 0;
+
+    /// <summary>Whether deserialization fills an initial object or collection, so that the value depends on more than its JSON.</summary>
+    public bool IsPopulated { get; private init; }
+
+    /// <summary>Whether this is the value inside a strongly typed ID, which has the same JSON as the ID.</summary>
+    public bool IsUnwrapped { get; private init; }
+
+    /// <summary>The initial values that deserialization fills, or null if they are not known.</summary>
+    public object?[]? InitialValues => IsPopulated ? Steps[^1].Defaults : [];
+
+    /// <summary>Returns the member that a property or field is stored as.</summary>
+    /// <param name="member">The property or field.</param>
+    /// <param name="problem">If the result is null, a clause that says why, and what to write instead.</param>
+    public StoredMember? Child(MemberInfo member, out string problem)
+    {
+        problem = "it is not stored in the JSON. Write its formula in the query";
+        if (!IsUnwrapped && Stored.Scalar?.IsValueOf(Stored, member) == true)
+            return this with { IsUnwrapped = true };
+        if (Stored.Kind != StoredKind.Object)
+        {
+            problem = Stored.Kind == StoredKind.Converted
+                ? $"a custom JSON converter writes {Stored.ValueType.Name}, so the shards cannot find its members. Store the value in a plain member"
+                : $"the shards cannot compute {member.Name} of {Stored.ValueType.Name}. Store it in a member of its own";
+            return null;
+        }
+
+        StoredType[] owners = [.. Stored.DerivedTypes.Select(derived => Stored.For(derived.Type))
+            .Prepend(Stored).Where(static type => !type.ValueType.IsAbstract)];
+        StoredProperty?[] found =
+            [.. owners.DefaultIfEmpty(Stored).Select(owner => owner.Properties.FirstOrDefault(property => IsSame(property.Member, member)))];
+        if (found.Any(static property => property is not { IsRestored: true }))
+        {
+            problem = "it is computed or ignored, so reading a value does not restore it from the JSON. Write its formula in " +
+                "the query, or give it a setter";
+            return null;
+        }
+
+        if (found.DistinctBy(static property => (property!.Name, property.Converter)).Count() > 1)
+        {
+            problem = "derived types store it in different ways. Cast to one of them, as in x is Derived && ((Derived)x).Member";
+            return null;
+        }
+
+        object?[]?[] own = [.. owners.Zip(found, static (owner, property) => owner.Defaults.Of(property!))];
+        StoredProperty first = found[0]!;
+        object?[]? defaults = InitialValues?.Any(static initial => initial is not null) != false ? Map(InitialValues, member.ValueOf)
+            : own.Length == 0 || own.Contains(null) ? null
+            : [.. own.SelectMany(static values => values!)];
+        return Step(first.Name, first.IgnoresCase ? StepKind.Member : StepKind.ExactMember, first.Type.Value, member.ValueOf, defaults) with
+        {
+            IsPopulated = first.IsPopulated,
+        };
+    }
+
+    /// <summary>Returns the value of a dictionary's key. A key that is missing gives the default value of the type.</summary>
+    public StoredMember Entry(object key) => Step(
+        Stored.NameOfKey(Convert.ToString(key, CultureInfo.InvariantCulture)!),
+        StepKind.ExactMember,
+        Stored.For(Stored.ElementType!),
+        initial => ((IDictionary)initial)[key] ?? Stored.ElementType!.Zero(),
+        [Stored.ElementType!.Zero()]);
+
+    /// <summary>Returns an element of a list. One that is out of range is null.</summary>
+    public StoredMember Element(int index) => Step(
+        index.ToString(CultureInfo.InvariantCulture),
+        StepKind.Element,
+        Stored.For(Stored.ElementType!),
+        initial => ((IEnumerable)initial).Cast<object?>().ElementAtOrDefault(index),
+        [null]);
+
+    /// <summary>Returns the member that names the derived type of an object.</summary>
+    public StoredMember Discriminator() => Step(
+        Stored.DiscriminatorName!,
+        StepKind.ExactMember,
+        Stored.For(typeof(string)),
+        initial => Stored.DerivedTypes.FirstOrDefault(derived => derived.Type == initial.GetType()).Discriminator,
+        [null]);
+
+    /// <summary>Returns the term that reads the member: as a scalar if the shards can compare it, and otherwise as JSON.</summary>
+    public Term ToTerm()
+    {
+        PathStep[] path = [.. Steps.Select(step => WithDefault(new PathStep(step.Name, step.Kind), step.Defaults))];
+        return Term.Member(Stored.Scalar?.ToField(path) ?? new QueryField(path, FieldType.Json), Scope);
+    }
+
+    /// <summary>Converts the JSON that a shard returned. No JSON, or null for a value type, gives the default value of the type.</summary>
+    public object? Read(ReadOnlySpan<byte> json)
+    {
+        object? value = json.IsEmpty || (json.SequenceEqual("null"u8) && Stored.Kind != StoredKind.Converted)
+            ? Stored.Type.Zero()
+            : Stored.Read(json);
+        return IsUnwrapped ? Stored.Scalar!.Unwrap(value) : value;
+    }
+
+    /// <summary>Returns whether a stored member is the one that an expression names, or overrides or implements it.</summary>
+    private static bool IsSame(MemberInfo? stored, MemberInfo named)
+    {
+        if (stored?.Name != named.Name)
+            return false;
+        if (stored is not PropertyInfo { GetMethod: { } getter } || named is not PropertyInfo { GetMethod: { } wanted })
+            return stored.DeclaringType == named.DeclaringType;
+        return wanted.DeclaringType is { IsInterface: true } contract && !stored.DeclaringType!.IsInterface
+            ? !contract.IsAssignableFrom(stored.DeclaringType)
+                || stored.DeclaringType.GetInterfaceMap(contract).TargetMethods.Any(getter.HasSameMetadataDefinitionAs)
+            : getter.GetBaseDefinition().HasSameMetadataDefinitionAs(wanted.GetBaseDefinition());
+    }
+
+    private static object?[]? Map(object?[]? values, Func<object, object?> select) =>
+        values is not null && StoredType.TryRun(
+            () => Array.ConvertAll(values, value => value is null ? null : select(value)), out object?[]? mapped) ? mapped : null;
+
+    private StoredMember Step(string name, StepKind kind, StoredType type, Func<object, object?> select, object?[]? defaults) =>
+        new(type, Scope) { Steps = [.. Steps.Select(step => step with { Defaults = Map(step.Defaults, select) }), (name, kind, defaults)] };
+
+    private PathStep WithDefault(PathStep step, object?[]? values)
+    {
+        if (values is not null && values.All(static value => value is null))
+            return step;
+        if (values is not null && Stored.Scalar?.Wrapped is null && Stored.Type.Zero() is { } zero && values.All(zero.Equals))
+            return step with { Missing = MissingValue.Zero };
+        return values?.Select(JsonOf).Distinct().ToArray() is [{ Length: <= MaxDefaultLength } json]
+            ? step with { Missing = MissingValue.Json, DefaultJson = json }
+            : step with { Missing = MissingValue.Unknown };
+    }
+
+    /// <summary>Returns null if the JSON would be read as another value, as it is if it omits a zero that has an initializer.</summary>
+    private string? JsonOf(object? value) => (Stored.Kind, value) switch
+    {
+        (StoredKind.List, ICollection { Count: 0 }) => "[]",
+        (StoredKind.Dictionary, ICollection { Count: 0 }) => "{}",
+        _ when Stored.Scalar is not null => Stored.TryWrite(value),
+        _ => Stored.TryWrite(value) is { } json && Stored.TryRead(json, out object? read) && Stored.TryWrite(read) == json ? json : null,
+    };
+}

@@ -1,0 +1,101 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Grid.Client.Queries.Model;
+
+/// <summary>A type as System.Text.Json stores it.</summary>
+internal sealed class SystemTextJsonType : StoredType
+{
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, StoredType>> Known = [];
+
+    private readonly JsonSerializerOptions _options;
+    private readonly JsonTypeInfo _info;
+
+    private SystemTextJsonType(Type type, JsonSerializerOptions options, bool isConverted)
+        : base(type)
+    {
+        options.MakeReadOnly(populateMissingResolver: true);
+        _options = options;
+        _info = options.GetTypeInfo(type);
+        isConverted = isConverted || !IsBuiltIn(_info);
+        _info = isConverted ? _info : options.GetTypeInfo(ValueType);
+        Kind = _info.Kind switch
+        {
+            _ when isConverted || !IsBuiltIn(_info) => StoredKind.Converted,
+            JsonTypeInfoKind.Object => StoredKind.Object,
+            JsonTypeInfoKind.Enumerable => StoredKind.List,
+            JsonTypeInfoKind.Dictionary => StoredKind.Dictionary,
+            _ => StoredKind.Scalar,
+        };
+        Properties = Kind == StoredKind.Object
+            ? [.. _info.Properties.Where(static property => !property.IsExtensionData).Select(Describe)]
+            : [];
+        DerivedTypes =
+        [
+            .. from derived in _info.PolymorphismOptions?.DerivedTypes ?? []
+               where derived.TypeDiscriminator is not null
+               select (derived.DerivedType, Convert.ToString(derived.TypeDiscriminator, CultureInfo.InvariantCulture)),
+        ];
+    }
+
+    public override StoredKind Kind { get; }
+
+    public override IReadOnlyList<StoredProperty> Properties { get; }
+
+    public override Type? ElementType => _info.ElementType;
+
+    public override Type? KeyType => _info.KeyType;
+
+    public override IReadOnlyList<(Type Type, string? Discriminator)> DerivedTypes { get; }
+
+    public override string? DiscriminatorName => _info.PolymorphismOptions?.TypeDiscriminatorPropertyName;
+
+    public override bool HasMetadata => _options.ReferenceHandler is { } handler && handler != ReferenceHandler.IgnoreCycles;
+
+    public static StoredType Of(Type type, JsonSerializerOptions options) =>
+        Known.GetOrCreateValue(options)
+            .GetOrAdd(type, static (type, options) => new SystemTextJsonType(type, options, isConverted: false), options);
+
+    public override StoredType For(Type type) => Of(type, _options);
+
+    public override string Write(object? value) => JsonSerializer.Serialize(value, Type, _options);
+
+    public override object? Read(ReadOnlySpan<byte> json) => JsonSerializer.Deserialize(json, Type, _options);
+
+    public override string NameOfKey(string key) => _options.DictionaryKeyPolicy?.ConvertName(key) ?? key;
+
+    private static bool IsBuiltIn(JsonTypeInfo info) => info.Converter.GetType().Assembly == typeof(JsonConverter).Assembly;
+
+    private StoredProperty Describe(JsonPropertyInfo property)
+    {
+        bool isPopulated = !property.PropertyType.IsValueType && property.PropertyType != typeof(string) && !property.PropertyType.IsArray
+            && (property.ObjectCreationHandling ?? _info.PreferredPropertyObjectCreationHandling ?? _options.PreferredObjectCreationHandling)
+                == JsonObjectCreationHandling.Populate;
+        var member = property.AttributeProvider as MemberInfo;
+        return new StoredProperty(property.Name, member, new(() => TypeOf(property)))
+        {
+            IsRestored = property.Get is not null
+                && (property.Set is not null || property.AssociatedParameter is not null || (isPopulated && member.IsAutomatic())),
+            IsRequired = property.IsRequired,
+            IsPopulated = isPopulated,
+            IgnoresCase = _options.PropertyNameCaseInsensitive,
+            Converter = property.CustomConverter?.GetType(),
+        };
+    }
+
+    private StoredType TypeOf(JsonPropertyInfo property)
+    {
+        JsonNumberHandling? numbers = property.NumberHandling ?? _info.NumberHandling;
+        if (property.CustomConverter is null && (numbers is null || For(property.PropertyType).Kind == StoredKind.Object))
+            return For(property.PropertyType);
+        JsonSerializerOptions own = new(_options) { NumberHandling = numbers ?? _options.NumberHandling };
+        if (property.CustomConverter is { } converter)
+            own.Converters.Insert(0, converter);
+        return new SystemTextJsonType(property.PropertyType, own, isConverted: property.CustomConverter is not null);
+    }
+}

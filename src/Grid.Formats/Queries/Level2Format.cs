@@ -1,0 +1,237 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+
+namespace Grid.Formats.Queries;
+
+/// <summary>A query in the form of format level 2.</summary>
+/// <param name="Encoded">The encoding.</param>
+/// <param name="IsExact">Whether it reads every entry as the original query does.</param>
+/// <param name="Assumed">The members that it reads differently if an entry lacks them.</param>
+internal sealed record Level2Query(byte[] Encoded, bool IsExact, IReadOnlyList<QueryField> Assumed);
+
+/// <summary>Converts between terms and the queries and index definitions of format level 2, which has only tests of members.</summary>
+/// <remarks>
+/// A field of that level is <c>[type] [flags] [names] [enum names]</c>. An array field stands for its elements, and here for an
+/// <see cref="TermKind.Each"/> term. Such a field has no time zone, ignores the case of names, and is null or zero if it is missing.
+/// </remarks>
+internal sealed class Level2Format
+{
+    private const int MaxNodes = 1024;
+    private const int MaxDepth = 32;
+    private const byte ArrayFlag = 1;
+    private const byte MissingIsZeroFlag = 2;
+
+    private readonly List<Term> _fields = [];
+    private readonly List<QueryField> _assumed = [];
+    private bool _isPossible = true;
+    private bool _isExact = true;
+    private int _nodes;
+
+    /// <exception cref="MalformedException">The query is invalid or exceeds a limit.</exception>
+    public static Query ReadQuery(ref SpanReader reader)
+    {
+        Level2Format format = new();
+        for (int count = reader.ReadCount(Query.MaxFields, "members"); count > 0; count--)
+            format._fields.Add(ReadField(ref reader));
+        return new Query(format.ReadCondition(ref reader, depth: 1))
+        {
+            KeyPrefix = reader.ReadBytes().ToArray(),
+            KeySuffix = reader.ReadBytes().ToArray(),
+            Order = [.. ReadNumbers(ref reader).Select(number => new QueryOrder(format.ScalarAt(number >> 1), (number & 1) != 0))],
+            Output = (QueryOutput)reader.ReadByte(),
+            Selected = [.. ReadNumbers(ref reader).Select(format.ScalarAt)],
+            Aggregated = [.. ReadNumbers(ref reader).Select(format.ScalarAt)],
+        };
+    }
+
+    /// <exception cref="MalformedException">A field is invalid.</exception>
+    public static List<Term> ReadColumns(ref SpanReader reader)
+    {
+        List<Term> columns = [];
+        while (reader.Remaining > 0 && columns.Count <= IndexDefinition.MaxColumns)
+            columns.Add(ReadField(ref reader));
+        return columns;
+    }
+
+    /// <summary>Returns the closest query of level 2, or null if there is none.</summary>
+    /// <param name="query">The query.</param>
+    /// <param name="omitsFilter">Whether to write only the fields of the filter, as the check of a continuation token needs.</param>
+    public static Level2Query? TryEncode(Query query, bool omitsFilter = false)
+    {
+        Level2Format format = new();
+        byte[] filter = QueryParts.Encode(buffer => format.WriteCondition(buffer, query.Filter, depth: 1));
+        int[] order = [.. query.Order.Select(level => (format.Add(level.Term) << 1) | (level.IsDescending ? 1 : 0))];
+        int[] selected = [.. query.Selected.Select(term => format.Add(term))];
+        int[] aggregated = [.. query.Aggregated.Select(term => format.Add(term))];
+        if (!format._isPossible || format._fields.Count > Query.MaxFields)
+            return null;
+        byte[] encoded = QueryParts.Encode(buffer =>
+        {
+            buffer.WriteVarInt(format._fields.Count);
+            format.WriteFields(buffer);
+            buffer.Write(omitsFilter ? [(byte)TermKind.And, 0] : filter);
+            buffer.WriteBytes(query.KeyPrefix);
+            buffer.WriteBytes(query.KeySuffix);
+            WriteNumbers(buffer, order);
+            buffer.WriteByte((byte)query.Output);
+            WriteNumbers(buffer, selected);
+            WriteNumbers(buffer, aggregated);
+        });
+        return new Level2Query(encoded, format._isExact, format._assumed);
+    }
+
+    /// <summary>Returns the closest index definition of level 2, or null if there is none.</summary>
+    public static byte[]? TryEncode(IndexDefinition index)
+    {
+        Level2Format format = new();
+        Term[] fields = [.. index.Columns.Select(column => format.Lower(column, test: null))];
+        format._fields.AddRange(fields);
+        return format._isPossible ? QueryParts.Encode(format.WriteFields) : null;
+    }
+
+    private static Term ReadField(ref SpanReader reader)
+    {
+        (var type, byte flags) = ((FieldType)reader.ReadByte(), reader.ReadByte());
+        if (type > FieldType.Guid || flags > (ArrayFlag | MissingIsZeroFlag))
+            throw new MalformedException($"Field type {(byte)type} with flags {flags:x2} is not known to this version.");
+        var path = new PathStep[reader.ReadCount(QueryField.MaxPathLength, "nested members")];
+        for (int i = 0; i < path.Length; i++)
+            path[i] =
+                new(reader.ReadText(), Missing: flags == MissingIsZeroFlag && i == path.Length - 1 ? MissingValue.Zero : MissingValue.Null);
+        QueryField field = new(path, type) { EnumNames = QueryField.ReadEnumNames(ref reader) };
+        return (flags & ArrayFlag) == 0
+            ? Term.Member(field)
+            : new Term(
+                TermKind.Each, Term.Member(new QueryField(path, FieldType.Json)), Term.True, Term.Member(field with { Path = [] }, scope: 1));
+    }
+
+    private static int[] ReadNumbers(ref SpanReader reader)
+    {
+        int[] numbers = new int[reader.ReadCount(Query.MaxFields, "members")];
+        for (int i = 0; i < numbers.Length; i++)
+            numbers[i] = reader.ReadVarInt();
+        return numbers;
+    }
+
+    private static void WriteNumbers(PooledBuffer buffer, int[] numbers)
+    {
+        buffer.WriteVarInt(numbers.Length);
+        foreach (int number in numbers)
+            buffer.WriteVarInt(number);
+    }
+
+    private Term ScalarAt(int number) =>
+        _fields.ElementAtOrDefault(number) is { Kind: TermKind.Member } member ? member : throw Query.Invalid();
+
+    private Term ReadCondition(ref SpanReader reader, int depth)
+    {
+        if (depth > MaxDepth || ++_nodes > MaxNodes)
+            throw new MalformedException($"A predicate can have at most {MaxNodes} parts, nested at most {MaxDepth} deep.");
+        var kind = (TermKind)reader.ReadByte();
+        if (kind is TermKind.And or TermKind.Or or TermKind.Not)
+        {
+            var operands = new Term[reader.ReadCount(MaxNodes, "parts in a predicate")];
+            for (int i = 0; i < operands.Length; i++)
+                operands[i] = ReadCondition(ref reader, depth + 1);
+            return kind != TermKind.Not ? Term.Combine(kind, operands)
+                : operands is [var operand] ? Term.Not(operand)
+                : throw TermCodec.Invalid(kind);
+        }
+
+        if (kind is 0 or > TermKind.KeyStartsWith || _fields.ElementAtOrDefault(reader.ReadVarInt()) is not { } field)
+            throw TermCodec.Invalid(kind);
+        byte[][] keys = TermCodec.ReadKeys(ref reader, kind);
+        return field.Kind == TermKind.Member
+            ? Term.Test(kind, field, keys)
+            : new Term(TermKind.Any, field.Operands[0], Term.Test(kind, field.Operands[2], keys), Term.True);
+    }
+
+    private void WriteCondition(PooledBuffer buffer, Term condition, int depth)
+    {
+        _isPossible &= depth <= MaxDepth && ++_nodes <= MaxNodes;
+        if (condition.Kind <= TermKind.Not)
+        {
+            buffer.WriteByte((byte)condition.Kind);
+            buffer.WriteVarInt(condition.Operands.Length);
+            foreach (Term operand in condition.Operands)
+                WriteCondition(buffer, operand, depth + 1);
+            return;
+        }
+
+        Term test = condition.Kind == TermKind.Any ? condition.Operands[1] : condition;
+        _isPossible &= test.IsTest;
+        if (!_isPossible)
+            return;
+        buffer.WriteByte((byte)test.Kind);
+        buffer.WriteVarInt(condition.IsTest
+            ? Add(test.Operands[0], test)
+            : Add(condition with { Kind = TermKind.Each, Operands = [condition.Operands[0], Term.True, test.Operands[0]] }));
+        TermCodec.WriteKeys(buffer, test.Keys);
+    }
+
+    private void WriteFields(PooledBuffer buffer)
+    {
+        foreach (Term term in _fields)
+        {
+            (QueryField owner, QueryField value) = term.IsLoop
+                ? (term.Operands[0].Field!, term.Operands[2].Field!)
+                : (term.Field!, term.Field!);
+            buffer.WriteByte((byte)value.Type);
+            buffer.WriteByte(term.IsLoop ? ArrayFlag : owner.Path is [.., { Missing: MissingValue.Zero }] ? MissingIsZeroFlag : (byte)0);
+            buffer.WriteVarInt(owner.Path.Count);
+            foreach (PathStep step in owner.Path)
+                buffer.WriteText(step.Name);
+            value.WriteEnumNames(buffer);
+        }
+    }
+
+    private int Add(Term term, Term? test = null)
+    {
+        Term field = Lower(term, test);
+        if (!_fields.Contains(field))
+            _fields.Add(field);
+        return _fields.IndexOf(field);
+    }
+
+    private Term Lower(Term term, Term? test)
+    {
+        if (term is { Kind: TermKind.Member, Argument: 0 })
+            return Term.Member(Lower(term.Field!, IsAlike));
+        if (term is { Kind: TermKind.Each, IsOverObject: false, Operands: [{ Kind: TermKind.Member } array, var filter, var element] }
+            && filter.Equals(Term.True) && element is { Kind: TermKind.Member, Argument: 1, Field.Path: [] })
+        {
+            QueryField source = Lower(array.Field!, static (step, _) => step.DefaultJson == "[]" || step.Missing == MissingValue.Zero);
+            return term with { Operands = [Term.Member(source), filter, element with { Field = Lower(element.Field, IsAlike) }] };
+        }
+
+        _isPossible = false;
+        return term;
+
+        bool IsAlike(PathStep step, MissingValue lowered) => test is not null && StoredScalar.DefaultOf(term.Field!, step) is { } actual
+            && test.HoldsFor(OrderedKey.Of(actual)) == test.HoldsFor(
+                OrderedKey.Of(StoredScalar.DefaultOf(term.Field!, step with { Missing = lowered })!.Value));
+    }
+
+    /// <param name="field">The field.</param>
+    /// <param name="isAlike">Returns whether it makes no difference if a missing step gives another value.</param>
+    private QueryField Lower(QueryField field, Func<PathStep, MissingValue, bool> isAlike)
+    {
+        PathStep[] path = [.. field.Path];
+        for (int i = 0; i < path.Length; i++)
+        {
+            MissingValue missing = path[i].Missing == MissingValue.Zero && i == path.Length - 1 ? MissingValue.Zero : MissingValue.Null;
+            if (path[i].Missing != missing && !isAlike(path[i], missing))
+            {
+                _assumed.Add(QueryField.Of(FieldType.Json, path[..(i + 1)].Select(static step => step.Name)));
+                _isExact = false;
+            }
+
+            _isPossible &= path[i].Kind != StepKind.Element;
+            _isExact &= path[i].Kind == StepKind.Member;
+            path[i] = new PathStep(path[i].Name, Missing: missing);
+        }
+
+        _isExact &= field.Zone is null && field.Type <= FieldType.Guid;
+        return new QueryField(path, field.Type <= FieldType.Guid ? field.Type : FieldType.Number) { EnumNames = field.EnumNames };
+    }
+}
