@@ -85,8 +85,8 @@ internal sealed class KeyWaiter
             ticket.OnAttempt();
             try
             {
-                if (wait.Line is not null && (hasFailed || waiter.AreIdle(calls.Name, wait.Keys)))
-                    await CheckShardAsync(calls, wait.Keys, ticket).ConfigureAwait(false);
+                if (wait.Line is not null && (hasFailed || waiter.AreIdle(calls.Name, wait.Keys)) && AreOnOneShard(calls, wait.Keys))
+                    await CheckShardAsync(calls, wait.Keys[0], ticket).ConfigureAwait(false);
                 hasFailed = false;
                 return await attempt(ticket).ConfigureAwait(false);
             }
@@ -100,22 +100,19 @@ internal sealed class KeyWaiter
     }
 
     /// <summary>
-    /// Throws if the shard of the keys does not respond. A pop that is sent into an outage has an unknown outcome even if its queue is
+    /// Throws if the shard of a key does not respond. A pop that is sent into an outage has an unknown outcome even if its queue is
     /// empty, so an idle caller first sends a read. Any reply will do, including an error.
     /// </summary>
-    private static async ValueTask CheckShardAsync(KeyspaceCalls calls, byte[][] keys, WaitTicket ticket)
+    private static ValueTask<bool> CheckShardAsync(KeyspaceCalls calls, byte[] key, WaitTicket ticket)
     {
-        int shards = calls.Dispatcher.ShardCount;
-        if (shards == 0 || keys.DistinctBy(key => calls.Dispatcher.Routing.ShardOf(calls.Name, key, shards)).Count() == 1)
-            await SendAsync().ConfigureAwait(false);
-
-        ValueTask<bool> SendAsync()
-        {
-            using CommandBuilder command = CommandBuilder.Start("EXISTS"u8).Add(keys[0]);
-            Operation read = new() { Kind = OperationKind.ReadCommand, Value = command.Written };
-            return calls.Command(keys[0], read, Readers.IsOk, null, new() { ReadMode = ReadMode.Linearizable }, default, recipient: ticket);
-        }
+        using CommandBuilder command = CommandBuilder.Start("EXISTS"u8).Add(key);
+        Operation read = new() { Kind = OperationKind.ReadCommand, Value = command.Written };
+        return calls.Command(key, read, Readers.IsOk, null, new() { ReadMode = ReadMode.Linearizable }, default, recipient: ticket);
     }
+
+    private static bool AreOnOneShard(KeyspaceCalls calls, byte[][] keys) =>
+        calls.Dispatcher.ShardCount is > 0 and var shards
+        && keys.DistinctBy(key => calls.Dispatcher.Routing.ShardOf(calls.Name, key, shards)).Count() == 1;
 
     private bool HasSameRequest(string keyspace, byte[] key, WaitTicket ticket)
     {

@@ -44,19 +44,7 @@ internal sealed class ReplyParser<T>
                 $"A command on keyspace '{keyspace}' succeeded, but a value in its reply could not be read as the requested type: " +
                 $"{failure.Message} Use the serializer and type that it was written with. Data[\"Values\"] has the reply's values as bytes.",
                 failure)
-            { Keyspace = keyspace, Data = { ["Values"] = ValuesOf(reply) } };
+            { Keyspace = keyspace, Data = { ["Values"] = PutBackCommand.ValuesOf(reply) } };
         }
-    }
-
-    private static byte[][] ValuesOf(ReadOnlySpan<byte> reply)
-    {
-        List<byte[]> values = [];
-        for (RespReader reader = new(reply); !reader.Rest.IsEmpty;)
-        {
-            if (reader.Read() is { Type: RespType.Bulk or RespType.Double } value)
-                values.Add(value.Text.ToArray());
-        }
-
-        return [.. values];
     }
 }

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
@@ -47,10 +46,23 @@ internal sealed record PutBackCommand(byte[] Key, byte[] Encoded)
 
         byte[] key = isKeyInReply ? values[0] : arguments[1].ToArray();
         PooledBuffer buffer = PooledBuffer.Rent(reply.Length + key.Length + 16);
-        Write(new CommandWriter(buffer), kind, key, CollectionsMarshal.AsSpan(values)[(isKeyInReply ? 1 : 0)..]);
+        Write(new CommandWriter(buffer), kind, key, values.AsSpan(isKeyInReply ? 1 : 0));
         PutBackCommand inverse = new(key, buffer.Span.ToArray());
         buffer.Release();
         return inverse;
+    }
+
+    /// <summary>Returns the strings and scores of a reply, without its structure.</summary>
+    public static byte[][] ValuesOf(ReadOnlySpan<byte> reply)
+    {
+        List<byte[]> values = [];
+        for (RespReader reader = new(reply); !reader.Rest.IsEmpty;)
+        {
+            if (reader.Read() is { Type: RespType.Bulk or RespType.Double } value)
+                values.Add(value.Text.ToArray());
+        }
+
+        return [.. values];
     }
 
     private static string NameOf(CommandArguments arguments) => Encoding.ASCII.GetString(arguments[0]).ToUpperInvariant();
@@ -67,18 +79,6 @@ internal sealed record PutBackCommand(byte[] Key, byte[] Encoded)
         "SPOP" => (Pop.Set, false),
         _ => (Pop.None, false),
     };
-
-    private static List<byte[]> ValuesOf(ReadOnlySpan<byte> reply)
-    {
-        List<byte[]> values = [];
-        for (RespReader reader = new(reply); !reader.Rest.IsEmpty;)
-        {
-            if (reader.Read() is { Type: RespType.Bulk or RespType.Double } value)
-                values.Add(value.Text.ToArray());
-        }
-
-        return values;
-    }
 
     /// <summary>Reversing the values restores the order of a list, and puts each score before its member.</summary>
     private static void Write(CommandWriter command, Pop kind, byte[] key, ReadOnlySpan<byte[]> values)

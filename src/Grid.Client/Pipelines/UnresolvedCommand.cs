@@ -1,3 +1,4 @@
+using System.Text;
 using Grid.Client.Operations;
 using Grid.Formats.Operations;
 
@@ -14,7 +15,7 @@ namespace Grid.Client.Pipelines;
 internal sealed class UnresolvedCommand : IThreadPoolWorkItem
 {
     /// <summary>How long after its deadline a pop without a caller is still looked up.</summary>
-    public const int MaxOverdueMs = 10 * 60_000;
+    private const int MaxOverdueMs = 10 * 60_000;
 
     private const int LookupTimeoutMs = 2000;
     private const int MinPauseMs = 50;
@@ -167,7 +168,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
         return task;
 
         static string? ErrorOf(PendingOperation call, in OperationResult result) =>
-            result.Value is [(byte)'-', .. var text] ? System.Text.Encoding.UTF8.GetString(text).TrimEnd() : null;
+            result.Value is [(byte)'-', .. var text] ? Encoding.UTF8.GetString(text).TrimEnd() : null;
     }
 
     /// <summary>One request for the recorded result.</summary>

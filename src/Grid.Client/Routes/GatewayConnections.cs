@@ -1,12 +1,17 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
+using System.Net;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Client.Routes;
 
 /// <summary>Tracks an Orleans client's connections to gateways, as connection middleware. Thread-safe.</summary>
-internal sealed class GatewayConnections
+internal sealed class GatewayConnections(TimeProvider time)
 {
+    /// <summary>A frozen silo accepts connections, so each call that chose it again would wait for the handshake to time out.</summary>
+    public static readonly TimeSpan QuarantineTime = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<EndPoint, long> _closedAt = new();
     private readonly ConcurrentDictionary<GatewayConnection, bool> _open = new();
     private int _losses;
 
@@ -17,8 +22,11 @@ internal sealed class GatewayConnections
     public GatewayConnection[] GetEstablished() => [.. _open.Keys.Where(static connection => connection.Reads > 0)];
 
     /// <summary>Tracks a connection while <paramref name="next"/> uses it.</summary>
+    /// <exception cref="IOException">The gateway was silent a moment ago. Orleans then chooses another one.</exception>
     public async Task RunAsync(ConnectionContext context, ConnectionDelegate next)
     {
+        if (context.RemoteEndPoint is { } gateway && _closedAt.TryGetValue(gateway, out long closedAt) && IsRecent(closedAt))
+            throw new IOException($"The gateway at {gateway} has stopped responding.");
         GatewayConnection connection = new(context);
         context.Transport = connection;
         _open[connection] = true;
@@ -35,9 +43,15 @@ internal sealed class GatewayConnections
     /// <summary>Closes a connection, so that Orleans sends later calls through other gateways.</summary>
     public void Close(GatewayConnection connection)
     {
+        foreach (KeyValuePair<EndPoint, long> old in _closedAt.Where(closed => !IsRecent(closed.Value)))
+            _closedAt.TryRemove(old);
+        if (connection.Gateway is { } gateway)
+            _closedAt[gateway] = time.GetTimestamp();
         if (Remove(connection))
             connection.Abort();
     }
+
+    private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp) < QuarantineTime;
 
     private bool Remove(GatewayConnection connection)
     {
@@ -55,6 +69,8 @@ internal sealed class GatewayConnection(ConnectionContext context) : PipeReader,
     private int _reads;
 
     public int Reads => Volatile.Read(ref _reads);
+
+    public EndPoint? Gateway { get; } = context.RemoteEndPoint;
 
     public PipeReader Input => this;
 

@@ -29,11 +29,16 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
     /// <summary>Adds the watch and its connection middleware to an Orleans client.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        GatewayConnections connections = new();
-        services.AddSingleton(provider => new GatewayWatch(
-            connections, provider.GetRequiredService<IGrainFactory>, provider.GetService<TimeProvider>() ?? TimeProvider.System));
-        services.ConfigureLast<ClientConnectionOptions>(options =>
-            options.ConfigureConnection(builder => builder.Use(next => context => connections.RunAsync(context, next))));
+        services.AddSingleton(static provider => new GatewayConnections(TimeOf(provider)));
+        services.AddSingleton(static provider =>
+            new GatewayWatch(provider.GetRequiredService<GatewayConnections>(), provider.GetRequiredService<IGrainFactory>, TimeOf(provider)));
+        services.ConfigureLast<ClientConnectionOptions>(static options => options.ConfigureConnection(static builder =>
+        {
+            GatewayConnections connections = builder.ApplicationServices.GetRequiredService<GatewayConnections>();
+            builder.Use(next => context => connections.RunAsync(context, next));
+        }));
+
+        static TimeProvider TimeOf(IServiceProvider provider) => provider.GetService<TimeProvider>() ?? TimeProvider.System;
     }
 
     /// <summary>Waits for a call that has just been started.</summary>

@@ -16,7 +16,9 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
     : ITopicBus
 {
     private const long MaxQueuedBytes = 128 << 20;
-    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Longer than Orleans tries to connect to a gateway before it chooses another.</summary>
+    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan PollHoldTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DeadlineCheckInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(5);

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net;
 using Grid.Client.Contracts;
 using Grid.Client.Routes;
 using Microsoft.AspNetCore.Connections;
@@ -13,7 +14,7 @@ public sealed class GatewayWatchTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private readonly VirtualTime _time = new();
-    private readonly GatewayConnections _connections = new();
+    private readonly GatewayConnections _connections;
     private readonly TaskCompletionSource _call = new();
     private readonly Gateway[] _gateways;
     private readonly GatewayWatch _watch;
@@ -22,7 +23,8 @@ public sealed class GatewayWatchTests
 
     public GatewayWatchTests()
     {
-        _gateways = [new(_connections), new(_connections)];
+        _connections = new GatewayConnections(_time);
+        _gateways = [new(_connections, port: 1), new(_connections, port: 2)];
         IFrontGrain front = Played.Of<IFrontGrain>((_, _) => _gateways[_probes++ % _gateways.Length].TryRespond()
             ? new ValueTask<FrontInfo>(new FrontInfo("a", _silos, []))
             : new ValueTask<FrontInfo>(new TaskCompletionSource<FrontInfo>().Task));
@@ -36,6 +38,9 @@ public sealed class GatewayWatchTests
         _gateways[1].IsFrozen = true;
         await Assert.ThrowsAsync<SiloUnavailableException>(() => RunAsync(_watch.WaitAsync(_call.Task), seconds: 3));
         Assert.Equal([false, true], _gateways.Select(static gateway => gateway.IsAborted));
+        Assert.True(new Gateway(_connections, port: 2).Running.IsFaulted);
+        _time.AdvanceTo(_time.NowMs + (long)GatewayConnections.QuarantineTime.TotalMilliseconds);
+        Assert.False(new Gateway(_connections, port: 2).Running.IsCompleted);
     }
 
     [Fact]
@@ -91,11 +96,13 @@ public sealed class GatewayWatchTests
         private readonly Pipe _responses = new();
         private readonly TaskCompletionSource _closed = new();
 
-        public Gateway(GatewayConnections connections)
+        public Gateway(GatewayConnections connections, int port)
         {
-            Transport = this;
-            _ = connections.RunAsync(this, _ => _closed.Task);
+            (Transport, RemoteEndPoint) = (this, new IPEndPoint(IPAddress.Loopback, port));
+            Running = connections.RunAsync(this, _ => _closed.Task);
         }
+
+        public Task Running { get; }
 
         public bool IsFrozen { get; set; }
 
