@@ -40,8 +40,8 @@ internal sealed record PutBackCommand(byte[] Key, byte[] Encoded)
         if (kind == Pop.EitherEnd)
         {
             int count = name == "BLMPOP" ? 2 : 1;
-            NumberText.TryParse(arguments[count], out long keys);
-            kind = arguments.Is(count + 1 + (int)keys, "LEFT"u8) ? Pop.First : Pop.Last;
+            bool isLeft = NumberText.TryParse(arguments[count], out long keys) && arguments.Is(count + 1 + (int)keys, "LEFT"u8);
+            kind = isLeft ? Pop.First : Pop.Last;
         }
 
         byte[] key = isKeyInReply ? values[0] : arguments[1].ToArray();

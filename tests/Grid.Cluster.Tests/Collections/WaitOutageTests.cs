@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Grid.Client;
 using Grid.Client.Commands;
-using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
