@@ -19,7 +19,7 @@ internal sealed class ScriptBudget
     private CommandContext? _context;
     private int _maxMs;
     private long _maxBytes;
-    private TimeProvider _time = TimeProvider.System;
+    private TimeProvider? _time;
     private long _allocatedBefore;
     private long _startedAt;
     private TimeSpan _longestInterval;
@@ -64,7 +64,7 @@ internal sealed class ScriptBudget
     /// <exception cref="CommandException">A limit is exceeded, or would be by the given allocation, or the script must yield.</exception>
     public void Check(long plannedBytes = 0)
     {
-        TimeSpan elapsed = _time.GetElapsedTime(_startedAt);
+        TimeSpan elapsed = _time!.GetElapsedTime(_startedAt);
         if (elapsed - Elapsed > _longestInterval)
             _longestInterval = elapsed - Elapsed;
         (Elapsed, _steps) = (elapsed, 0);
