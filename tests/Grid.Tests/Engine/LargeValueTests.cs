@@ -142,7 +142,7 @@ public sealed class LargeValueTests : IDisposable
                 Assert.Equal(value.WrittenSpan[0], value.WrittenSpan[39_999]);
                 i++;
             }
-        });
+        }, TestContext.Current.CancellationToken);
         for (int i = 0; !reading.IsCompleted; i++)
             Run("BITFIELD", "text", "SET", "u8", "0", $"{i % 256}", "SET", "u8", "#39999", $"{i % 256}");
         await reading;
