@@ -5,8 +5,8 @@ using System.Linq.Expressions;
 using Grid.Client;
 using Xunit;
 
-#pragma warning disable CA1304, CA1309, CA1310, CA1311, CA1826, CA1829, CA1847, CA1860, CA1862,
-CA1866 // The queries are written as users write them.
+// The queries are written as users write them.
+#pragma warning disable CA1304, CA1309, CA1310, CA1311, CA1826, CA1829, CA1847, CA1860, CA1862, CA1866
 
 namespace Grid.Cluster.Tests.Queries;
 
