@@ -35,7 +35,6 @@ internal sealed partial class ShardGrain
             _defect = null;
             _primary = new ShardPrimary(copy, token, stored.Record, settings.Current.ToPrimaryOptions(), SiloEntropy.Instance, this);
             _primary.CommandHost = commands.Host with { MustYield = MustYield };
-            _primary.ShareLimits(usage.Ledger, () => _wakes!.Wake());
             _record = new PrimaryRecord(_primary, this, records, stored.ETag, reports, time);
             _snapshots = new PrimarySnapshots(_shard, _primary, this, new CopyTurns(copy, _turns), _streams!, syncs, settings, reports, time);
             hosted.Primary = _primary;
@@ -43,6 +42,7 @@ internal sealed partial class ShardGrain
             hosted.IsPinned = false;
         }
 
+        Run((primary, ledger, _) => primary.ShareLimits(ledger, () => _wakes!.Wake()), usage.Ledger);
         cluster.Start(_primary, this);
         OpenInbox();
 
