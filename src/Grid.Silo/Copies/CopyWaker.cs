@@ -26,11 +26,10 @@ internal sealed class CopyWaker(CopyClock clock, TaskScheduler turns, Action tur
     /// <param name="mayRunInline">Whether the tick may run on the calling thread.</param>
     internal void Wake(bool mayRunInline = false)
     {
-        if (Interlocked.Exchange(ref _waits, 1) != 0)
+        // An inline tick does not count as queued, because it may already have passed the work that a concurrent wake is for.
+        if (mayRunInline && Volatile.Read(ref _waits) == 0 && TryInline())
             return;
-        if (mayRunInline && TryInline())
-            Volatile.Write(ref _waits, 0);
-        else
+        if (Interlocked.Exchange(ref _waits, 1) == 0)
             _ = Task.Factory.StartNew(static waker => ((CopyWaker)waker!).Turn(), this, CancellationToken.None, TaskCreationOptions.DenyChildAttach, turns);
     }
 

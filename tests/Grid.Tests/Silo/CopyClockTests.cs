@@ -134,6 +134,23 @@ public sealed class CopyClockTests
     }
 
     [Fact]
+    public void A_wake_during_an_inline_tick_schedules_a_turn()
+    {
+        using CopyClock clock = new(_time, _log);
+        Turns held = new() { Holds = true };
+        (int inline, int turns) = (0, 0);
+        using CopyWaker copy = clock.Wake(held, () => turns++, () =>
+        {
+            clock.WakeAll();
+            inline++;
+            return true;
+        });
+        _time.AdvanceTo(_time.NowMs + (3 * PeriodMs));
+        held.Release();
+        Assert.Equal((1, 1), (inline, turns));
+    }
+
+    [Fact]
     public void A_turn_that_fails_is_told_and_the_next_one_comes()
     {
         using CopyClock clock = new(_time, _log);
