@@ -210,9 +210,10 @@ internal sealed partial class ShardGrain(
     {
         if (_primary is not { } primary || _hosted is not { } hosted)
             return;
-        Instant now = time.Now;
         lock (hosted.Copy.Gate)
         {
+            // With an earlier time, a lease that has expired could release the reply to a batch that ran inline in the meantime.
+            Instant now = time.Now;
             try
             {
                 RunDeferredEffects();
