@@ -55,7 +55,14 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
     public void BeforeClear(Keyspace keyspace)
     {
         DeleteSink sink = new(this, keyspace);
-        foreach ((string name, ulong hash) in _newer.Keys.Concat(_older.Keys).ToArray())
+        ReportEntries(_newer, keyspace, sink);
+        ReportEntries(_older, keyspace, sink);
+    }
+
+    /// <remarks>A clear must work when memory is short, so the keys are not copied. A dictionary allows removals during enumeration.</remarks>
+    private static void ReportEntries(Dictionary<(string Keyspace, ulong Hash), Absence> generation, Keyspace keyspace, DeleteSink sink)
+    {
+        foreach (((string name, ulong hash), _) in generation)
         {
             if (name == keyspace.Name)
                 keyspace.Scan(hash, entriesMax: 1, int.MaxValue, nowMs: 0, sink);

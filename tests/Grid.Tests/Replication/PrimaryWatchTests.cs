@@ -102,6 +102,17 @@ public sealed class PrimaryWatchTests
     }
 
     [Fact]
+    public void A_clear_needs_no_memory_for_the_watched_keys()
+    {
+        // The clear is already in the log when the store applies it, and it is how users free memory.
+        _rig.Do(Op.Set("k"));
+        ShardStore store = _rig.Copy.Store;
+        for (ulong i = 0; i < 2 * AbsentKeys.GenerationKeys; i++)
+            store.AbsentKeysOf(_rig.Core.Epoch).Watch("ks", "other"u8, i);
+        Assert.InRange(Allocations.Least(() => store.Find("ks")!.Clear(store.LastVersion + 1), rounds: 2), 0, 1024);
+    }
+
+    [Fact]
     public void A_watch_does_not_hold_in_another_epoch()
     {
         byte[] version = Watch("k");
