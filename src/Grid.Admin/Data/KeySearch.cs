@@ -90,7 +90,7 @@ internal sealed class KeySearch(IKeyspace keyspace, DataRequest request, TimePro
         if (string.IsNullOrEmpty(request.OrderBy))
             return source.Rows(query);
         (string path, FieldType? type) = FilterText.ParseOrder(request.OrderBy);
-        type ??= await MemberTypes.FindAsync(source, path, cancellation);
+        type ??= await MemberTypes.FindAsync(source, query.KeyPrefix, path, cancellation);
         return source.Rows(query.Sort(FilterText.MemberAt(path, type ?? FieldType.Text), request.Descending, isFirst: true));
     }
 }

@@ -10,15 +10,21 @@ internal static class MemberTypes
 {
     private const int SampleEntries = 200;
 
-    /// <summary>Returns null if no entry has a value for the member.</summary>
+    /// <summary>Returns null if no entry with the key prefix has a value for the member.</summary>
     /// <exception cref="FormatException">The values have several types, or are objects or arrays.</exception>
-    public static async Task<FieldType?> FindAsync(QuerySource source, string path, CancellationToken token)
+    public static async Task<FieldType?> FindAsync(QuerySource source, string keyPrefix, string path, CancellationToken token)
     {
         // Only the outermost array is requested, which every version can do.
         string[] parts = path.Split("[]", 2);
         Term outer = FilterText.MemberAt(parts[0], FieldType.Json);
-        QueryBuilder sample =
-            new() { Filter = Term.Not(Term.IsNull(outer)), Output = QueryOutput.Fields, Selected = [outer], Limit = SampleEntries };
+        QueryBuilder sample = new()
+        {
+            KeyPrefix = keyPrefix,
+            Filter = Term.Not(Term.IsNull(outer)),
+            Output = QueryOutput.Fields,
+            Selected = [outer],
+            Limit = SampleEntries,
+        };
         HashSet<FieldType> types = [];
         await foreach (QueryRow row in source.ReadRowsAsync(sample, [], token).ConfigureAwait(false))
             types.UnionWith(TypesIn(JsonElement.Parse(new SpanReader(row.Body).ReadBytes()), path[parts[0].Length..]));

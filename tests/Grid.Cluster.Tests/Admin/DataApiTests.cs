@@ -74,6 +74,16 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_order_takes_its_type_from_the_keys_with_the_prefix()
+    {
+        IKeyspace<string, string> strings = _grid.GetKeyspace<string, string>(_name);
+        foreach ((string key, string total) in new[] { ("order:a", "10"), ("order:b", "9"), ("other", "\"none\"") })
+            await strings.SetAsync(key, $$"""{"total":{{total}}}""", cancellationToken: Token);
+
+        Assert.Equal(["order:b", "order:a"], Assert.Single(await PagesAsync("search", new { prefix = "order:", orderBy = "total" }, "keys")));
+    }
+
+    [Fact]
     public async Task The_largest_keys_include_collections_and_a_partial_result_can_be_continued()
     {
         const int Small = 104_000;

@@ -17,7 +17,7 @@ internal static class Members
         {
             foreach ((string path, FieldType? given) in members.Select(FilterText.ParseMember))
             {
-                FieldType? type = given ?? await MemberTypes.FindAsync(source, path, cancellation);
+                FieldType? type = given ?? await MemberTypes.FindAsync(source, keyPrefix: "", path, cancellation);
                 if (type is null)
                     Terminal.Note($"no entry has a value for '{path}', so it counts as text. For another type, write it as in {path}:number.");
                 terms.Add(FilterText.MemberAt(path, type ?? FieldType.Text));
