@@ -25,8 +25,8 @@ public static class GridQueryExtensions
     }
 
     /// <summary>
-    /// Creates an index unless it exists, and waits until it is built. Writes and queries continue meanwhile. It needs the permissions to
-    /// administer the cluster and to scan the keyspace.
+    /// Creates an index unless it exists, and waits until it is built. Writes and queries continue meanwhile. It needs any permission on
+    /// the keyspace if the same index exists, and otherwise the permission to administer the cluster.
     /// </summary>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>
@@ -68,7 +68,7 @@ public static class GridQueryExtensions
         return new KeyspaceIndexes(keyspace.Bytes).DropAsync(name, cancellationToken);
     }
 
-    /// <summary>Lists the keyspace's indexes. It needs the permissions to view the cluster and to scan the keyspace.</summary>
+    /// <summary>Lists the keyspace's indexes. It needs any permission on the keyspace.</summary>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>
     /// <param name="keyspace">The keyspace.</param>

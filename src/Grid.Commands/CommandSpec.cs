@@ -19,7 +19,10 @@ internal enum KeyAccess
     Write = 2,
     Delete = 4,
     Scan = 8,
-    All = Read | Write | Delete | Scan,
+
+    /// <summary>Read the keyspace's metadata. Any other permission implies it.</summary>
+    View = 16,
+    All = Read | Write | Delete | Scan | View,
 }
 
 /// <summary>Describes a command.</summary>

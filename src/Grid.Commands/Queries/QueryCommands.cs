@@ -21,7 +21,7 @@ internal static class QueryCommands
     [
         new("GRID.QUERY", 7, KeyAccess.Read | KeyAccess.Scan, RunSlice) { Keys = (0, 0, 0) },
         new("GRID.MATCH", 3, KeyAccess.Read, Match),
-        new("GRID.INDEXES", -1, KeyAccess.Scan, ListIndexes) { Keys = (0, 0, 0) },
+        new("GRID.INDEXES", -1, KeyAccess.View, ListIndexes) { Keys = (0, 0, 0) },
     ];
 
     /// <summary><c>GRID.QUERY query after bound cursor rows visits</c> replies with a <see cref="QuerySlice"/>.</summary>

@@ -52,9 +52,9 @@ internal sealed class SiloCommands
 
         // The engine has checked the name's length.
         Span<byte> name = stackalloc byte[MaxKeyspaceNameBytes];
-        GridRights rights = user.On(name[..Encoding.UTF8.GetBytes(keyspace, name)]);
+        GridRights rights = user.EffectiveOn(name[..Encoding.UTF8.GetBytes(keyspace, name)]);
         return Map(GridRights.Read, KeyAccess.Read) | Map(GridRights.Write, KeyAccess.Write)
-            | Map(GridRights.Delete, KeyAccess.Delete) | Map(GridRights.Scan, KeyAccess.Scan);
+            | Map(GridRights.Delete, KeyAccess.Delete) | Map(GridRights.Scan, KeyAccess.Scan) | Map(GridRights.View, KeyAccess.View);
 
         KeyAccess Map(GridRights right, KeyAccess access) => (rights & right) != 0 ? access : KeyAccess.None;
     }

@@ -66,6 +66,38 @@ public sealed class UserTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_users_of_a_keyspace_can_list_and_redeclare_its_indexes_but_not_change_them()
+    {
+        foreach (string name in (string[])["sales", "salaries"])
+        {
+            IKeyspace<string, Sale> own = EmbeddedHost.GridOf(_first).GetKeyspace<string, Sale>(name);
+            await own.SetAsync("1", new Sale("ada", 5), cancellationToken: Token);
+            await own.CreateIndexAsync(static sale => sale.Total, cancellationToken: Token);
+        }
+
+        await AddAsync("boss", "*=all", "boss's");
+        await AddAsync("shop", "sales=write", "shop's");
+        using IHost host = await StartClientAsync("Security:User=shop", "Security:UserPassword=shop's");
+        IKeyspace<string, Sale> sales = EmbeddedHost.GridOf(host).GetKeyspace<string, Sale>("sales");
+        IKeyspace<string, Sale> salaries = EmbeddedHost.GridOf(host).GetKeyspace<string, Sale>("salaries");
+
+        await DeniedAsync(() => sales.CreateIndexAsync(static sale => sale.Customer, cancellationToken: Token).AsTask());
+        await DeniedAsync(() => EmbeddedHost.GridOf(host).GetKeyspace<string, TextSale>("sales")
+            .CreateIndexAsync(static sale => sale.Total, cancellationToken: Token).AsTask());
+        await DeniedAsync(() => sales.DropIndexAsync("total", Token).AsTask());
+        await DeniedAsync(() => salaries.CreateIndexAsync(static sale => sale.Total, cancellationToken: Token).AsTask());
+        IIndexGrain raw = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>().GetGrain<IIndexGrain>(0);
+        await DeniedAsync(() => raw.GetIndexesAsync("salaries"));
+        byte[] definition = Assert.Single(await raw.GetIndexesAsync("sales"));
+        await DeniedAsync(() => raw.SetIndexAsync("salaries", "total", definition));
+
+        KeyspaceIndex index = await sales.CreateIndexAsync(static sale => sale.Total, cancellationToken: Token);
+        Assert.Equal(("total", 1), (index.Name, index.Items));
+        Assert.Equal([index], await sales.GetIndexesAsync(Token));
+        await host.StopAsync(CancellationToken.None);
+    }
+
+    [Fact]
     public async Task A_reader_can_read_and_has_no_way_to_write()
     {
         using IHost early = await StartClientAsync();
@@ -283,4 +315,8 @@ public sealed class UserTests : IAsyncLifetime
         await silo.StartAsync(Token);
         return silo;
     }
+
+    private sealed record Sale(string Customer, int Total);
+
+    private sealed record TextSale(string Total);
 }
