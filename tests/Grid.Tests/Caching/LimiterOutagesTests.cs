@@ -25,7 +25,7 @@ public sealed class LimiterOutagesTests
         _time.Advance(LimiterOutages.MaxProbeWait);
         Assert.Equal((null, null, 2), (await probe, await SendAsync(0), _sent.Count));
 
-        await Task.Run(() => _sent[1].SetResult(Denied));
+        await Task.Run(() => _sent[1].SetResult(Denied), TestContext.Current.CancellationToken);
         Assert.Equal(Denied, await RespondSlowlyAsync(0));
     }
 

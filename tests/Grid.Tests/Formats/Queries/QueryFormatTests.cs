@@ -92,7 +92,7 @@ public sealed class QueryFormatTests
     public void A_corrupt_query_or_entry_fails_only_with_the_declared_exceptions()
     {
         Random random = new(1);
-        Term rich = Filter(o => o.Name.Trim().Substring(1) + o.Currency != "" && o.Placed.AddMonths(1).DayOfYear > Math.Round(o.Weight, 2)
+        Term rich = Filter(o => o.Name.Substring(1).Trim() + o.Currency != "" && o.Placed.AddMonths(1).DayOfYear > Math.Round(o.Weight, 2)
             && o.Lines.Max(line => line.Quantity) / (int)o.Total < o.Tags[0].Length);
         byte[][] queries = [new Query(Term.Or(Extended, rich)).Encode(), new Query(rich).Encode(), Convert.FromHexString(Level2Query)];
         int evaluated = 0;
