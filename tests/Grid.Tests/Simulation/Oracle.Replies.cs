@@ -47,7 +47,9 @@ internal sealed partial class Oracle
         {
             if (results[i].Status is OperationStatus.NotEnoughReplicas or OperationStatus.Overloaded or OperationStatus.Invalid or OperationStatus.Overtaken or OperationStatus.SessionExpired or OperationStatus.NotOnDisk)
                 continue;
-            TrueMutation? effect = EffectOf(term, call, i, results[i], committed);
+            TrueMutation? effect = IsClearedByLaterAttempt(term, attempt, i, results[i], arrival)
+                ? null
+                : EffectOf(term, call, i, results[i], committed);
             Require(
                 arrival is null || effect?.At.Offset <= arrival.LogEnd || arrival.DependsAtLeast[i] <= committed,
                 $"9: result {i} of {call}, {results[i].Status}, depends on {arrival?.DependsAtLeast[i]}, only {committed} is committed");
@@ -61,6 +63,14 @@ internal sealed partial class Oracle
         if (call.Durability != WriteDurability.Primary && results.Where((result, i) => result.Status == OperationStatus.Ok && IsWrite(call.Operations[i])).Any())
             CheckEnoughMembers(primary, call);
     }
+
+    /// <summary>
+    /// A clear of a keyspace that does not exist succeeds without a mutation, so its retry can take effect while the first reply still waits.
+    /// The client ignores that reply.
+    /// </summary>
+    private static bool IsClearedByLaterAttempt(Term term, ClientTry attempt, int i, SimResult result, Arrival? arrival) =>
+        attempt.Call.Operations[i].Kind == OperationKind.Clear && result.Number == 0 && !attempt.IsCurrent
+        && term.Model.Sessions.EffectOf(attempt.Call.Client.Id, attempt.Call.FirstOperation + i)?.At.Offset > arrival?.LogEnd;
 
     /// <summary>
     /// Returns the mutation of a successful write, which may stem from an earlier attempt. The reply must report exactly that mutation, and
