@@ -81,16 +81,29 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
     private async Task<ProbeResult> RunProbeAsync()
     {
         (GatewayConnection Connection, int Reads)[] before = [.. connections.GetEstablished().Select(static open => (open, open.Reads))];
-        Task<string[]>[] calls = [.. Enumerable.Range(0, ProbesPerConnection * Math.Max(before.Length, 1)).Select(_ => GetSilosAsync())];
-        for (int step = 0; step < ProbeSteps; step++)
+        Task<string[]>[] calls = SendProbes();
+        for (int step = 1; step <= ProbeSteps; step++)
+        {
             await Task.Delay(Step, time).ConfigureAwait(false);
-        GatewayConnection[] silent = [.. before.Where(static one => one.Connection.Reads == one.Reads).Select(static one => one.Connection)];
+
+            // Keys that Orleans has already assigned choose their gateways at random, so one round can miss a healthy gateway.
+            if (step < ProbeSteps && FindSilent().Length > 0)
+                _ = SendProbes();
+        }
+
+        GatewayConnection[] silent = FindSilent();
         bool hasResponse = connections.GetEstablished().Except(silent).Any();
 
         // If every gateway is silent, there is no better one. If every probe was answered, a silent gateway only received none.
         if (hasResponse && Array.Exists(calls, static call => !call.IsCompleted))
             Array.ForEach(silent, connections.Close);
         return new ProbeResult(hasResponse, [.. calls.Where(static call => call.IsCompleted).SelectMany(static call => call.Result)]);
+
+        Task<string[]>[] SendProbes() =>
+            [.. Enumerable.Range(0, ProbesPerConnection * Math.Max(before.Length, 1)).Select(_ => GetSilosAsync())];
+
+        GatewayConnection[] FindSilent() =>
+            [.. before.Where(static one => one.Connection.Reads == one.Reads).Select(static one => one.Connection)];
     }
 
     private async Task<string[]> GetSilosAsync()

@@ -44,6 +44,17 @@ public sealed class GatewayWatchTests
     }
 
     [Fact]
+    public async Task A_healthy_gateway_that_the_first_probes_miss_stays_connected()
+    {
+        Gateway idle = new(_connections, port: 3);
+        idle.TryRespond();
+        _gateways[1].IsFrozen = true;
+        _time.CreateTimer(_ => _gateways[0] = idle, null, TimeSpan.FromMilliseconds(750), Timeout.InfiniteTimeSpan);
+        await Assert.ThrowsAsync<SiloUnavailableException>(() => RunAsync(_watch.WaitAsync(_call.Task), seconds: 3));
+        Assert.Equal([false, true], _gateways.Select(static gateway => gateway.IsAborted));
+    }
+
+    [Fact]
     public async Task A_call_that_was_lost_with_its_connection_fails()
     {
         Task watched = _watch.WaitAsync(_call.Task);
