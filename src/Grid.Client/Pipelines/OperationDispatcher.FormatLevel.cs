@@ -74,15 +74,20 @@ internal sealed partial class OperationDispatcher
         Admit();
     }
 
-    private GridUnavailableException NoFormatLevel(PendingOperation operation) => new(
-        $"The call on keyspace '{operation.Keyspace}' was not sent. " +
-        (LevelOf(operation) > FormatLevels.Commands ? "It needs" : "Collections, atomic batches and other commands need") +
-        $" format level {Math.Max(LevelOf(operation), FormatLevels.Commands)}, but " +
-        $"{_levelRefusal?.Reason ?? "the cluster has not confirmed it in time"}.")
+    private GridUnavailableException NoFormatLevel(PendingOperation operation)
     {
-        Keyspace = operation.Keyspace,
-        IsPermanent = _levelRefusal is { IsTransient: false },
-    };
+        // The refusal of a higher level says nothing about this call.
+        int level = Math.Max(LevelOf(operation), FormatLevels.Commands);
+        FormatLevelRefusal? refusal = level >= _refusedLevel ? _levelRefusal : null;
+        return new GridUnavailableException(
+            $"The call on keyspace '{operation.Keyspace}' was not sent. " +
+            (level > FormatLevels.Commands ? "It needs" : "Collections, atomic batches and other commands need") +
+            $" format level {level}, but {refusal?.Reason ?? "the cluster has not confirmed it in time"}.")
+        {
+            Keyspace = operation.Keyspace,
+            IsPermanent = refusal is { IsTransient: false },
+        };
+    }
 
     private sealed class Background(Func<Task> work) : IThreadPoolWorkItem
     {

@@ -7,6 +7,7 @@ using Grid.Client.Pipelines;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Silo.Resp.Sessions;
 using Grid.Tests.Engine;
 using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
@@ -92,6 +93,18 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
         Assert.Equal(":0\r\n", await plain);
     }
 
+    [Fact]
+    public async Task Only_the_refused_level_is_a_permanent_error()
+    {
+        _supportedLevel = FormatLevels.Commands;
+        GridException refused = await Assert.ThrowsAsync<GridUnavailableException>(() => DeleteAsync(FormatLevels.Extended));
+        GridException late = await Assert.ThrowsAnyAsync<GridException>(
+            () => DeleteAsync(options: new() { Timeout = TimeSpan.FromMilliseconds(200) }));
+        Assert.Equal((false, true), (refused.IsOutage, late.IsOutage));
+        Assert.StartsWith("ERR ", RespErrors.Describe(refused), StringComparison.Ordinal);
+        Assert.StartsWith("TRYAGAIN ", RespErrors.Describe(late), StringComparison.Ordinal);
+    }
+
     ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() => new(new ClusterInfo(1, 65536, 1 << 26, "test"));
 
     async Task<FormatLevelRefusal?> IClusterInfoSource.RaiseFormatLevelAsync(int level)
@@ -117,12 +130,12 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
 
     private Task<SetResult> SetAsync() => _calls.Set("k"u8, "v"u8, default, default, Token).AsTask();
 
-    private Task<string> DeleteAsync(int formatLevel = 0) => _calls.Command(
+    private Task<string> DeleteAsync(int formatLevel = 0, CallOptions options = default) => _calls.Command(
         "k"u8,
         new Operation { Kind = OperationKind.WriteCommand, Value = CommandRig.Encode("DEL", "k") },
         static (_, in result) => Encoding.UTF8.GetString(result.Value),
         null,
-        default,
+        options,
         Token,
         formatLevel).AsTask();
 }

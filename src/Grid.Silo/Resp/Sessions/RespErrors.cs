@@ -19,6 +19,9 @@ internal static class RespErrors
         GridNotEnoughReplicasException => $"NOREPLICAS {failure.Message}",
         GridNotPersistedException => $"MISCONF {failure.Message}",
         GridWrongTypeException => CommandException.WrongType().Message,
+
+        // Clients and blocking commands repeat a TRYAGAIN, which cannot help here.
+        GridUnavailableException { IsPermanent: true } => $"ERR {failure.Message}",
         GridTimeoutException or GridUnavailableException or GridOverloadedException => $"TRYAGAIN {failure.Message}",
         GridException => $"ERR {failure.Message}",
         ObjectDisposedException => "TRYAGAIN The silo is stopping. Connect to another one.",
