@@ -12,6 +12,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Serialization;
@@ -19,7 +20,7 @@ using Orleans.Serialization;
 namespace Grid.Client;
 
 /// <summary>Extension methods that register <see cref="IGrid"/> and wait for the cluster.</summary>
-public static class GridClientExtensions
+public static partial class GridClientExtensions
 {
     /// <summary>An unused keyspace. Reading its statistics is a cheap way to contact every shard, and needs no permission.</summary>
     internal const string ReadyKeyspace = "grid-ready";
@@ -172,8 +173,12 @@ public static class GridClientExtensions
         IGridTransport? local = provider.GetService<IGridTransport>();
         GatewayWatch? watch = local is null ? orleans.GetRequiredService<GatewayWatch>() : null;
         IGridTransport transport = local ?? Through(provider, own, options.BundlesInFlightMax, work, time);
+        ILogger? logger = provider.GetService<ILogger<IGrid>>();
         OperationDispatcher dispatcher = new(
-            options, transport, transport, time, work, new Random(), localCopies: provider.GetService<ILocalCopies>(), meter: new ClientMeter(provider.GetService<IMeterFactory>()));
+            options, transport, transport, time, work, new Random(), localCopies: provider.GetService<ILocalCopies>(), meter: new ClientMeter(provider.GetService<IMeterFactory>()))
+        {
+            OnElementsLost = logger is null ? null : (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
+        };
         Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
         KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch);
         return new GridClient(dispatcher, options.Serializer ?? new OrleansGridSerializer(() => serializer), transport, settings)
@@ -196,4 +201,8 @@ public static class GridClientExtensions
             orleans.GetRequiredService<GatewayWatch>());
         return own is null ? fronts : new OwnTransport(own, fronts);
     }
+
+    [LoggerMessage(EventId = 1207, Level = LogLevel.Warning,
+        Message = "Elements that were popped from keyspace '{Keyspace}' but not returned to the caller may be lost: {Reason}")]
+    private static partial void LogElementsLost(ILogger logger, string keyspace, string reason);
 }

@@ -25,8 +25,16 @@ public class GridException : Exception
     [field: NonSerialized]
     internal bool IsPermanent { get; init; }
 
+    /// <summary>Whether the call was rejected only because too many others are waiting, as they are during an outage.</summary>
+    [field: NonSerialized]
+    internal bool IsCongestion { get; init; }
+
+    /// <summary>Whether the call is a pop with an unknown outcome, and the client puts back any elements that it has removed.</summary>
+    [field: NonSerialized]
+    internal bool PutsElementsBack { get; init; }
+
     /// <summary>Whether nothing was changed, and the same call can succeed once the cluster has recovered.</summary>
-    internal bool IsOutage => this is GridUnavailableException or GridTimeoutException or GridNotEnoughReplicasException
+    internal bool IsOutage => (IsCongestion || this is GridUnavailableException or GridTimeoutException or GridNotEnoughReplicasException)
         && !IsPermanent
         && InnerException is not GridException { IsOutage: false };
 }

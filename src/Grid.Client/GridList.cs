@@ -21,7 +21,8 @@ public enum ListEnd
 /// </para>
 /// <para>
 /// Cancellation never loses an element: a pop that has run returns what it removed. If the reply does not arrive in time, the pop throws
-/// <see cref="GridIndeterminateException"/>, and the client puts any removed elements back when the shard responds again.
+/// <see cref="GridIndeterminateException"/>, and the client puts any removed elements back when the shard responds again. A wait that
+/// times out in that state returns no element instead of throwing.
 /// </para>
 /// </remarks>
 /// <typeparam name="T">The type of the elements, each at most 32 MiB when serialized.</typeparam>

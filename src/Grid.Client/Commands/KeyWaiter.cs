@@ -19,7 +19,8 @@ namespace Grid.Client.Commands;
 /// </para>
 /// <para>
 /// No element is lost, because an attempt in flight is always awaited. Its <see cref="WaitTicket"/> tells the pipeline when the command
-/// must no longer run. An attempt that fails because of an outage is repeated.
+/// must no longer run. An attempt that fails because of an outage is repeated. A pop whose outcome is still unknown after the timeout has
+/// found nothing, because the pipeline puts its elements back.
 /// </para>
 /// </remarks>
 internal sealed class KeyWaiter
@@ -58,6 +59,9 @@ internal sealed class KeyWaiter
         List<(AwaitedKey Key, LinkedListNode<WaitTicket> Place)> places = waiter.Join(calls, wait.Keys, ticket);
         try
         {
+            // The watch may have ended during the failed attempt, and the caller's next wait must also check the shard first.
+            if (hasFailed)
+                places.ForEach(static place => place.Key.IsIdle = true);
             wait.OnJoined?.Invoke();
             while (await ticket.WaitAsync().ConfigureAwait(false))
             {
@@ -90,7 +94,7 @@ internal sealed class KeyWaiter
                 hasFailed = false;
                 return await attempt(ticket).ConfigureAwait(false);
             }
-            catch (GridException failure) when (failure.IsOutage)
+            catch (GridException failure) when (failure.IsOutage || (failure.PutsElementsBack && !token.IsCancellationRequested))
             {
                 token.ThrowIfCancellationRequested();
                 hasFailed = true;

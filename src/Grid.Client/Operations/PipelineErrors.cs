@@ -37,7 +37,7 @@ internal static class PipelineErrors
             BatchStatus.Overloaded => new GridOverloadedException(
                 $"{what} was not accepted {within}{Unchanged(operation)}: the shard has reached its request limit. " +
                 $"Retry later or reduce concurrency.{Cause(trouble, " Last error: ")}")
-            { Shard = shard, Keyspace = operation.Keyspace },
+            { Shard = shard, Keyspace = operation.Keyspace, IsCongestion = true },
             BatchStatus.ResendFrom or BatchStatus.Indeterminate => Late(),
             _ when trouble is null => Late(),
             _ => new GridUnavailableException(
@@ -70,6 +70,7 @@ internal static class PipelineErrors
     {
         Shard = shard,
         Keyspace = operation.Keyspace,
+        PutsElementsBack = isPop,
     };
 
     /// <summary>Creates the exception for a write whose outcome cannot be determined.</summary>

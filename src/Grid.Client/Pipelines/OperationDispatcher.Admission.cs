@@ -151,7 +151,7 @@ internal sealed partial class OperationDispatcher
                 $"outstanding operations or {_bytesMax} bytes, and its queue of {Options.OperationsWaitingMax} operations is full. " +
                 $"Reduce concurrency, or raise {nameof(GridClientOptions.OperationsOutstandingMax)}, " +
                 $"{nameof(GridClientOptions.BytesOutstandingMax)} or {nameof(GridClientOptions.OperationsWaitingMax)}.")
-            { Keyspace = call.Operation.Keyspace });
+            { Keyspace = call.Operation.Keyspace, IsCongestion = true });
 
             // This call's temporary reservation may have kept the head of the queue from being admitted.
             Admit();

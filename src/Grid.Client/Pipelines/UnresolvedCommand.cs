@@ -14,13 +14,12 @@ namespace Grid.Client.Pipelines;
 /// </remarks>
 internal sealed class UnresolvedCommand : IThreadPoolWorkItem
 {
-    /// <summary>How long after its deadline a pop without a caller is still looked up.</summary>
+    /// <summary>How long after its deadline a pop without a caller is still looked up, and how long its put-back is retried.</summary>
     private const int MaxOverdueMs = 10 * 60_000;
 
     private const int LookupTimeoutMs = 2000;
     private const int MinPauseMs = 50;
     private const int MaxPauseMs = 1000;
-    private const int MaxPutBackAttempts = 20;
 
     private readonly OperationDispatcher _dispatcher;
     private readonly ShardPipeline _pipeline;
@@ -137,38 +136,52 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
         over.StartElsewhere();
     }
 
+    /// <summary>Retries through outages and while the store is full. Those errors change nothing, so no element is duplicated.</summary>
     private async Task PutBackAsync(PutBackCommand command)
     {
-        for (int attempt = 1; ; attempt++)
+        PutBackRecipient recipient = new(_dispatcher.Clock, _dispatcher.Clock.NowMs + MaxOverdueMs);
+        for (int pauseMs = MinPauseMs; ; pauseMs = Math.Min(2 * pauseMs, MaxPauseMs))
         {
+            (string? Text, bool IsTransient) error;
             try
             {
-                if (await SendAsync(command).ConfigureAwait(false) is { } error)
-                    _dispatcher.OnElementsLost?.Invoke(_keyspace, error);
-                return;
-            }
-            catch (GridException failure) when (failure.IsOutage && attempt < MaxPutBackAttempts)
-            {
-                // Nothing was changed, so the next attempt cannot duplicate the elements.
+                string? text = await SendAsync(command, recipient).ConfigureAwait(false);
+                error = (text, text?.StartsWith("OOM", StringComparison.Ordinal) == true);
             }
             catch (Exception failure) when (failure is GridException or ObjectDisposedException)
             {
-                _dispatcher.OnElementsLost?.Invoke(_keyspace, failure.Message);
+                error = (failure.Message, failure is GridOverloadedException or GridException { IsOutage: true });
+            }
+
+            if (error.Text is null)
+                return;
+            if (!error.IsTransient || recipient.Interest != Interest.UntilResolved)
+            {
+                _dispatcher.OnElementsLost?.Invoke(_keyspace, error.Text);
                 return;
             }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _dispatcher.Clock.Time).ConfigureAwait(false);
         }
     }
 
     /// <returns>The text of an error reply, or null.</returns>
-    private ValueTask<string?> SendAsync(PutBackCommand command)
+    private ValueTask<string?> SendAsync(PutBackCommand command, IRecipient recipient)
     {
-        var call = SingleOperation<string?>.Rent(_dispatcher.Calls, _keyspace, OperationKind.WriteCommand, _settings, ErrorOf, null, default);
+        var call = SingleOperation<string?>.Rent(
+            _dispatcher.Calls, _keyspace, OperationKind.WriteCommand, _settings, ErrorOf, null, default, recipient);
         ValueTask<string?> task = call.Task;
         _dispatcher.Start(call, Describe(command.Key, command.Encoded));
         return task;
 
         static string? ErrorOf(PendingOperation call, in OperationResult result) =>
             result.Value is [(byte)'-', .. var text] ? Encoding.UTF8.GetString(text).TrimEnd() : null;
+    }
+
+    /// <summary>Has a put-back with an unknown outcome looked up, so that it can be repeated if it has not run.</summary>
+    private sealed class PutBackRecipient(MonotonicClock clock, long endsAtMs) : IRecipient
+    {
+        public Interest Interest => clock.NowMs < endsAtMs ? Interest.UntilResolved : Interest.UntilDeadline;
     }
 
     /// <summary>One request for the recorded result.</summary>

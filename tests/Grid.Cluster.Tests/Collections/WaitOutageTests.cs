@@ -30,6 +30,8 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     private readonly GridClient _worker;
     private readonly GridClient _healthy;
     private volatile Fault _fault;
+    private volatile bool _isPushLookedUp;
+    private int _writesWithoutMemory;
     private int _failedWrites;
     private int _failedReads;
     private int _failedLookups;
@@ -48,11 +50,15 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     {
         None,
         NoPrimary,
+        Congested,
         RequestLost,
         ReplyLost,
 
         /// <summary>Writes are applied but cannot be confirmed, while reads succeed.</summary>
         Unconfirmed,
+
+        /// <summary>Writes are lost, while lookups and reads succeed.</summary>
+        WriteLost,
     }
 
     private GridList<int> Queue => _worker.GetKeyspace("k").GetList<int>("queue");
@@ -72,6 +78,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
 
     [Theory]
     [InlineData(Fault.NoPrimary)]
+    [InlineData(Fault.Congested)]
     [InlineData(Fault.RequestLost)]
     [InlineData(Fault.ReplyLost)]
     public async Task A_wait_outlasts_an_outage_and_pops_once(Fault fault)
@@ -116,15 +123,76 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_wait_that_times_out_with_an_unknown_outcome_says_so_and_its_element_goes_back()
+    public async Task A_wait_that_times_out_with_an_unknown_outcome_finds_nothing_and_its_element_goes_back()
     {
         await Actual.PushManyAsync([1, 2]);
-        Task pop = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndPopAsync(Hour));
+        Task<GridValue<int>> pop = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndPopAsync(Hour));
         _waitTime.Advance(Hour);
-        await Assert.ThrowsAsync<GridIndeterminateException>(() => pop);
+        Assert.False((await pop).Found);
         await ExpectAsync(2);
         _fault = Fault.None;
         await ExpectAsync(1, 2);
+    }
+
+    [Fact]
+    public async Task A_move_that_times_out_with_an_unknown_outcome_says_so()
+    {
+        await Actual.PushAsync(1);
+        Task move = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndMoveAsync(_worker.GetKeyspace("k").GetList<int>("active"), Hour));
+        _waitTime.Advance(Hour);
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => move);
+    }
+
+    [Fact]
+    public async Task An_element_goes_back_when_a_full_store_has_room_again()
+    {
+        await Actual.PushManyAsync([1, 2]);
+        Task pop = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndPopAsync(Hour, cancellationToken: _cancel.Token));
+        await _cancel.CancelAsync();
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => pop);
+        _writesWithoutMemory = 2;
+        _fault = Fault.None;
+        await ExpectAsync(1, 2);
+        Assert.Equal((0, 0), (_writesWithoutMemory, _losses.Count));
+    }
+
+    [Fact]
+    public async Task An_element_goes_back_although_its_first_put_back_is_lost()
+    {
+        await Actual.PushManyAsync([1, 2]);
+        Task pop = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndPopAsync(Hour, cancellationToken: _cancel.Token));
+        await _cancel.CancelAsync();
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => pop);
+        _fault = Fault.WriteLost;
+        await Until.TrueAsync("the put-back is looked up", () => _isPushLookedUp || !_losses.IsEmpty);
+        _fault = Fault.None;
+        Assert.Empty(_losses);
+        await ExpectAsync(1, 2);
+    }
+
+    [Fact]
+    public async Task After_a_wait_that_an_outage_used_up_the_next_one_sends_no_write()
+    {
+        // This caller keeps the key watched, and its second attempt lasts until the end.
+        TaskCompletionSource<GridValue<int>> end = new();
+        int attempts = 0;
+        Task holder = WaitAsync(line: null, Timeout.InfiniteTimeSpan, () => ++attempts > 1 ? new(end.Task) : default);
+        await WaitAsync("list", Hour, () =>
+        {
+            _waitTime.Advance(Hour);
+            throw new GridUnavailableException("outage");
+        });
+
+        _fault = Fault.RequestLost;
+        Task<GridValue<int>> move = Queue.WaitAndMoveAsync(Queue, Hour).AsTask();
+        await Until.TrueAsync("a request is lost", () => _failedReads + _failedWrites > 0);
+        _waitTime.Advance(Hour);
+        Assert.False((await move).Found);
+        end.SetResult(new(true, 0));
+        await holder;
+
+        Task WaitAsync(string? line, TimeSpan timeout, Func<ValueTask<GridValue<int>>> attempt) => KeyWaiter.WaitAsync(
+            ClusterChannel.Of(_worker.GetKeyspace("k")).Calls, new([Queue.Key.Bytes], line, timeout), _ => attempt(), _cancel.Token).AsTask();
     }
 
     [Fact]
@@ -192,11 +260,25 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
 
     ValueTask<PooledBuffer> IShardTransport.ExecuteAsync(int shard, PooledBuffer request)
     {
-        RequestHeader.Read(request.Span, out int count);
+        RequestHeader header = RequestHeader.Read(request.Span, out int count);
         new OperationReader(request.Span, count).TryRead(out Operation first);
         (bool isLookup, bool isWrite) = (first.Flags.HasFlag(OperationFlags.OnlyLookUp), first.Kind == OperationKind.WriteCommand);
         Fault fault = first.Kind == OperationKind.Changes || (_fault == Fault.Unconfirmed && !isWrite) ? Fault.None : _fault;
-        ValueTask<PooledBuffer> reply = fault is Fault.NoPrimary or Fault.RequestLost ? default : _shard.ExecuteAsync(shard, request);
+        if (isLookup && first.Value.IndexOf("LPUSH"u8) >= 0)
+            _isPushLookedUp = true;
+        if (fault == Fault.WriteLost)
+            fault = isWrite && !isLookup ? Fault.RequestLost : Fault.None;
+        if (_writesWithoutMemory > 0 && isWrite && !isLookup)
+        {
+            _writesWithoutMemory--;
+            PooledBuffer full = PooledBuffer.Rent(ReplyHeader.Length + OperationResult.OverheadMax);
+            new ReplyHeader(BatchStatus.Ok, header.Epoch, 0, count).Write(full);
+            new OperationResult { Status = OperationStatus.Overloaded }.Write(full);
+            return new(full.HandOver());
+        }
+
+        ValueTask<PooledBuffer> reply =
+            fault is Fault.NoPrimary or Fault.Congested or Fault.RequestLost ? default : _shard.ExecuteAsync(shard, request);
         if (fault == Fault.None)
         {
             if (isLookup || first.Kind == OperationKind.ReadCommand)
@@ -205,9 +287,15 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
         }
 
         Interlocked.Increment(ref isLookup ? ref _failedLookups : ref isWrite ? ref _failedWrites : ref _failedReads);
-        return fault is Fault.NoPrimary or Fault.Unconfirmed
-            ? new(ReplyHeader.Refusal(fault == Fault.NoPrimary ? BatchStatus.NotPrimary : BatchStatus.Indeterminate, 0, "outage").HandOver())
-            : ValueTask.FromException<PooledBuffer>(new IOException("The connection was lost."));
+        return fault switch
+        {
+            Fault.NoPrimary => Refuse(BatchStatus.NotPrimary),
+            Fault.Congested => Refuse(BatchStatus.Overloaded),
+            Fault.Unconfirmed => Refuse(BatchStatus.Indeterminate),
+            _ => ValueTask.FromException<PooledBuffer>(new IOException("The connection was lost.")),
+        };
+
+        static ValueTask<PooledBuffer> Refuse(BatchStatus status) => new(ReplyHeader.Refusal(status, 0, "outage").HandOver());
     }
 
     private GridClient Connect(IShardTransport transport, TimeSpan timeout)
