@@ -3,6 +3,7 @@ using System.Globalization;
 using Grid.Client;
 using Grid.Harness.Bench.Local;
 using Grid.Harness.Bench.Peers;
+using Grid.Harness.Bench.Queries;
 using Grid.Harness.Bench.Restart;
 using Grid.Harness.Bench.Storage;
 using Grid.Harness.Bench.Streams;
@@ -43,6 +44,7 @@ internal static class BenchVerb
         bench.Add(RestartBenchVerb.Create());
         bench.Add(LocalBenchVerb.Create());
         bench.Add(PeersBenchVerb.Create());
+        bench.Add(QueriesBenchVerb.Create());
         seconds.Limit(0.1, 86_400);
         warmUp.Limit(0, 3600);
         bench.SetAction(async (parsed, cancellation) =>

@@ -5,6 +5,7 @@ namespace Grid.Harness.Processes;
 /// <summary>Sends signals through libc, because the <c>kill</c> program is not always installed.</summary>
 internal static partial class ProcessSignal
 {
+    public const int Quit = 3;
     public const int Kill = 9;
     public const int Terminate = 15;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Grid.Client;
+using Grid.Testing;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Server;
@@ -53,6 +54,20 @@ public sealed class BenchTests(OneSilo shared)
         JsonElement report = await RunAsync(["bench", "restart", "--data", "S", "--scale", "0.001", "--silos", "2", "--set", "Grid:ProbesMissedMax=10"]);
         Assert.Equal(2, report.GetProperty("silos").GetArrayLength());
         Assert.InRange(report.GetProperty("networkShare").GetDouble(), 0.0001, double.MaxValue);
+    }
+
+    [Fact]
+    public async Task Bench_queries_gets_the_same_results_as_PostgreSQL()
+    {
+        Tool.Need("initdb");
+
+        // PostgreSQL's user cannot enter a test's private directory.
+        string[] arguments = ["bench", "queries", "--orders", "2000", "--silos", "1", "-c", "2", "--rounds", "1", "-t", "0.1", "--warm-up", "0"];
+        await using ChildProcess bench = ChildProcess.Start(GridBinary.Path, [.. arguments, "--json"], Path.GetTempPath());
+        JsonElement report = new CommandOutcome(await bench.ExitAsync(Patience), bench.Output, bench.Errors).Expect(0).Json;
+        JsonElement[] rows = [.. report.GetProperty("rows").EnumerateArray()];
+        Assert.Equal(["equality", "top", "aggregate"], rows.Select(static row => row.GetProperty("name").GetString()));
+        Assert.All(rows, static row => Assert.InRange(row.GetProperty("ratio").GetDouble(), double.Epsilon, double.MaxValue));
     }
 
     [Theory]
