@@ -18,6 +18,9 @@ internal sealed class QueryRun : IDisposable
     private const int FirstSliceVisits = 32;
     private const int SliceVisits = 512;
 
+    /// <summary>Adding an entry to a group costs much less than returning it.</summary>
+    private const int GroupedSliceVisits = 2048;
+
     /// <summary>The number of later slices in flight. It limits how long other operations on a connection wait.</summary>
     private const int MaxConcurrentSlices = 3;
 
@@ -63,22 +66,37 @@ internal sealed class QueryRun : IDisposable
         using QueryRun run = new(query, token);
         ShardPipeline[] shards = await run.OpenAsync().ConfigureAwait(false);
         int pageRows = PageRows(limit, shards.Length);
-        ShardRows[] sources = [.. shards.Select(shard => new ShardRows(run, shard, after, pageRows, prefetches: limit is null))];
+        int firstRows = limit is { } wanted ? Math.Min(pageRows, LikelyShare(wanted, shards.Length)) : pageRows;
+        QuerySlice[] first = await run.FirstSlicesAsync(shards, after, firstRows).ConfigureAwait(false);
         PriorityQueue<ShardRows, byte[]> heads = new(ByteOrder.Instance);
-        foreach (ShardRows source in sources)
+        foreach ((ShardPipeline shard, QuerySlice slice) in shards.Zip(first))
         {
-            if (await source.MoveNextAsync().ConfigureAwait(false))
-                heads.Enqueue(source, source.Current.Position);
+            if (slice is { End: SliceEnd.Done or SliceEnd.Empty, Rows.Count: 0 })
+                continue;
+            ShardRows source = new(run, shard, pageRows, prefetches: limit is null);
+            source.Begin(after, slice, firstRows);
+            heads.Enqueue(source, source.Head!);
         }
 
-        for (long count = 1; heads.TryDequeue(out ShardRows? source, out _); count++)
+        if (firstRows < pageRows)
+            PrefetchNeeded(heads, first, limit!.Value);
+        for (long count = 0; count != limit && heads.TryPeek(out ShardRows? source, out _);)
         {
             token.ThrowIfCancellationRequested();
-            yield return source.Current;
-            if (count == limit)
-                yield break;
-            if (await source.MoveNextAsync().ConfigureAwait(false))
-                heads.Enqueue(source, source.Current.Position);
+            if (source.TryTake() is { } row)
+            {
+                count++;
+                yield return row;
+            }
+            else
+            {
+                await source.ReadAsync().ConfigureAwait(false);
+            }
+
+            if (source.Head is { } head)
+                heads.DequeueEnqueue(source, head);
+            else
+                heads.Dequeue();
         }
     }
 
@@ -86,9 +104,10 @@ internal sealed class QueryRun : IDisposable
     public async Task<IEnumerable<QueryGroup>> ReadGroupsAsync()
     {
         SortedDictionary<byte[], QueryGroup> all = new(ByteOrder.Instance);
-        await Task.WhenAll((await OpenAsync().ConfigureAwait(false)).Select(async shard =>
+        ShardPipeline[] shards = await OpenAsync().ConfigureAwait(false);
+        await Task.WhenAll(shards.Zip(await FirstSlicesAsync(shards, [], rows: 1).ConfigureAwait(false), async (shard, first) =>
         {
-            SortedDictionary<byte[], QueryGroup> groups = await ReadGroupsAsync(shard).ConfigureAwait(false);
+            SortedDictionary<byte[], QueryGroup> groups = await ReadGroupsAsync(shard, first).ConfigureAwait(false);
             lock (all)
             {
                 foreach ((byte[] key, QueryGroup group) in groups)
@@ -102,8 +121,8 @@ internal sealed class QueryRun : IDisposable
     public async Task<string[]> ExplainAsync(int? limit)
     {
         ShardPipeline[] shards = await OpenAsync().ConfigureAwait(false);
-        IEnumerable<Task<QuerySlice>> slices = shards.Select(shard => SliceAsync(shard, [], [], [], PageRows(limit, shards.Length), isFirst: true));
-        return [.. (await Task.WhenAll(slices).ConfigureAwait(false)).Where(static slice => slice.End != SliceEnd.Empty).Select(static slice => slice.Index)];
+        QuerySlice[] slices = await FirstSlicesAsync(shards, [], PageRows(limit, shards.Length)).ConfigureAwait(false);
+        return [.. slices.Where(static slice => slice.End != SliceEnd.Empty).Select(static slice => slice.Index)];
     }
 
     public async Task<QuerySlice> SliceAsync(ShardPipeline shard, byte[] after, byte[] bound, byte[] cursor, int rows, bool isFirst)
@@ -113,7 +132,7 @@ internal sealed class QueryRun : IDisposable
         await _permits.WaitAsync(_token).ConfigureAwait(false);
         try
         {
-            return await Send(SliceVisits).ConfigureAwait(false);
+            return await Send(_query.Output == QueryOutput.Groups ? GroupedSliceVisits : SliceVisits).ConfigureAwait(false);
         }
         finally
         {
@@ -122,7 +141,7 @@ internal sealed class QueryRun : IDisposable
 
         ValueTask<QuerySlice> Send(int visits)
         {
-            using CommandBuilder command = CommandBuilder.Start("GRID.QUERY"u8).Add(_encoded).Add(after).Add(bound).Add(cursor).Add(rows).Add(visits);
+            using CommandBuilder command = Command(after, bound, cursor, rows, visits);
             return _calls.ReadShard(shard, command.Written, ReadSlice, _settings, _token);
         }
     }
@@ -136,6 +155,39 @@ internal sealed class QueryRun : IDisposable
 
     private static int PageRows(long? limit, int shards) =>
         (int)Math.Min(limit ?? int.MaxValue, Math.Max(MinRowsPerShard, MaxBufferedRows / shards));
+
+    /// <summary>Returns how many of the first rows one shard rarely exceeds. Keys are spread by hash, so that number is nearly Poisson.</summary>
+    private static int LikelyShare(long limit, int shards)
+    {
+        double mean = (double)limit / shards;
+        return (int)Math.Clamp(mean + (3 * Math.Sqrt(mean)), 1, int.MaxValue);
+    }
+
+    /// <summary>Requests the second pages that may have some of the first <paramref name="limit"/> rows, so that they load concurrently.</summary>
+    private static void PrefetchNeeded(PriorityQueue<ShardRows, byte[]> heads, QuerySlice[] first, long limit)
+    {
+        byte[]? last = first.SelectMany(static slice => slice.Rows).Select(static row => row.Position).Order(ByteOrder.Instance)
+            .ElementAtOrDefault((int)Math.Min(limit - 1, int.MaxValue));
+        foreach ((ShardRows source, _) in heads.UnorderedItems)
+            source.PrefetchBefore(last);
+    }
+
+    private CommandBuilder Command(byte[] after, byte[] bound, byte[] cursor, int rows, int visits) =>
+        CommandBuilder.Start("GRID.QUERY"u8).Add(_encoded).Add(after).Add(bound).Add(cursor).Add(rows).Add(visits);
+
+    /// <summary>Returns the first slice of each shard.</summary>
+    private async ValueTask<QuerySlice[]> FirstSlicesAsync(ShardPipeline[] shards, byte[] after, int rows)
+    {
+        QuerySlice[] slices = await Send().ConfigureAwait(false);
+        return slices.Length == shards.Length ? slices : throw new GridUnavailableException(
+            $"A query on keyspace '{_calls.Name}' failed because the cluster was re-created. Run it again.") { Keyspace = _calls.Name };
+
+        ValueTask<QuerySlice[]> Send()
+        {
+            using CommandBuilder command = Command(after, [], [], rows, FirstSliceVisits);
+            return _calls.ReadAllShards(command.Written, ReadSlice, _settings, _token);
+        }
+    }
 
     private void Merge(SortedDictionary<byte[], QueryGroup> groups, byte[] key, QueryGroup group)
     {
@@ -152,19 +204,18 @@ internal sealed class QueryRun : IDisposable
         return _calls.Dispatcher.Shards;
     }
 
-    private async Task<SortedDictionary<byte[], QueryGroup>> ReadGroupsAsync(ShardPipeline shard)
+    private async Task<SortedDictionary<byte[], QueryGroup>> ReadGroupsAsync(ShardPipeline shard, QuerySlice slice)
     {
         SortedDictionary<byte[], QueryGroup> groups = new(ByteOrder.Instance);
-        QuerySlice? slice = null;
-        do
+        while (true)
         {
-            slice = await SliceAsync(shard, [], [], slice?.Next ?? [], rows: 1, isFirst: slice is null).ConfigureAwait(false);
             if (slice.End == SliceEnd.Restart)
                 groups.Clear();
             foreach (QueryRow row in slice.Rows)
                 Merge(groups, row.Position, QueryGroup.Read(row.Body, _query));
+            if (slice.End is SliceEnd.Done or SliceEnd.Empty)
+                return groups;
+            slice = await SliceAsync(shard, [], [], slice.Next, rows: 1, isFirst: false).ConfigureAwait(false);
         }
-        while (slice.End is not (SliceEnd.Done or SliceEnd.Empty));
-        return groups;
     }
 }

@@ -5,7 +5,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Queries;
 
-/// <summary>Sends commands that have no key to a chosen shard.</summary>
+/// <summary>Sends commands that have no key to a chosen shard, or to all.</summary>
 internal static class ShardCommands
 {
     public static ValueTask<T> ReadShard<T>(
@@ -17,5 +17,29 @@ internal static class ShardCommands
         ValueTask<T> task = call.Task;
         calls.Dispatcher.StartOn(shard, call, new Operation { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace });
         return task;
+    }
+
+    /// <summary>Sends one command to every shard, as a single call. It fails with the error of the first shard that has one.</summary>
+    public static ValueTask<T[]> ReadAllShards<T>(
+        this KeyspaceCalls calls, ReadOnlySpan<byte> command, ResultReader<T> reader, in CallSettings settings, CancellationToken token)
+    {
+        if (token.IsCancellationRequested)
+            return ValueTask.FromCanceled<T[]>(token);
+        ManyOperation<T> call = new(Math.Max(1, calls.Dispatcher.ShardCount), reader);
+        call.Begin(calls.Dispatcher.Calls, calls.Name, OperationKind.ReadCommand, settings.ForPrimary, null, token);
+        calls.Dispatcher.StartOnAll(call, new Operation { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace });
+        return UnwrapAsync(call);
+    }
+
+    private static async ValueTask<T[]> UnwrapAsync<T>(ManyOperation<T> call)
+    {
+        try
+        {
+            return await call.Task.ConfigureAwait(false);
+        }
+        catch (GridManyException some)
+        {
+            throw some.Failures[0].Error;
+        }
     }
 }

@@ -8,53 +8,91 @@ namespace Grid.Client.Queries;
 /// A page starts after a position, which does not depend on the copy or the index that produced it. A query therefore continues through a
 /// failover without repeating or missing an unchanged entry.
 /// </remarks>
-internal sealed class ShardRows
+/// <param name="run">The query.</param>
+/// <param name="shard">The shard.</param>
+/// <param name="maxPageRows">The size of a full page. Pages from a source that is in the query's order start smaller, and grow.</param>
+/// <param name="prefetches">Whether to request each page before it is needed.</param>
+internal sealed class ShardRows(QueryRun run, ShardPipeline shard, int maxPageRows, bool prefetches)
 {
-    private readonly QueryRun _run;
-    private readonly ShardPipeline _shard;
-    private readonly int _pageRows;
-    private readonly bool _prefetches;
+    private const int PageGrowth = 4;
+
     private Task<Page>? _next;
     private Page _page;
     private int _index;
+    private int _pageRows;
 
-    /// <summary>Starts reading the first page.</summary>
-    public ShardRows(QueryRun run, ShardPipeline shard, byte[] after, int pageRows, bool prefetches)
+    /// <summary>The position of the next row if that has arrived, or else a position before it. Null after the last row.</summary>
+    public byte[]? Head => _index < _page.Rows.Count ? _page.Rows[_index].Position : _page.Next;
+
+    /// <summary>Starts with the shard's first slice, which was asked for a number of rows after a position.</summary>
+    public void Begin(byte[] after, QuerySlice first, int rows)
     {
-        (_run, _shard, _pageRows, _prefetches) = (run, shard, pageRows, prefetches);
-        _page = new Page([], after);
-        _next = Start(after, isFirst: true);
+        _pageRows = rows;
+        if (first.End == SliceEnd.Position && first.Rows.Count > 0)
+        {
+            _page = new Page(first.Rows, first.Next);
+        }
+        else if (first.End == SliceEnd.Done && first.Rows.Count < rows)
+        {
+            _page = new Page(first.Rows, KeepFirst(first.Rows));
+        }
+        else
+        {
+            _page = new Page([], after);
+            _next = Start(after, first);
+        }
+
+        if (prefetches)
+            PrefetchBefore(null);
     }
 
-    public QueryRow Current => _page.Rows[_index];
-
-    public async ValueTask<bool> MoveNextAsync()
+    /// <summary>Requests the next page if it can have rows before a position, or before the end if that is null.</summary>
+    public void PrefetchBefore(byte[]? position)
     {
-        if (++_index < _page.Rows.Count)
-            return true;
-        if (_page.Next is null)
-            return false;
-        _page = await (_next ?? Start(_page.Next, isFirst: false)).ConfigureAwait(false);
-        _next = _prefetches && _page.Next is not null ? Start(_page.Next, isFirst: false) : null;
-        _index = 0;
-        return _page.Rows.Count > 0;
+        if (_page.Next is not null && (position is null || ByteOrder.Instance.Compare(_page.Next, position) < 0))
+            _next ??= Start(_page.Next, first: null);
     }
 
-    private Task<Page> Start(byte[] after, bool isFirst)
+    /// <summary>Returns the row at <see cref="Head"/>, or null if <see cref="ReadAsync"/> must be called first.</summary>
+    public QueryRow? TryTake() => _index < _page.Rows.Count ? _page.Rows[_index++] : null;
+
+    /// <summary>Moves to the next page.</summary>
+    public async ValueTask ReadAsync()
+    {
+        _page = await (_next ?? Start(_page.Next!, first: null)).ConfigureAwait(false);
+        (_index, _next) = (0, null);
+        if (prefetches)
+            PrefetchBefore(null);
+    }
+
+    private Task<Page> Start(byte[] after, QuerySlice? first)
     {
         // The enumeration may end before it needs this page, and then nothing else observes a failure.
-        Task<Page> page = ReadPageAsync(after, isFirst);
-        _ = page.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        Task<Page> page = ReadPageAsync(after, first);
+        if (!page.IsCompletedSuccessfully)
+            _ = page.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         return page;
     }
 
     /// <summary>Returns the next rows. The page is empty only if it is the last.</summary>
-    private async Task<Page> ReadPageAsync(byte[] after, bool isFirst)
+    private async Task<Page> ReadPageAsync(byte[] after, QuerySlice? first)
     {
         List<QueryRow> rows = [];
-        for (byte[] cursor = [], bound = []; ; isFirst = false)
+        (byte[] cursor, byte[] bound) = ([], []);
+        if (first is null)
+            _pageRows = (int)Math.Min((long)_pageRows * PageGrowth, maxPageRows);
+        for (; ; first = null)
         {
-            QuerySlice slice = await _run.SliceAsync(_shard, after, bound, cursor, _pageRows, isFirst).ConfigureAwait(false);
+            QuerySlice slice = first ?? await run.SliceAsync(shard, after, bound, cursor, _pageRows, isFirst: false).ConfigureAwait(false);
+            if (slice.End != SliceEnd.Position && _pageRows < maxPageRows)
+            {
+                // An unsorted source is read once for each page, so it needs full pages. This slice may have dropped some of their rows.
+                bool mayLackRows = slice.Rows.Count >= _pageRows;
+                _pageRows = maxPageRows;
+                if (mayLackRows)
+                    slice = await run.SliceAsync(shard, after, [], [], _pageRows, isFirst: first is not null).ConfigureAwait(false);
+            }
+
             rows.AddRange(slice.Rows);
             switch (slice.End)
             {

@@ -11,11 +11,8 @@ namespace Grid.Commands.Queries;
 internal static class QueryCommands
 {
     private const int MaxVisits = 4096;
-    private const int MaxCachedQueryBytes = 16 << 10;
 
-    /// <summary>The last query, because one thread usually runs it on many shards in a row.</summary>
-    [ThreadStatic]
-    private static RowCollector? _last;
+    private static readonly RecentQueries Recent = new();
 
     public static CommandSpec[] All =>
     [
@@ -29,7 +26,7 @@ internal static class QueryCommands
     {
         int maxRows = (int)Math.Clamp(arguments.Integer(5), 1, int.MaxValue), maxVisits = (int)Math.Clamp(arguments.Integer(6), 1, MaxVisits);
         RowCollector rows = Begin(arguments[1], arguments[2], arguments[3]);
-        Reply(context, context.Transaction.Scan(context.Keyspace, out long clockMs) is { Entries: > 0 } keyspace
+        Reply(context, rows, context.Transaction.Scan(context.Keyspace, out long clockMs) is { Entries: > 0 } keyspace
             ? new SliceRun(keyspace, context.Transaction.ScannedCollection, rows, clockMs, maxRows, maxVisits).Run(arguments[4])
             : new QuerySlice(SliceEnd.Empty, [], "", []));
     }
@@ -41,19 +38,19 @@ internal static class QueryCommands
         Entry entry = context.Open(arguments[1]);
         if (entry.StoredState == EntryState.Live)
             rows.Visit(entry.Key, entry.LookUp(), context.Transaction.ScannedCollection);
-        Reply(context, new QuerySlice(SliceEnd.Done, [], "", rows.TakeRows(1)));
+        Reply(context, rows, new QuerySlice(SliceEnd.Done, [], "", rows.TakeRows(1)));
     }
 
     private static RowCollector Begin(ReadOnlySpan<byte> query, ReadOnlySpan<byte> after, ReadOnlySpan<byte> bound)
     {
-        RowCollector rows = _last is { } last && query.SequenceEqual(last.EncodedQuery) ? last : new RowCollector(query.ToArray());
-        _last = query.Length <= MaxCachedQueryBytes ? rows : null;
+        RowCollector rows = Recent.Take(query);
         rows.Begin(after, bound);
         return rows;
     }
 
-    private static void Reply(CommandContext context, QuerySlice slice)
+    private static void Reply(CommandContext context, RowCollector rows, QuerySlice slice)
     {
+        Recent.Return(rows);
         PooledBuffer encoded = PooledBuffer.Rent(256);
         slice.Write(encoded);
         context.Reply.Bulk(encoded.Span);

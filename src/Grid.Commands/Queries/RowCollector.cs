@@ -34,6 +34,7 @@ internal sealed class RowCollector
     public RowCollector(byte[] encodedQuery)
     {
         (EncodedQuery, Query) = (encodedQuery, Query.Decode(encodedQuery));
+        Plans = new QueryPlans(Query);
         _filter = _evaluator.Bind(Query.Filter);
         _order = [.. Query.Order.Select(level => _evaluator.Bind(level.Term))];
         _selected = [.. Query.Selected.Select(_evaluator.Bind)];
@@ -43,6 +44,8 @@ internal sealed class RowCollector
     public byte[] EncodedQuery { get; }
 
     public Query Query { get; }
+
+    public QueryPlans Plans { get; }
 
     /// <summary>Rows up to and including this position are skipped.</summary>
     public byte[] After { get; private set; } = [];
@@ -59,7 +62,8 @@ internal sealed class RowCollector
 
     public void Begin(ReadOnlySpan<byte> after, ReadOnlySpan<byte> bound)
     {
-        (After, Bound, _rows, _bytes, _steps) = (after.ToArray(), bound.ToArray(), [], 0, 0);
+        (After, Bound, _bytes, _steps) = (after.ToArray(), bound.ToArray(), 0, 0);
+        _rows.Clear();
         _groups.Clear();
     }
 

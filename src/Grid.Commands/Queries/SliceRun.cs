@@ -24,13 +24,11 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
 {
     /// <summary>A scan visits this many entries between checks of the slice's limits.</summary>
     private const int ScanStepEntries = 32;
+    private const int GroupedScanStepEntries = 128;
     private const int ScanStepBytes = 64 << 10;
 
     /// <summary>A range of this size is read in one slice, so its order does not matter.</summary>
     private const int SmallRangeItems = 32;
-
-    /// <summary>An index is not used if more of its unreadable entries than this would have to be checked.</summary>
-    private const int MaxUnreadableChecks = 256;
 
     private readonly ReusableBuffer _items = new();
 
@@ -42,32 +40,21 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
     public QuerySlice Run(ReadOnlySpan<byte> cursor)
     {
         if (cursor.IsEmpty)
-            return Choose() is { } chosen ? ReadIndex(chosen, from: []) : Scan(from: null);
+        {
+            return Choose() is not { } chosen ? Scan(from: null)
+                : chosen.Plan.IsSorted && !IsGrouped ? ReadSorted(chosen) : ReadUnsorted(chosen, from: []);
+        }
+
         SpanReader reader = new(cursor);
         string name = Encoding.UTF8.GetString(reader.ReadBytes());
         if (name.Length == 0)
             return Scan(BinaryPrimitives.ReverseEndianness(reader.ReadUInt64()));
-        return Array.Find(keyspace.Indexes, index => index.Definition.Identity == name) is { } same && RangeOf(same) is { } range
-            ? ReadIndex(range with { IsSorted = false }, reader.Read(reader.Remaining))
+        return Array.Find(keyspace.Indexes, index => index.Definition.Identity == name) is { } same && rows.Plans.RangeOf(same) is { } range
+            ? ReadUnsorted(range, reader.Read(reader.Remaining))
             : new QuerySlice(SliceEnd.Restart, [], "", []);
     }
 
     void IEntrySink.OnEntry(ReadOnlySpan<byte> key, in EntryView entry) => rows.Visit(key, entry, hash);
-
-    /// <summary>Returns the range of an index that has every entry that the query would return or fail on, or null.</summary>
-    private IndexRange? RangeOf(SecondaryIndex index)
-    {
-        if (!index.IsReady || IndexRange.For(Query, index) is not { } range)
-            return null;
-        (long start, long end) = Ranks.StartingWith(index, IndexItems.UnreadablePrefix(Query.KeySuffix));
-        for (long rank = start; rank < end; rank++)
-        {
-            if (end - start > MaxUnreadableChecks || Query.Considers(index.Read().At(rank).Value))
-                return null;
-        }
-
-        return range;
-    }
 
     /// <summary>Returns the index range that is cheapest to read, or null if a scan is cheaper.</summary>
     private IndexRange? Choose()
@@ -76,12 +63,13 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
         double lowest = CostOf(keyspace.Entries, isSorted: Query.Order.Count == 0);
         foreach (SecondaryIndex index in keyspace.Indexes)
         {
-            if (RangeOf(index) is not { } range)
+            if (rows.Plans.RangeOf(index) is not { Plan: var plan, Items.Count: var count } range)
                 continue;
 
             // An index that neither narrows nor sorts is useless. One that narrows wins a tie, so that small shards agree with large ones.
-            double cost = range.IsNarrowed && range.Count <= SmallRangeItems ? range.Count : CostOf(range.Count, range.IsSorted);
-            if (cost < lowest || (cost == lowest && (best is null ? range.IsSorted || range.IsNarrowed : range.IsSorted && !best.IsSorted)))
+            double cost = plan.IsNarrowed && count <= SmallRangeItems ? count : CostOf(count, plan.IsSorted);
+            bool winsTie = best is { } other ? plan.IsSorted && !other.Plan.IsSorted : plan.IsSorted || plan.IsNarrowed;
+            if (cost < lowest || (cost == lowest && winsTie))
                 (best, lowest) = (range, cost);
         }
 
@@ -95,11 +83,11 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
     {
         bool isSorted = from is null && Query.Order.Count == 0 && !IsGrouped;
         ulong next = from ?? (isSorted && rows.After.Length >= sizeof(ulong) ? BinaryPrimitives.ReadUInt64BigEndian(rows.After) : 0);
-        int visits = 0;
+        int visits = 0, step = IsGrouped && maxVisits >= GroupedScanStepEntries ? GroupedScanStepEntries : ScanStepEntries;
         do
         {
-            next = keyspace.Scan(next, ScanStepEntries, ScanStepBytes, clockMs, this);
-            visits += ScanStepEntries;
+            next = keyspace.Scan(next, step, ScanStepBytes, clockMs, this);
+            visits += step;
         }
         while (next != 0 && visits < maxVisits && !rows.IsFull && !(isSorted && rows.RowCount >= maxRows));
 
@@ -108,56 +96,70 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
         return isSorted ? EndSorted("", next == 0 ? null : position) : EndUnsorted(index: null, next == 0 ? null : position);
     }
 
-    private QuerySlice ReadIndex(IndexRange range, ReadOnlySpan<byte> from)
+    private QuerySlice ReadUnsorted(in IndexRange range, ReadOnlySpan<byte> from)
     {
         TreeReader items = range.Index.Read();
-        if (range.IsSorted && !IsGrouped)
-            return ReadSorted(range, ref items);
-        Ranks rest = range.Items.Within(range.Index.RankOf(from), long.MaxValue);
-        long rank = rest.Next(-1);
-        for (int visits = 0; rank >= 0 && visits < maxVisits && !rows.IsFull; visits++, rank = rest.Next(rank))
+        long rank = range.Items.Next(from.IsEmpty ? -1 : range.Index.RankOf(from) - 1);
+        for (int visits = 0; rank >= 0 && visits < maxVisits && !rows.IsFull; visits++, rank = range.Items.Next(rank))
             Visit(range, items.At(rank));
         _items.Clear(isReused: false);
         return EndUnsorted(range.Index, rank >= 0 ? items.At(rank).Key.ToArray() : null);
     }
 
-    private QuerySlice ReadSorted(IndexRange range, ref TreeReader items)
+    private QuerySlice ReadSorted(in IndexRange range)
     {
-        Ranks rest = range.Items;
+        (TreeReader items, byte[] prefix, bool isDescending) = (range.Index.Read(), range.Plan.Prefix, rows.IsDescending);
+        long rank = isDescending ? long.MaxValue : -1;
         if (rows.After.Length > 0)
         {
-            // Continue after the item at that position, whether or not it still exists.
-            byte[] last = [.. range.Prefix, .. rows.After];
-            if (rows.IsDescending)
-                OrderedKey.Invert(last.AsSpan(range.Prefix.Length));
-            rest = rows.IsDescending ? rest.Within(0, range.Index.RankOf(last)) : rest.Within(range.Index.RankOf([.. last, 0]), long.MaxValue);
+            // Continue after the item at that position, whether or not it exists.
+            byte[] last = [.. prefix, .. rows.After];
+            if (isDescending)
+                OrderedKey.Invert(last.AsSpan(prefix.Length));
+            rank = isDescending ? range.Index.RankOf(last) : range.Index.RankOf([.. last, 0]) - 1;
         }
 
         Item item = default;
-        long rank = rows.IsDescending ? rest.Previous(long.MaxValue) : rest.Next(-1);
-        for (int visits = 0; rank >= 0 && visits < maxVisits && !rows.IsFull && rows.RowCount < maxRows; visits++)
+        for (int visits = 0; (rank = isDescending ? range.Items.Previous(rank) : range.Items.Next(rank)) >= 0; visits++)
         {
+            if (visits == maxVisits || rows.IsFull || rows.RowCount >= maxRows)
+                return EndSorted(range.Index.Definition.Name, PositionBetween(item.Key[prefix.Length..], items.At(rank).Key[prefix.Length..]));
             Visit(range, item = items.At(rank));
-            rank = rows.IsDescending ? rest.Previous(rank) : rest.Next(rank);
         }
 
-        byte[]? position = rank >= 0 ? item.Key[range.Prefix.Length..].ToArray() : null;
-        if (rows.IsDescending)
-            OrderedKey.Invert(position);
-        return EndSorted(range.Index.Definition.Name, position);
+        return EndSorted(range.Index.Definition.Name, position: null);
     }
 
-    private void Visit(IndexRange range, Item item)
+    /// <summary>
+    /// Returns a position from that of a visited item to just before the next item. The later it is, the longer the client can merge the
+    /// rows of other shards without asking this one again.
+    /// </summary>
+    private byte[] PositionBetween(ReadOnlySpan<byte> visited, ReadOnlySpan<byte> next)
+    {
+        // An item's key ends with the zero that terminates the entry's key.
+        if (!rows.IsDescending)
+            return next[..^1].ToArray();
+        byte[] position = next.ToArray();
+        position[^1] = 1;
+
+        // The keys of two entries with the same hash can leave no room in between.
+        if (visited.StartsWith(position))
+            position = visited.ToArray();
+        OrderedKey.Invert(position);
+        return position;
+    }
+
+    private void Visit(in IndexRange range, Item item)
     {
         ulong keyHash = KeyHash.Compute(item.Value);
         if (keyspace.Lookup(item.Value, keyHash, clockMs, out EntryView entry) != EntryState.Live)
             return;
-        if (!range.RepeatsEntries || IsFirstItem(range, item, keyHash, entry))
+        if (!range.Plan.RepeatsEntries || IsFirstItem(range, item, keyHash, entry))
             rows.Visit(item.Value, entry, hash);
     }
 
     /// <summary>Returns whether an item is its entry's first in a range, so that an entry with several matching elements counts once.</summary>
-    private bool IsFirstItem(IndexRange range, Item item, ulong keyHash, in EntryView entry)
+    private bool IsFirstItem(in IndexRange range, Item item, ulong keyHash, in EntryView entry)
     {
         _items.Clear();
         range.Index.Items.Write(_items.Buffer, item.Value, keyHash, entry, hash);
@@ -177,9 +179,11 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
 
     private QuerySlice EndUnsorted(SecondaryIndex? index, byte[]? next)
     {
-        byte[] name = Encoding.UTF8.GetBytes(index is null || next is null ? "" : index.Definition.Identity);
-        byte[] length = new byte[BufferFields.VarIntBytesMax];
-        byte[] cursor = next is null ? [] : [.. length.AsSpan(0, BufferFields.WriteVarInt(length, name.Length)), .. name, .. next];
-        return new QuerySlice(next is null ? SliceEnd.Done : SliceEnd.Cursor, cursor, index?.Definition.Name ?? "", rows.TakeRows(maxRows));
+        if (next is null)
+            return new QuerySlice(SliceEnd.Done, [], index?.Definition.Name ?? "", rows.TakeRows(maxRows));
+        byte[] name = Encoding.UTF8.GetBytes(index?.Definition.Identity ?? "");
+        Span<byte> length = stackalloc byte[BufferFields.VarIntBytesMax];
+        byte[] cursor = [.. length[..BufferFields.WriteVarInt(length, name.Length)], .. name, .. next];
+        return new QuerySlice(SliceEnd.Cursor, cursor, index?.Definition.Name ?? "", rows.TakeRows(maxRows));
     }
 }

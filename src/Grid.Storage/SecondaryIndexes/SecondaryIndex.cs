@@ -16,6 +16,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     private readonly long[] _ruleCounts = new long[8 * definition.Columns.Count];
     private Tree _tree;
     private bool _hasTree;
+    private long _unreadable;
 
     public IndexDefinition Definition => definition;
 
@@ -30,6 +31,12 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     public long Count => _tree.Count;
 
     public long Bytes => _tree.Bytes;
+
+    /// <summary>The <see cref="RulesOf"/> all columns, as one byte for each.</summary>
+    public ulong Rules { get; private set; }
+
+    /// <summary>Whether a column has no value for some entry. The items of such entries sort before null.</summary>
+    public bool HasUnreadableEntries => _unreadable > 0;
 
     /// <summary>Returns a reader that is valid until the next mutation. It must not be used while the index is empty.</summary>
     public TreeReader Read() => new(_tree, heap.Blobs);
@@ -46,19 +53,16 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     public bool Covers(ulong hash) => IsReady || hash < BuiltTo;
 
     /// <summary>Returns the rules on which a column's value depends for at least one entry.</summary>
-    public ReadingRules RulesOf(int column)
-    {
-        int rules = 0;
-        for (int bit = 0; bit < 8; bit++)
-            rules |= _ruleCounts[(8 * column) + bit] > 0 ? 1 << bit : 0;
-        return (ReadingRules)rules;
-    }
+    public ReadingRules RulesOf(int column) => (ReadingRules)(byte)(Rules >> (8 * column));
 
     /// <summary>Adds or subtracts the rules that <see cref="IndexItems"/> returned for an entry.</summary>
     public void CountRules(ulong rules, int change)
     {
         for (; rules != 0; rules &= rules - 1)
-            _ruleCounts[BitOperations.TrailingZeroCount(rules)] += change;
+        {
+            int bit = BitOperations.TrailingZeroCount(rules);
+            Rules = (_ruleCounts[bit] += change) > 0 ? Rules | (1UL << bit) : Rules & ~(1UL << bit);
+        }
     }
 
     /// <summary>Adds an item, unless another element of the same array has already added it.</summary>
@@ -71,13 +75,16 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
             return;
         heap.Reserve(_tree.Root);
         editor.Apply(ref _tree, ItemEdit.Insert(rank, item));
+        _unreadable += IsUnreadable(item.Key) ? 1 : 0;
     }
 
     public void Remove(ReadOnlySpan<byte> itemKey)
     {
         heap.BeginMutation(version: 0, firstPrivateVersion: 0);
-        if (_hasTree && Read().Find(itemKey, out long rank))
-            editor.Apply(ref _tree, ItemEdit.Remove(rank, 1));
+        if (!_hasTree || !Read().Find(itemKey, out long rank))
+            return;
+        _unreadable -= IsUnreadable(itemKey) ? 1 : 0;
+        editor.Apply(ref _tree, ItemEdit.Remove(rank, 1));
     }
 
     /// <summary>Drops all items. The heap frees them gradually.</summary>
@@ -85,7 +92,9 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     {
         if (_hasTree)
             heap.Abandon(_tree);
-        (_tree, _hasTree, IsReady, BuiltTo) = (default, false, isReady, 0);
+        (_tree, _hasTree, IsReady, BuiltTo, Rules, _unreadable) = (default, false, isReady, 0, 0, 0);
         Array.Clear(_ruleCounts);
     }
+
+    private static bool IsUnreadable(ReadOnlySpan<byte> itemKey) => itemKey[0] < OrderedKey.Null[0];
 }
