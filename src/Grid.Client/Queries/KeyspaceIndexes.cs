@@ -92,12 +92,14 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     {
         CallSettings settings = _calls.Settings(default) with { FormatLevel = awaited is null ? 0 : FormatLevels.Extended };
         await _calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
-        return await Task.WhenAll(_calls.Dispatcher.Shards.Select(shard =>
+        return await Send().ConfigureAwait(false);
+
+        ValueTask<List<KeyspaceIndex>?[]> Send()
         {
             using CommandBuilder command = awaited is null
                 ? CommandBuilder.Start("GRID.INDEXES"u8)
                 : CommandBuilder.Start("GRID.INDEXES"u8).Add(awaited);
-            return _calls.ReadShard(shard, command.Written, ReadStatus, settings, token).AsTask();
-        })).ConfigureAwait(false);
+            return _calls.ReadAllShards(command.Written, ReadStatus, settings, token);
+        }
     }
 }

@@ -1,3 +1,6 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 using System.Text.Json;
 
 namespace Grid.Formats.Queries;
@@ -67,16 +70,21 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
             at = SkipSpace(json, Expect(json, SkipSpace(json, at), ':'));
         }
 
-        (ValueStart, _position) = (at, SkipValue(json, at));
+        (ValueStart, _position) = (at, json[at] == '"' ? SkipString(json, at + 1, out _) : SkipOtherValue(json, at));
         return true;
     }
 
     private static JsonException Malformed() => new("The JSON is malformed.");
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int Expect(ReadOnlySpan<byte> json, int at, char expected) => json[at] == expected ? at + 1 : throw Malformed();
 
     /// <summary>Returns the position of the next token.</summary>
-    private static int SkipSpace(ReadOnlySpan<byte> json, int at)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int SkipSpace(ReadOnlySpan<byte> json, int at) =>
+        (uint)at < (uint)json.Length && json[at] > ' ' ? at : SkipAnySpace(json, at);
+
+    private static int SkipAnySpace(ReadOnlySpan<byte> json, int at)
     {
         for (; (uint)at < (uint)json.Length; at++)
         {
@@ -87,7 +95,24 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
         throw Malformed();
     }
 
+    /// <summary>Returns the position after a string's closing quote. Most names and values end within one vector, which spares a call.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int SkipString(ReadOnlySpan<byte> json, int at, out bool isEscaped)
+    {
+        if (json.Length - at >= Vector128<byte>.Count)
+        {
+            var bytes = Vector128.Create(json.Slice(at, Vector128<byte>.Count));
+            int quote = BitOperations.TrailingZeroCount(Vector128.Equals(bytes, Vector128.Create((byte)'"')).ExtractMostSignificantBits());
+            int escape = BitOperations.TrailingZeroCount(Vector128.Equals(bytes, Vector128.Create((byte)'\\')).ExtractMostSignificantBits());
+            isEscaped = false;
+            if (quote < escape)
+                return at + quote + 1;
+        }
+
+        return SkipAnyString(json, at, out isEscaped);
+    }
+
+    private static int SkipAnyString(ReadOnlySpan<byte> json, int at, out bool isEscaped)
     {
         isEscaped = false;
         while (at < json.Length && json[at..].IndexOfAny((byte)'"', (byte)'\\') is >= 0 and var found)
@@ -101,10 +126,8 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
         throw Malformed();
     }
 
-    private static int SkipValue(ReadOnlySpan<byte> json, int start)
+    private static int SkipOtherValue(ReadOnlySpan<byte> json, int start)
     {
-        if (json[start] == '"')
-            return SkipString(json, start + 1, out _);
         int at = start;
         if (json[start] is not ((byte)'{' or (byte)'['))
         {

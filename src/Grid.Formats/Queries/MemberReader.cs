@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Grid.Formats.Queries;
@@ -189,13 +190,8 @@ internal sealed class MemberReader(Scratch scratch, MemberReader? entry = null)
 
         public QueryValue Stored { get; set; }
 
-        public bool Matches(ReadOnlySpan<byte> name)
-        {
-            if (name.Length != Name.Length || _kind == StepKind.Element)
-                return false;
-            HasOtherCase = !name.SequenceEqual(Name);
-            return !HasOtherCase || (_kind == StepKind.Member && EqualsIgnoringCase(name));
-        }
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public bool Matches(ReadOnlySpan<byte> name) => name.Length == Name.Length && _kind != StepKind.Element && MatchesText(name);
 
         public Node ChildFor(PathStep next)
         {
@@ -204,6 +200,16 @@ internal sealed class MemberReader(Scratch scratch, MemberReader? entry = null)
                 return existing;
             (Children, HasElements) = ([.. Children, child], HasElements || next.Kind == StepKind.Element);
             return child;
+        }
+
+        private bool MatchesText(ReadOnlySpan<byte> name)
+        {
+            // Most other names start with another ASCII letter, which differs in more than the bit of its case.
+            const int CaseBit = 0x20;
+            if (!name.IsEmpty && Ascii.IsValid((byte)(name[0] | Name[0])) && ((name[0] ^ Name[0]) & ~CaseBit) != 0)
+                return false;
+            HasOtherCase = !name.SequenceEqual(Name);
+            return !HasOtherCase || (_kind == StepKind.Member && EqualsIgnoringCase(name));
         }
 
         private bool EqualsIgnoringCase(ReadOnlySpan<byte> name)
