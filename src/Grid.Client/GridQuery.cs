@@ -60,7 +60,7 @@ public sealed class GridQuery<TKey, TValue> : QueryResults<TValue>
     /// <summary>Projects each entry. The shards send only the members that the selector reads, and the client builds the result from them.</summary>
     /// <typeparam name="TResult">The type of a result.</typeparam>
     /// <param name="selector">Builds a result.</param>
-    public QueryResults<TResult> Select<TResult>(Expression<Func<TValue, TResult>> selector)
+    public new QueryResults<TResult> Select<TResult>(Expression<Func<TValue, TResult>> selector)
     {
         Expression selected = Apply(selector);
         if (_source.ReadsMembers && Projection.Translate<TResult>(_source.Translator, selected) is (Term[] members, var read))
@@ -76,7 +76,7 @@ public sealed class GridQuery<TKey, TValue> : QueryResults<TValue>
     /// <summary>Groups the entries for aggregation.</summary>
     /// <typeparam name="TGroupKey">The type of a group's key.</typeparam>
     /// <param name="key">Selects or computes a value, or creates an anonymous object from several.</param>
-    public GroupedQuery<TGroupKey, TValue> GroupBy<TGroupKey>(Expression<Func<TValue, TGroupKey>> key) =>
+    public new GroupedQuery<TGroupKey, TValue> GroupBy<TGroupKey>(Expression<Func<TValue, TGroupKey>> key) =>
         new(_source, Builder, Element, Apply(key));
 
     /// <summary>Counts the entries at the shards.</summary>

@@ -26,6 +26,7 @@ internal sealed class Level2Format
     private bool _isPossible = true;
     private bool _isExact = true;
     private int _nodes;
+    private long _characters;
 
     /// <exception cref="MalformedException">The query is invalid or exceeds a limit.</exception>
     public static Query ReadQuery(ref SpanReader reader)
@@ -140,6 +141,7 @@ internal sealed class Level2Format
 
         if (kind is 0 or > TermKind.KeyStartsWith || _fields.ElementAtOrDefault(reader.ReadVarInt()) is not { } field)
             throw TermCodec.Invalid(kind);
+        (field.Field ?? field.Operands[0].Field!).CountUse(ref _characters);
         byte[][] keys = TermCodec.ReadKeys(ref reader, kind);
         return field.Kind == TermKind.Member
             ? Term.Test(kind, field, keys)

@@ -89,6 +89,9 @@ internal sealed record QueryField(IReadOnlyList<PathStep> Path, FieldType Type)
     /// </summary>
     public ZoneOffsets? Zone { get; init; }
 
+    /// <summary>The number of characters in the names and defaults of the path.</summary>
+    public long TextLength => Path.Sum(static step => (long)step.Name.Length + step.DefaultJson.Length);
+
     /// <summary>Creates a field whose steps ignore case and are null if they are missing.</summary>
     public static QueryField Of(FieldType type, params IEnumerable<string> names) =>
         new([.. names.Select(static name => new PathStep(name))], type);
@@ -102,7 +105,17 @@ internal sealed record QueryField(IReadOnlyList<PathStep> Path, FieldType Type)
             path[i] = new PathStep(reader.ReadText(), (StepKind)reader.ReadByte(), (MissingValue)reader.ReadByte(), reader.ReadText());
         if (type > FieldType.Single || path.Any(static step => step.Kind > StepKind.Element || step.Missing > MissingValue.Unknown))
             throw new MalformedException("A member of the query is invalid or not known to this version.");
-        return new QueryField(path, type) { EnumNames = ReadEnumNames(ref reader), Zone = ZoneOffsets.Decode(reader.ReadBytes()) };
+        QueryField field = new(path, type) { EnumNames = ReadEnumNames(ref reader), Zone = ZoneOffsets.Decode(reader.ReadBytes()) };
+        try
+        {
+            foreach (PathStep step in path)
+                StoredScalar.DefaultOf(field, step);
+            return field;
+        }
+        catch (EvaluationException)
+        {
+            throw new MalformedException($"The default value of '{field}' is not valid JSON.");
+        }
     }
 
     public static KeyValuePair<string, long>[] ReadEnumNames(ref SpanReader reader)
@@ -153,6 +166,15 @@ internal static class QueryParts
     public static int ReadCount(this ref SpanReader reader, int max, string description) => reader.ReadVarInt() is var count && count <= max
         ? count
         : throw new MalformedException($"A query can have at most {max} {description}.");
+
+    /// <summary>Adds one use of a field to a query's total. A field is sent once, but each use takes memory for its text.</summary>
+    /// <exception cref="MalformedException">The total is too large.</exception>
+    public static void CountUse(this QueryField field, ref long characters)
+    {
+        const int MaxCharacters = 4 << 20;
+        if ((characters += field.TextLength) > MaxCharacters)
+            throw new MalformedException($"The names and defaults of the members in a query can have at most {MaxCharacters} characters.");
+    }
 
     public static string ReadText(this ref SpanReader reader) => Encoding.UTF8.GetString(reader.ReadBytes());
 

@@ -11,6 +11,7 @@ internal sealed class TermCodec
 
     private readonly List<QueryField> _fields = [];
     private int _nodes;
+    private long _characters;
 
     public void Write(PooledBuffer buffer, IReadOnlyList<Term> terms)
     {
@@ -95,8 +96,10 @@ internal sealed class TermCodec
             Operands = new Term[reader.ReadCount(Term.MaxNodes, "parts")],
         };
         int maxArgument = kind is TermKind.Member or TermKind.Key ? scope : (int)NumberType.Decimal | (argument & (int)NumberType.Checked);
-        if (!Accepts(kind, term.Operands.Length) || term.Argument > maxArgument || (kind == TermKind.Each && !isColumn))
+        if (!Accepts(kind, term.Operands.Length) || term.Argument > maxArgument || (kind == TermKind.Each && !isColumn)
+            || term.Value.Kind > ValueKind.Text)
             throw Invalid(kind);
+        term.Field?.CountUse(ref _characters);
         for (int i = 0; i < term.Operands.Length; i++)
             term.Operands[i] = Read(ref reader, depth + 1, term.IsLoop && i > 0 ? scope + 1 : scope, kind == TermKind.Each && i == 2);
         return term;

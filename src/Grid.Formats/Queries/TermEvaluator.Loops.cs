@@ -10,8 +10,18 @@ internal sealed partial class TermEvaluator
     /// <summary>Nested loops multiply, and an entry is evaluated under its shard's lock.</summary>
     private const int MaxSteps = 1 << 20;
 
-    /// <summary>The number of elements that loops have visited in the current entry.</summary>
-    public int Steps { get; private set; }
+    /// <summary>One step can evaluate many terms on long values, so the bytes that terms read in one entry have a limit too.</summary>
+    private const int MaxWorkBytes = 512 << 20;
+
+    /// <summary>The number of bytes that a term counts as, apart from its values.</summary>
+    private const int TermBytes = 16;
+    private const int BytesPerStep = 4096;
+
+    private int _steps;
+    private long _workBytes;
+
+    /// <summary>The work for the current entry: the elements that loops have visited, and a step for each 4 KiB that terms have read.</summary>
+    public int Steps => _steps + (int)(_workBytes / BytesPerStep);
 
     /// <summary>Appends the ordered keys of an index's column, each with a varint length.</summary>
     public void WriteKeys(BoundTerm column, PooledBuffer items)
@@ -20,6 +30,14 @@ internal sealed partial class TermEvaluator
             Loop(column, items);
         else
             items.WriteBytes(KeyOf(column));
+    }
+
+    private void CountWork(int bytes)
+    {
+        if ((_workBytes += bytes) > MaxWorkBytes)
+            ThrowTooMuchWork();
+
+        static void ThrowTooMuchWork() => throw new EvaluationException($"it needs to read more than {MaxWorkBytes >> 20} MiB of values");
     }
 
     private QueryValue Loop(BoundTerm loop, PooledBuffer? items)
@@ -62,7 +80,7 @@ internal sealed partial class TermEvaluator
         int kept = _scratch.Length;
         for (JsonScanner elements = new(source.Bytes); !source.IsNull && elements.MoveNext(); _scratch.Length = kept)
         {
-            if (++Steps > MaxSteps)
+            if (++_steps > MaxSteps)
                 throw new EvaluationException($"it needs more than {MaxSteps} steps through its lists");
             if (element.UsesKey)
                 element.Key = elements.IsNameEscaped ? _scratch.AddUnescaped(elements.Name) : _scratch.Add(ValueKind.Text, elements.Name);

@@ -49,7 +49,7 @@ internal sealed partial class TermEvaluator
     {
         _scratch.Clear();
         _keys.Clear();
-        Steps = 0;
+        (_steps, _workBytes) = (0, 0);
         try
         {
             if (_entry.UsesKey)
@@ -75,6 +75,7 @@ internal sealed partial class TermEvaluator
 
     public bool Holds(BoundTerm condition)
     {
+        CountWork(TermBytes);
         switch (condition.Kind)
         {
             case TermKind.And or TermKind.Or:
@@ -146,16 +147,19 @@ internal sealed partial class TermEvaluator
     public QueryValue Evaluate(BoundTerm term)
     {
         BoundTerm[] operands = term.Operands;
+        CountWork(TermBytes);
         switch (term.Kind)
         {
             case <= TermKind.KeyStartsWith:
                 return QueryValue.Of(Holds(term));
             case TermKind.Constant:
+                CountWork(term.Term.Value.Bytes.Length);
                 return term.Term.Value;
             case TermKind.Member:
                 return Find(term, out QueryValue stored) is >= 0 and var missing ? DefaultOf(term, missing) : Read(term, stored);
             case TermKind.Key:
-                return Read(term, term.Reader!.Key);
+                CountWork(term.Reader!.Key.Bytes.Length);
+                return Read(term, term.Reader.Key);
             case TermKind.If:
                 return Evaluate(operands[Holds(operands[0]) ? 1 : 2]);
             case TermKind.Coalesce:
@@ -170,6 +174,7 @@ internal sealed partial class TermEvaluator
 
         QueryValue first = Evaluate(operands[0]), second = operands.Length > 1 ? Evaluate(operands[1]) : first;
         QueryValue third = operands.Length > 2 ? Evaluate(operands[2]) : first;
+        CountWork(first.Bytes.Length);
         return term.Kind switch
         {
             not TermKind.Concat when first.IsNull || second.IsNull || third.IsNull => default,
@@ -216,6 +221,7 @@ internal sealed partial class TermEvaluator
     private int Find(BoundTerm member, out QueryValue stored)
     {
         int missing = member.Reader!.Find(member.Node!, out stored, ref _rules);
+        CountWork(missing < 0 ? stored.Bytes.Length : member.Term.Field!.Path[missing].DefaultJson.Length);
         if (stored.Kind == ValueKind.Text && StoredScalar.IsJson(stored.Bytes, member.Term.Field!.Type))
         {
             ReadOnlySpan<byte> json = JsonScanner.Trim(stored.Bytes);

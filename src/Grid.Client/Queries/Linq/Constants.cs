@@ -1,5 +1,6 @@
 using System.Linq.Expressions;
 using System.Reflection;
+using System.Security.Cryptography;
 
 namespace Grid.Client.Queries.Linq;
 
@@ -13,6 +14,11 @@ internal static class Constants
         search.Visit(expression);
         return search.IsFound;
     }
+
+    /// <summary>Returns whether a node is a call that gives another value each time.</summary>
+    public static bool IsRandom(Expression node) => node is MethodCallExpression { Method: var method }
+        && (method.DeclaringType == typeof(Random) || method.DeclaringType == typeof(RandomNumberGenerator)
+            || (method.DeclaringType == typeof(Guid) && method.Name is nameof(Guid.NewGuid) or nameof(Guid.CreateVersion7)));
 
     /// <summary>Prefers the interpreter, which starts much faster than compiled code but does not support spans.</summary>
     public static TDelegate ToDelegate<TDelegate>(this Expression<TDelegate> lambda) =>

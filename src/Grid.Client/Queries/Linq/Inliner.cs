@@ -41,7 +41,7 @@ internal sealed class Inliner(ParameterExpression parameter, Expression argument
         Expression? value = owner switch
         {
             NewExpression created => ArgumentFor(created, node.Member),
-            MemberInitExpression initialized when node.Member.IsAutomatic() =>
+            MemberInitExpression initialized when initialized.Bindings.All(static binding => binding.Member.HasNoLogic()) =>
                 initialized.Bindings.OfType<MemberAssignment>().LastOrDefault(binding => binding.Member.Name == node.Member.Name)?.Expression,
             _ => null,
         };
@@ -51,11 +51,20 @@ internal sealed class Inliner(ParameterExpression parameter, Expression argument
     private static bool ReturnsArgument(ConstructorInfo constructor, int at, MemberInfo member)
     {
         ParameterInfo[] parameters = constructor.GetParameters();
-        return Scalars.SamplesOf(parameters[at].ParameterType) is [_, ..] samples && samples.All(sample =>
+        Type type = parameters[at].ParameterType;
+
+        // A constructor is free to reject the extremes, but not to replace them.
+        object?[] extremes = type == typeof(string) ? [null, "", new string('a', 5000)] : [type.Zero(), Limit("MinValue"), Limit("MaxValue")];
+        return Scalars.SamplesOf(type) is [_, ..] samples && samples.All(sample => Returns(sample) == true)
+            && extremes.All(extreme => Returns(extreme) != false);
+
+        object? Limit(string name) => type.NonNullable().GetField(name, BindingFlags.Public | BindingFlags.Static)?.GetValue(null) ?? type.Zero();
+
+        bool? Returns(object? sample)
         {
             object?[] arguments =
                 [.. parameters.Select((other, i) => i == at ? sample : Scalars.SamplesOf(other.ParameterType).ElementAtOrDefault(1))];
-            return StoredType.TryRun(() => member.ValueOf(constructor.Invoke(arguments)), out object? value) && sample.Equals(value);
-        });
+            return StoredType.TryRun(() => member.ValueOf(constructor.Invoke(arguments)), out object? value) ? Equals(sample, value) : null;
+        }
     }
 }

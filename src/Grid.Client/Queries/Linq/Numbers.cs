@@ -64,7 +64,7 @@ internal static class Numbers
         }
 
         if ((call.Method.DeclaringType != typeof(Math) && call.Method.DeclaringType != typeof(decimal))
-            || Scalars.NumberTypeOf(call.Type) is not { } type)
+            || call.Object is not null || Scalars.NumberTypeOf(call.Type) is not { } type)
             return null;
         Term[] operands = [.. call.Arguments.Select(translator.Value)];
         bool hasMode = call.Arguments[^1].Type == typeof(MidpointRounding), isExact = type is not (NumberType.Single or NumberType.Double);

@@ -66,7 +66,12 @@ internal sealed class Translator
     public Term Value(Expression expression)
     {
         if (IsConstant(expression))
-            return Constant(Constants.Evaluate(expression), expression);
+        {
+            return expression.Has(Constants.IsRandom)
+                ? throw Refusal.Of(expression, "the shards would use one random value for all entries. If you mean that, put it in a variable")
+                : Constant(Constants.Evaluate(expression), expression);
+        }
+
         expression = Unconverted(expression);
         if (expression is ParameterExpression parameter && ScopeOf(parameter) is { } scope && parameter == scope._key)
             return scope.KeyTerm();

@@ -13,8 +13,10 @@ namespace Grid.Client.Queries.Model;
 internal sealed class MemberDefaults(StoredType owner)
 {
     private const int MaxSampleDepth = 2;
+    private const int MaxSamples = 6;
 
     private readonly ConcurrentDictionary<string, (string[] Probes, object?[]? Fixed)> _members = [];
+    private readonly ConcurrentDictionary<string, bool> _followsJson = [];
 
     /// <summary>Returns the member's value in each probe, or null if no object can be deserialized without it.</summary>
     public object?[]? Of(StoredProperty property)
@@ -25,6 +27,12 @@ internal sealed class MemberDefaults(StoredType owner)
             _members.GetOrAdd(property.Name, static (_, state) => state.Self.Examine(state.property), (Self: this, property));
         return values ?? Run(probes, property);
     }
+
+    /// <summary>
+    /// Returns false if deserialization ignores a member's JSON, as for a formula with an empty setter, or changes a value that it wrote.
+    /// </summary>
+    public bool FollowsJson(StoredProperty property) => (property.Member.HasNoLogic() && property.Type.Value.Scalar is null)
+        || _followsJson.GetOrAdd(property.Name, static (_, state) => state.Self.ReadsSamples(state.property), (Self: this, property));
 
     /// <summary>
     /// Returns whether a default cannot be one that changes slowly, such as today's date. Others are read again for each query.
@@ -48,6 +56,25 @@ internal sealed class MemberDefaults(StoredType owner)
         StoredKind.Object when depth < MaxSampleDepth && !type.ValueType.IsAbstract => ObjectJson(type.Properties, variant, depth + 1),
         _ => null,
     };
+
+    private bool ReadsSamples(StoredProperty property)
+    {
+        StoredType type = property.Type.Value;
+        string required = ObjectJson(owner.Properties.Where(other => other.IsRequired && other.Name != property.Name), variant: 0, depth: 0);
+        string start = $"{required[..^1]}{(required == "{}" ? "" : ",")}\"{JsonEncodedText.Encode(property.Name)}\":";
+        string[] results =
+        [
+            .. Enumerable.Range(0, MaxSamples)
+                .Select(variant => StoredType.TryRun(() => SampleJson(type, variant, depth: 0), out string? sample) ? sample : null)
+                .OfType<string>().Distinct().Select(Rewrite).OfType<string>(),
+        ];
+
+        // The JSON of an object can differ each time, because it includes the computed members.
+        return (results.Length < 2 || results.Distinct().Count() > 1)
+            && (type.Scalar is null || results.All(json => (Rewrite(json) ?? json) == json));
+
+        string? Rewrite(string json) => StoredType.TryRun(() => type.Write(Read($"{start}{json}}}", property)), out string? next) ? next : null;
+    }
 
     private (string[] Probes, object?[]? Fixed) Examine(StoredProperty property)
     {

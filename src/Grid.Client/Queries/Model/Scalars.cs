@@ -26,6 +26,10 @@ internal static class Scalars
     public static bool IsAutomatic(this MemberInfo? member) =>
         member is FieldInfo || (member as PropertyInfo)?.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
 
+    /// <summary>Returns whether a member is automatic and has no setter with a body, so that it returns what it was given.</summary>
+    public static bool HasNoLogic(this MemberInfo? member) =>
+        member.IsAutomatic() && (member as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) != false;
+
     public static object? ValueOf(this MemberInfo member, object owner) =>
         member is FieldInfo field ? field.GetValue(owner) : ((PropertyInfo)member).GetValue(owner);
 

@@ -46,10 +46,11 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
             .Prepend(Stored).Where(static type => !type.ValueType.IsAbstract)];
         StoredProperty?[] found =
             [.. owners.DefaultIfEmpty(Stored).Select(owner => owner.Properties.FirstOrDefault(property => IsSame(property.Member, member)))];
-        if (found.Any(static property => property is not { IsRestored: true }))
+        if (found.Any(static property => property is not { IsRestored: true })
+            || owners.Zip(found, static (owner, property) => owner.Defaults.FollowsJson(property!)).Contains(false))
         {
             problem = "it is computed or ignored, so reading a value does not restore it from the JSON. Write its formula in " +
-                "the query, or give it a setter";
+                "the query, or store it in an automatic property";
             return null;
         }
 
