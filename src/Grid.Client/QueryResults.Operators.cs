@@ -35,6 +35,17 @@ public partial class QueryResults<T>
         return new(Source, Builder, selected, row => select(_read(row)));
     }
 
+    /// <summary>Projects each result to a tuple, which an expression tree cannot create. A filter or order on the tuple is refused.</summary>
+    /// <typeparam name="TResult">The type of the tuple.</typeparam>
+    /// <param name="selector">Builds a tuple.</param>
+    [OverloadResolutionPriority(1)]
+    public QueryResults<TResult> Select<TResult>(Func<T, TResult> selector)
+        where TResult : struct, ITuple
+    {
+        ArgumentNullException.ThrowIfNull(selector);
+        return new(Source, Builder, Expression.Invoke(Expression.Constant(selector), Element), row => selector(_read(row)));
+    }
+
     /// <summary>Groups the results for aggregation.</summary>
     /// <typeparam name="TGroupKey">The type of a group's key.</typeparam>
     /// <param name="keySelector">Selects or computes a value, or creates an anonymous object from several.</param>

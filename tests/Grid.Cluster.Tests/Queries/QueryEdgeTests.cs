@@ -113,8 +113,10 @@ public sealed class QueryEdgeTests : IDisposable
         Assert.True(await brands.ContainsAsync("CY", anyCase, Token));
         Assert.Equal("ADA", await brands.LastOrDefaultAsync(name => name.Contains('A'), "none", Token));
         Assert.Equal("none", await brands.SingleOrDefaultAsync(name => name == "eve", "none", Token));
+        Assert.Equal("ada", (await cards.Select(c => (c.Brand, c.Fee)).FirstAsync(Token)).Brand);
 
         // The client could evaluate each of these.
+        Assert.Throws<NotSupportedException>(() => cards.Select(c => (c.Brand, c.Fee)).Where(pair => pair.Fee > 1));
         Assert.Throws<NotSupportedException>(() => brands.Select(name => name.GetHashCode()).Where(hash => hash > 0));
         Assert.Throws<NotSupportedException>(() => brands.CountBy(name => name.GetHashCode()));
         Assert.Throws<NotSupportedException>(() => brands.Distinct(EqualityComparer<string>.Create((a, b) => a == b, name => name.Length)));
