@@ -39,7 +39,8 @@ public sealed class QueryFormatTests
     public void The_formats_of_level_2_are_read_and_written_unchanged()
     {
         Query query = new(
-            Filter(o => o.Total > 100 && o.Tags.Contains("x"))) { Order = [new(Translate(o => o.Total, static (t, e) => t.Value(e)), true)] };
+            Filter(o => o.Total > 100 && o.Tags.Contains("x")))
+        { Order = [new(Translate(o => o.Total, static (t, e) => t.Value(e)), true)] };
         Level2Query written = Level2Format.TryEncode(query)!;
         Assert.Equal((Level2Query, true), (Convert.ToHexString(written.Encoded), written.IsExact));
         Assert.Equal(query.Filter, Query.Decode(written.Encoded).Filter);
