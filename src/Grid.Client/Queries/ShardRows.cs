@@ -69,8 +69,7 @@ internal sealed class ShardRows(QueryRun run, ShardPipeline shard, int maxPageRo
     {
         // The enumeration may end before it needs this page, and then nothing else observes a failure.
         Task<Page> page = ReadPageAsync(after, first);
-        if (!page.IsCompletedSuccessfully)
-            _ = page.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        _ = page.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         return page;
     }
 

@@ -36,11 +36,19 @@ internal sealed class QueriesBench(QueriesOptions options, Action<string> progre
         progress(string.Create(CultureInfo.InvariantCulture, $"loading {options.Orders.Count:N0} orders"));
         await Task.WhenAll(stores.Select(store => Task.Run(() => store.LoadAsync(options.Orders, cancellation), cancellation)));
 
+        // All warm-ups come first, because the runtime optimizes the rows' common code in the background for a long time.
+        foreach (QueryWorkload workload in options.Workloads)
+        {
+            progress($"warming up {workload.Name}");
+            if (postgres is not null)
+                await CompareAsync(workload, grid, postgres, cancellation);
+            foreach (IOrderStore store in stores)
+                await RunRoundAsync(workload, store, options.WarmUp, round: 0, cancellation);
+        }
+
         List<QueriesRow> rows = [];
         foreach (QueryWorkload workload in options.Workloads)
         {
-            if (postgres is not null)
-                await CompareAsync(workload, grid, postgres, cancellation);
             QueryMeasurement[] medians = await MeasureAsync(workload, stores, cancellation);
             rows.Add(new QueriesRow(workload.Name, workload.Description, workload.Goal, medians[0], medians.ElementAtOrDefault(1)));
         }
@@ -63,8 +71,6 @@ internal sealed class QueriesBench(QueriesOptions options, Action<string> progre
 
     private async Task<QueryMeasurement[]> MeasureAsync(QueryWorkload workload, IOrderStore[] stores, CancellationToken cancellation)
     {
-        foreach (IOrderStore store in stores)
-            await RunRoundAsync(workload, store, options.WarmUp, round: 0, cancellation);
         List<QueryMeasurement>[] rounds = [.. stores.Select(static _ => new List<QueryMeasurement>())];
         for (int round = 1; round <= options.Rounds; round++)
         {

@@ -15,7 +15,7 @@ internal static class QueriesBenchVerb
     {
         Option<int> orders = new("--orders") { Description = "The number of orders.", DefaultValueFactory = _ => 1_000_000 };
         Option<int> silos = new("--silos") { Description = "The number of silos.", DefaultValueFactory = _ => 3 };
-        Option<int> outstanding = new("--outstanding", "-c") { Description = "The number of indexed queries in flight.", DefaultValueFactory = _ => 32 };
+        Option<int> outstanding = new("--outstanding", "-c") { Description = "The number of lookups in flight.", DefaultValueFactory = _ => 32 };
         Option<int> rounds = new("--rounds") { Description = "The number of rounds per server. Medians are reported.", DefaultValueFactory = _ => 3 };
         Option<double> seconds = new("--seconds", "-t") { Description = "The duration of a round, in seconds.", DefaultValueFactory = _ => 2 };
         Option<double> warmUp = new("--warm-up") { Description = "The duration of each row's warm-up, in seconds.", DefaultValueFactory = _ => 5 };
