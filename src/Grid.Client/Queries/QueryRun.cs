@@ -180,7 +180,8 @@ internal sealed class QueryRun : IDisposable
     {
         QuerySlice[] slices = await Send().ConfigureAwait(false);
         return slices.Length == shards.Length ? slices : throw new GridUnavailableException(
-            $"A query on keyspace '{_calls.Name}' failed because the cluster was re-created. Run it again.") { Keyspace = _calls.Name };
+            $"A query on keyspace '{_calls.Name}' failed because the cluster was re-created. Run it again.")
+        { Keyspace = _calls.Name };
 
         ValueTask<QuerySlice[]> Send()
         {
