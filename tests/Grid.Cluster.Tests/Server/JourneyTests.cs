@@ -71,10 +71,10 @@ public sealed class JourneyTests(OneSilo shared)
         Assert.Equal("0102ff", (await cluster.RunAsync("get", "greeting", "--hex")).Expect(0).Output.Trim());
         Assert.Equal("greeting\t\\x01\\x02\\xff", (await cluster.RunAsync("scan", "--prefix", "greet")).Expect(0).Output.Trim());
         Assert.Equal("1 deleted", (await cluster.RunAsync("del", "greeting", "nobody")).Expect(0).Output.Trim());
-        await cluster.Grid.GetKeyspace("orders").SetAsync("1"u8, """{"total":7}"""u8, cancellationToken: TestContext.Current.CancellationToken);
-        Assert.StartsWith("total\tready\t1 items", (await cluster.RunAsync("index", "create", "-k", "orders", "total:number")).Expect(0).Output);
-        Assert.Equal("1\t{\"total\":7}", (await cluster.RunAsync("query", "-k", "orders", "total > 5")).Expect(0).Output.Trim());
-        await cluster.Grid.GetKeyspace("orders").ClearAsync(cancellationToken: TestContext.Current.CancellationToken);
+        await cluster.Grid.GetKeyspace("totals").SetAsync("1"u8, """{"total":7}"""u8, cancellationToken: TestContext.Current.CancellationToken);
+        Assert.StartsWith("total\tready\t1 items", (await cluster.RunAsync("index", "create", "-k", "totals", "total:number")).Expect(0).Output);
+        Assert.Equal("1\t{\"total\":7}", (await cluster.RunAsync("query", "-k", "totals", "total > 5")).Expect(0).Output.Trim());
+        await cluster.Grid.GetKeyspace("totals").ClearAsync(cancellationToken: TestContext.Current.CancellationToken);
 
         // A silo that takes a second to respond is omitted from the status, along with its primaries.
         CommandOutcome? status = null;
