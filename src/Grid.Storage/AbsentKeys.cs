@@ -4,7 +4,7 @@ namespace Grid.Storage;
 
 /// <summary>
 /// Gives a watched key that does not exist a version, which it keeps until it is written. A key that is created and removed again can
-/// therefore be told from one that has not changed.
+/// therefore be distinguished from one that has not changed.
 /// </summary>
 /// <remarks>
 /// <para>

@@ -67,7 +67,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         if (await atomic.FinishAsync(clients[0].Grid, unavailable == 0 ? ReadTries : 1) is > 0 and var unfinished && unavailable == 0)
             problem ??= $"{unfinished} banks or queues cannot be read although every shard has a primary";
 
-        // A round that must lose writes would wait in vain for its lost elements.
+        // A round that must lose writes would never receive its lost elements.
         bool isComplete = unavailable == 0 && !plan.MustLose;
         if (await consumers.FinishAsync(clients[0].Grid, isComplete ? ReadTries : 1) is > 0 and var unknown && isComplete)
             problem ??= $"the queues of {unknown} consumers cannot be read although every shard has a primary";

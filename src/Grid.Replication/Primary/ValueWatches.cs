@@ -4,7 +4,7 @@ namespace Grid.Replication.Primary;
 
 /// <summary>
 /// Remembers the key prefixes that were recently watched with values. A patch does not contain the value that such a watcher needs, so the
-/// primary logs the whole string for these keys. A watcher that is not listed here is told that it missed a change.
+/// primary logs the whole string for these keys. A watcher that is not listed here is notified of a missed change.
 /// </summary>
 /// <remarks>Not thread-safe.</remarks>
 internal sealed class ValueWatches

@@ -2,7 +2,7 @@ namespace Grid.Storage.Eviction;
 
 /// <summary>
 /// Orders the uses of keys across all shards of a process, and approximately across processes. Its values are Unix milliseconds with a
-/// counter in the low bits, so that they also increase while the time stands still.
+/// counter in the low bits, so that they also increase within one millisecond.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class UseClock

@@ -206,7 +206,7 @@ internal sealed class Aggregation(Translator translator, Expression element, IRe
             return Computed(group => Read(Selected[index], group.KeyResults[index], key.Type), key.Type);
         }
 
-        // A record or strongly typed ID is returned as its JSON, and told apart by its members.
+        // A record or strongly typed ID is returned as its JSON, and distinguished by its members.
         if (translator.FindMember(key, out _) is not { IsRoot: false } member
             || (member.Stored is { HasMetadata: true, Scalar: null } && !key.Type.IsValueType))
         {

@@ -4,7 +4,7 @@ namespace Grid.Silo.Resp.Sessions;
 
 /// <summary>Decides whether a connection's client still wants its pops to run. Thread-safe.</summary>
 /// <remarks>
-/// A client that has closed its socket cannot be told from one that has only finished sending, as <c>nc</c> does. As in Redis, the commands
+/// A client that has closed its socket is indistinguishable from one that has only finished sending, as <c>nc</c> does. As in Redis, the commands
 /// before the end of the input therefore run. The client counts as gone once they stall, or if it was blocked.
 /// </remarks>
 internal sealed class ClientPresence(ClientState state, TimeProvider time) : IRecipient
