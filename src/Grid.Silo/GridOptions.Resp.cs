@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Net;
+using Grid.Resp.Hosting;
+using Grid.Storage;
 
 namespace Grid.Silo;
 
 /// <content>The port for Redis clients.</content>
-public sealed partial class GridOptions
+public sealed partial class GridOptions : IRespSettings
 {
     private const string ReadAtStart = "it is read when the silo starts";
     private const int MinDatabases = 16;
@@ -64,6 +66,13 @@ public sealed partial class GridOptions
                 .Select(database => listed.GetValueOrDefault(database) ?? DefaultKeyspaceOf(database))];
         }
     }
+
+    string[] IRespSettings.RespKeyspaces => RespKeyspaces;
+
+    long IRespSettings.MemoryBytesMax => MemoryBytesMax;
+
+    EvictionPolicy IRespSettings.EvictionOf(string keyspace) =>
+        LimitsInForce.FirstOrDefault(limits => limits.Key == keyspace).Value?.Eviction ?? EvictionPolicy.None;
 
     /// <summary>Returns the keyspace of a Redis database that is not mapped to another one.</summary>
     internal static string DefaultKeyspaceOf(int database) => database == 0 ? "default" : string.Create(CultureInfo.InvariantCulture, $"db{database}");

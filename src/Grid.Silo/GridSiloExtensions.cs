@@ -18,7 +18,6 @@ using Grid.Silo.Operators;
 using Grid.Silo.Pairs;
 using Grid.Silo.Rebalancing;
 using Grid.Silo.Requests;
-using Grid.Silo.Scripting;
 using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Services;
@@ -163,7 +162,6 @@ public static class GridSiloExtensions
         services.AddSingleton<CommandSubscribers>();
 
         TopicService.AddTo(services);
-        ScriptCommands.AddTo(services);
         services.AddGridClient();
         builder.AddGridStreams(GridConstants.StreamProvider);
         StreamDeliveryTimeout.AddTo(services);

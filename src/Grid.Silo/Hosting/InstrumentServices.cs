@@ -14,7 +14,7 @@ internal static class InstrumentServices
 {
     public static void AddGridInstruments(this IServiceCollection services)
     {
-        RespPort.AddTo(services);
+        RespServices.AddTo(services);
         services.AddMetrics();
         services.AddSingleton<OperationMeter>();
         services.AddSingleton<ReplicationInstruments>();

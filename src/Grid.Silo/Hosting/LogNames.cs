@@ -1,3 +1,5 @@
+using Grid.Resp.Scripting;
+using Grid.Resp.Sessions;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
@@ -51,8 +53,10 @@ internal static class LogNames
         Add<PairConnections>("Requests.PairConnections");
         Add<PairListener>("Requests.PairListener");
         Add<PairSender>("Requests.PairSender");
+        Add<RespServer>("Resp.Sessions.RespServer");
         Add<CallGate>("Rights.CallGate");
         Add<ServiceTokens>("Rights.ServiceTokens");
+        Add<ScriptCommands>("Scripting.ScriptCommands");
         Add<CrashDetector>("Services.DeathWatch");
         Add<LeaseRenewals>("Services.LeaseRenewals");
         Add<ShardSupervisor>("Services.ShardKeeper");

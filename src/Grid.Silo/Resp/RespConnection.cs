@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
 using Grid.Formats.Buffers;
-using Grid.Silo.Resp.Sessions;
+using Grid.Resp.Sessions;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 

@@ -1,5 +1,6 @@
 using Grid.Client.Security;
 using Grid.Commands.Transactions;
+using Grid.Resp.Sessions;
 using Grid.Silo.Security;
 using Microsoft.AspNetCore.Connections;
 
@@ -34,7 +35,7 @@ internal sealed class RespLogin(Credentials credentials, ServiceTokens tokens, C
         return "";
     }
 
-    /// <inheritdoc cref="Sessions.IRespPeer.LogInAsync"/>
+    /// <inheritdoc cref="IRespPeer.LogInAsync"/>
     public async Task<string> LogInAsync(ConnectionContext context, string? name, string secret)
     {
         if (!callers.Users.HasUsers)

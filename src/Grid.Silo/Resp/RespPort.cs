@@ -5,12 +5,9 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Security;
 using Grid.Commands.Transactions;
-using Grid.Silo.Commands;
+using Grid.Resp.Sessions;
 using Grid.Silo.Requests;
-using Grid.Silo.Resp.Commands;
 using Grid.Silo.Resp.Data;
-using Grid.Silo.Resp.Sessions;
-using Grid.Silo.Scripting;
 using Grid.Silo.Security;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -40,17 +37,6 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
     private RespData Data => field ??= services.GetRequiredService<RespData>();
 
     private RespLogin Login => field ??= services.GetRequiredService<RespLogin>();
-
-    public static void AddTo(IServiceCollection services)
-    {
-        services.AddSingleton<RespData>();
-        services.AddSingleton<IRespData>(static provider => provider.GetRequiredService<RespData>());
-        services.AddSingleton(static provider =>
-            RespCommands.Create(provider.GetRequiredService<SiloCommands>().Table, provider.GetRequiredService<ScriptCommands>()));
-        services.AddSingleton<RespServer>();
-        services.AddSingleton<RespLogin>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, RespPort>();
-    }
 
     public void Participate(ISiloLifecycle observer)
     {

@@ -1,6 +1,6 @@
 using System.Net;
 using Grid.Client.Keyspaces;
-using Grid.Silo.Resp.Sessions;
+using Grid.Resp.Sessions;
 
 namespace Grid.Silo.Resp;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using Grid.Client;
+using Grid.Resp.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Security;
@@ -10,7 +11,7 @@ namespace Grid.Silo.Security;
 /// Logs logins, rejections, administrative calls and exports to the <see cref="Category"/> category. Keys and values are never logged.
 /// </summary>
 /// <remarks>Thread-safe. Events that an unauthenticated client can trigger at will are rate limited.</remarks>
-internal sealed partial class AuditLog(ILoggerFactory loggers)
+internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
 {
     /// <summary>The log category, which operators use to route the audit log.</summary>
     public const string Category = "Grid.Audit";

@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;

@@ -3,6 +3,7 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using Grid.Client.Security;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Silo.Security;

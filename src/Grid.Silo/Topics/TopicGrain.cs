@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts;
+using Grid.Client.Security;
 using Grid.Silo.Security;
 using Orleans.Concurrency;
 using Orleans.Placement;

@@ -1,10 +1,12 @@
 using Grid.Client;
+using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Formats.Commands;
+using Grid.Resp.Hosting;
 
 namespace Grid.Silo.Topics;
 
-/// <summary>A silo's publish/subscribe service. It checks no permissions; see <see cref="Security.KnownUser.OnTopic"/>.</summary>
+/// <summary>A silo's publish/subscribe service. It checks no permissions; see <see cref="KnownUser.OnTopic"/>.</summary>
 /// <remarks>
 /// Every silo knows the number of subscriptions of every other silo, so a publish needs no round trip and goes only to silos with
 /// subscribers. A subscribe waits until all responsive silos know of it. Of any two silos, the one that joined later knows the other, so a
@@ -13,7 +15,7 @@ namespace Grid.Silo.Topics;
 /// </remarks>
 /// <param name="network">The other silos, or null if there are none.</param>
 /// <param name="time">The clock for timeouts and retries.</param>
-internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : ITopicBus
+internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClusterTopics
 {
     /// <summary>The maximum number of subscriptions on one silo.</summary>
     public const int MaxSubscriptions = 1_000_000;
@@ -66,17 +68,13 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : ITop
             return _isDisposed ? Task.CompletedTask : Change(filter, subscriber, isSubscribed: false);
     }
 
-    /// <summary>Returns the channels that have a subscriber in the cluster and match a glob pattern, or all of them.</summary>
     public Task<byte[][]> GetChannelsAsync(byte[]? pattern) => QueryAsync<byte[][]>(() =>
         [.. _routes.Channels.Select(static route => route.Filter.Name).Where(name => pattern is null || Glob.IsMatch(pattern, name))]);
 
-    /// <summary>Returns the number of subscriptions to a channel in the cluster, without those to patterns.</summary>
     public Task<int> CountSubscribersAsync(byte[] channel) => QueryAsync(() => _routes.Find(new TopicFilter(channel))?.Count ?? 0);
 
-    /// <summary>Returns the number of distinct patterns that have a subscriber in the cluster.</summary>
     public Task<int> CountPatternsAsync() => QueryAsync(() => _routes.PatternCount);
 
-    /// <summary>Returns the number of subscriptions that match a channel. Right after the first use of topics, it can miss other silos.</summary>
     public int CountKnownReceivers(byte[] channel)
     {
         lock (_lock)

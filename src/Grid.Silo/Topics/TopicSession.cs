@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Silo.Security;
 

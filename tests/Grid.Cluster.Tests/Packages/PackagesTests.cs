@@ -24,6 +24,9 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         IKeyspace<string, Order> orders = host.Services.GetRequiredService<IGrid>().GetKeyspace<string, Order>("orders");
         await orders.SetAsync("17", new Order("Ada", 12.5m));
         Console.WriteLine($"Found: {(await orders.GetAsync("17")).Value}");
+        using System.Net.Sockets.TcpClient redis = new("127.0.0.1", int.Parse(builder.Configuration["Grid:RespPort"]!));
+        redis.GetStream().Write("EVAL \"return 6 * 7\" 0\r\n"u8);
+        Console.WriteLine($"Lua: {new StreamReader(redis.GetStream()).ReadLine()}");
         await host.StopAsync();
 
         record Order(string Customer, decimal Total);
@@ -146,8 +149,16 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
                 """),
             ("Program.cs", Program));
         await workshop.RunAsync(folder, "dotnet", "publish", "-r", Workshop.Runtime, "-o", "out");
-        int[] ports = Ports.Free(2);
-        Assert.Contains("Found: Order { Customer = Ada, Total = 12.5 }", await workshop.RunAsync(folder, Path.Combine(folder, "out", "app"), $"--Silo:SiloPort={ports[0]}", $"--Silo:GatewayPort={ports[1]}", "--Grid:ShardCount=4"), StringComparison.Ordinal);
+        int[] ports = Ports.Free(3);
+        string output = await workshop.RunAsync(
+            folder,
+            Path.Combine(folder, "out", "app"),
+            $"--Silo:SiloPort={ports[0]}",
+            $"--Silo:GatewayPort={ports[1]}",
+            $"--Grid:RespPort={ports[2]}",
+            "--Grid:ShardCount=4");
+        Assert.Contains("Found: Order { Customer = Ada, Total = 12.5 }", output, StringComparison.Ordinal);
+        Assert.Contains("Lua: :42", output, StringComparison.Ordinal);
     }
 
     private static Dictionary<string, string> Locks(string source) =>

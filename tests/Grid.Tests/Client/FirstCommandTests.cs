@@ -7,7 +7,7 @@ using Grid.Client.Pipelines;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Silo.Resp.Sessions;
+using Grid.Resp.Sessions;
 using Grid.Tests.Engine;
 using Grid.Tests.Replication.Rigs;
 using Grid.Transport;

@@ -1,5 +1,5 @@
 using System.Text;
-using Grid.Silo.Resp.Protocol;
+using Grid.Resp.Protocol;
 using Grid.Tests.Resp;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Grid.Client.Operations;
-using Grid.Silo.Resp.Sessions;
+using Grid.Resp.Sessions;
 using Xunit;
 
 namespace Grid.Tests.Resp;

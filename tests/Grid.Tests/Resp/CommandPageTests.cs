@@ -1,5 +1,5 @@
-using Grid.Silo.Resp.Commands;
-using Grid.Silo.Resp.Sessions;
+using Grid.Resp.Commands;
+using Grid.Resp.Sessions;
 using Grid.Tests.Pages;
 using Grid.Tests.Replication.Rigs;
 using Xunit;

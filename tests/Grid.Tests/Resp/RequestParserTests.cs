@@ -1,6 +1,6 @@
 using System.Text;
 using Grid.Formats.Commands;
-using Grid.Silo.Resp.Protocol;
+using Grid.Resp.Protocol;
 using Xunit;
 
 namespace Grid.Tests.Resp;

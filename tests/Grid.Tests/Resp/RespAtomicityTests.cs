@@ -1,6 +1,6 @@
 using Grid.Client;
 using Grid.Client.Topics;
-using Grid.Silo.Resp.Commands;
+using Grid.Resp.Commands;
 using Xunit;
 
 namespace Grid.Tests.Resp;

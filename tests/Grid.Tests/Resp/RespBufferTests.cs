@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Grid.Silo.Resp.Sessions;
+using Grid.Resp.Sessions;
 using Xunit;
 
 namespace Grid.Tests.Resp;

@@ -1,5 +1,5 @@
+using Grid.Resp.Sessions;
 using Grid.Silo;
-using Grid.Silo.Resp.Sessions;
 using Xunit;
 
 namespace Grid.Tests.Resp;

@@ -3,16 +3,18 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
+using Grid.Resp.Commands;
+using Grid.Resp.Scripting;
+using Grid.Resp.Sessions;
 using Grid.Silo;
 using Grid.Silo.Commands;
 using Grid.Silo.Metadata;
-using Grid.Silo.Resp.Commands;
-using Grid.Silo.Resp.Sessions;
-using Grid.Silo.Scripting;
+using Grid.Silo.Resp;
 using Grid.Silo.Security;
 using Grid.Silo.Topics;
 using Grid.Tests.Client;
@@ -40,12 +42,12 @@ internal sealed class RespRig : IRespData, IDisposable
         AuditLog audit = new(NullLoggerFactory.Instance);
         ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions());
         Format.Adopt(FormatLevels.Commands);
-        SiloCommands commands = new([scripts], _callers, audit, Format);
+        SiloCommands commands = new([new RespServices.ScriptProvider(scripts)], _callers, audit, Format);
         Array.ForEach(_shards, shard => shard.Host = commands.Host);
         _topics = new TopicHub(network: null, Time);
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
-        Server = new RespServer(
-            RespCommands.Create(commands.Table, scripts), this, _topics, settings, Format, _callers, audit, Time, NullLogger<RespServer>.Instance)
+        RespHost host = new(settings, Format, _callers, audit, _topics, Time);
+        Server = new RespServer(RespCommands.Create(commands.Table, scripts), this, host, Time, NullLogger<RespServer>.Instance)
         {
             Buffers = new RespBuffers(maxBufferBytes),
         };

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net.Sockets;
 using Grid.Commands;
+using Grid.Resp.Scripting;
 using Grid.Silo;
-using Grid.Silo.Scripting;
 using Grid.Tests.Engine;
 using Grid.Tests.Engine.Differential;
 using Grid.Tests.Formats.Oracles;

@@ -1,16 +1,19 @@
 using System.Text;
 using Grid.Commands;
 using Grid.Formats.Commands;
+using Grid.Resp.Scripting;
+using Grid.Resp.Scripting.Runtime;
+using Grid.Resp.Sessions;
 using Grid.Silo;
-using Grid.Silo.Resp.Sessions;
-using Grid.Silo.Scripting;
-using Grid.Silo.Scripting.Runtime;
+using Grid.Silo.Metadata;
+using Grid.Silo.Resp;
 using Grid.Silo.Security;
 using Grid.Silo.Topics;
 using Grid.Tests.Engine;
 using Grid.Tests.Pages;
 using Grid.Tests.Topics;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 using Xunit;
 
 namespace Grid.Tests.Scripting;
@@ -25,7 +28,8 @@ public sealed class ScriptTests : IDisposable
 
     public ScriptTests()
     {
-        ScriptTopics topics = new(_hub, new Callers(), new AuditLog(NullLoggerFactory.Instance));
+        (GridSettings settings, AuditLog audit) = (new(Options.Create(_options)), new(NullLoggerFactory.Instance));
+        ScriptTopics topics = new(new RespHost(settings, new SiloFormat(copiesFolder: null), new Callers(), audit, _hub, _clock));
         CommandTable table = CommandTable.Standard.With(new ScriptCommands(NullLogger.Instance, _clock, () => _options) { Topics = topics }.Commands);
         _rig.Host = CommandHost.Default with { Commands = () => table };
     }

@@ -1,8 +1,8 @@
 using Grid.Commands;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
+using Grid.Resp.Scripting;
 using Grid.Silo;
-using Grid.Silo.Scripting;
 using Grid.Tests.Engine;
 using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.Logging.Abstractions;

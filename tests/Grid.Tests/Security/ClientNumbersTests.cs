@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Silo.Security;

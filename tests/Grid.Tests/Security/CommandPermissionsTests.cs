@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;

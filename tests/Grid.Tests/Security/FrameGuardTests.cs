@@ -4,6 +4,7 @@ using System.Collections.Immutable;
 using System.IO.Pipelines;
 using System.Text;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Silo.Security;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Metadata;

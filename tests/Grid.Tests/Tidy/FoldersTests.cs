@@ -1,6 +1,4 @@
-using System.Reflection;
 using System.Text.RegularExpressions;
-using Grid.Client;
 using Grid.Silo;
 using Grid.Tests.Pages;
 using Xunit;
@@ -44,9 +42,9 @@ public sealed partial class FoldersTests
         ["GridRecordMissingException"] = "Grid.Silo.Services",
     };
 
-    private static readonly Dictionary<string, Assembly> Projects = new() { ["Grid.Client"] = typeof(IGrid).Assembly, ["Grid.Silo"] = typeof(GridOptions).Assembly };
+    private static readonly string[] Projects = ["Grid.Client", "Grid.Resp", "Grid.Silo"];
 
-    public static TheoryData<string> Names => [.. Projects.Keys];
+    public static TheoryData<string> Names => [.. Projects];
 
     [Theory]
     [MemberData(nameof(Names))]

@@ -55,12 +55,12 @@ public sealed partial class TidyTests
         // These adapt the system's provider, or need the real time: for file times, spans, unique numbers and the scripts' CPU limit.
         string[] exempt =
         [
-            "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions", "ScriptCommands",
+            "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions", "RespServices",
             "SiloClock", "SnapshotFiles", "SyncTraces",
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()
-            .Where(file => Shown(file).StartsWith("src/Grid.Silo/", StringComparison.Ordinal))
+            .Where(file => Shown(file).Split('/') is ["src", "Grid.Silo" or "Grid.Resp", ..])
             .Where(file => File.ReadLines(file).Any(line => clocks.Any(WithoutComment(line).Contains)))
             .Select(Path.GetFileNameWithoutExtension)
             .Order(StringComparer.Ordinal));

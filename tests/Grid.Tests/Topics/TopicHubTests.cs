@@ -1,7 +1,9 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Silo.Security;
 using Grid.Silo.Topics;
 using Xunit;
+
 using static Grid.Tests.Topics.RecordingSubscriber;
 
 namespace Grid.Tests.Topics;

@@ -3,7 +3,7 @@ using Grid.Client.Operations;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
-using Grid.Silo.Resp.Sessions;
+using Grid.Resp.Sessions;
 
 namespace Grid.Silo.Resp.Data;
 

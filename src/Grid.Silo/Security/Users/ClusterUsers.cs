@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;

@@ -1,0 +1,116 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Grid.Client.Contracts.Operator;
+
+namespace Grid.Client.Security;
+
+/// <summary>A snapshot of the cluster's users. If there are no users, every client has all permissions.</summary>
+/// <remarks>Immutable.</remarks>
+internal sealed class UserTable
+{
+    private readonly Dictionary<string, KnownUser> _users;
+    private readonly Dictionary<ulong, KnownUser?> _principals = [];
+
+    public UserTable(IEnumerable<UserRecord> records)
+    {
+        _users = records.Select(static record => new KnownUser(record)).ToDictionary(static user => user.Name, StringComparer.Ordinal);
+
+        // If two names ever hash to the same principal, neither user may get the other's permissions.
+        foreach (KnownUser user in _users.Values)
+            _principals[user.Principal] = _principals.ContainsKey(user.Principal) ? null : user;
+    }
+
+    /// <summary>A table without users.</summary>
+    public static UserTable Empty { get; } = new([]);
+
+    /// <summary>Whether there are any users.</summary>
+    public bool HasUsers => _users.Count > 0;
+
+    /// <summary>The number of users.</summary>
+    public int Count => _users.Count;
+
+    /// <summary>Returns the user with the given name, or null if there is none.</summary>
+    public KnownUser? Find(string name) => _users.GetValueOrDefault(name);
+
+    /// <summary>Returns the user with the given <see cref="KnownUser.Principal"/>, or null if there is none.</summary>
+    public KnownUser? Find(ulong principal) => _principals.GetValueOrDefault(principal);
+
+    /// <summary>
+    /// Returns the principal for commands that the silo runs on behalf of a user. It is 0 if no check is needed, and has no permissions if
+    /// the user is unknown. Call this for each command, because permissions change.
+    /// </summary>
+    /// <param name="name">The user name, or an empty string for a caller that has not logged in.</param>
+    public ulong PrincipalOf(string name) => Find(name) switch
+    {
+        { } user => user.HasAllData ? 0 : user.Principal,
+        null => HasUsers ? KnownUser.PrincipalOf(name) : 0,
+    };
+
+    /// <summary>Counts the administrators who can log in.</summary>
+    /// <param name="byPasswordOnly">Whether certificate and token authentication are both unavailable.</param>
+    public int CountAdministrators(bool byPasswordOnly) => _users.Values.Count(user => user.Everywhere.HasFlag(GridRights.Administer) && (user.Password.Length > 0 || !byPasswordOnly));
+}
+
+/// <summary>A user and the user's permissions.</summary>
+internal sealed class KnownUser
+{
+    private readonly UserGrant[] _grants;
+
+    public KnownUser(UserRecord record)
+    {
+        (Name, Password, Principal) = (record.Name, record.Password, PrincipalOf(record.Name));
+
+        // Ignore grants from a later version that this version cannot parse.
+        _grants = [.. record.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()];
+        Everywhere = _grants.Where(static grant => grant.Keyspaces == "*").Aggregate(GridRights.None, static (all, grant) => all | grant.Rights);
+    }
+
+    /// <summary>The user name.</summary>
+    public string Name { get; }
+
+    /// <summary>The password hash, or an empty string if the user has no password.</summary>
+    public string Password { get; }
+
+    /// <summary>The permissions on all keyspaces and on the cluster.</summary>
+    public GridRights Everywhere { get; }
+
+    /// <summary>Whether the user has all data permissions on all keyspaces.</summary>
+    public bool HasAllData => (Everywhere & GridRights.Data) == GridRights.Data;
+
+    /// <summary>Identifies the user in a command. It is the same on every silo and is never 0.</summary>
+    public ulong Principal { get; }
+
+    /// <summary>Derives a principal from a user name. Silos exchange principals, so this function is part of the wire format.</summary>
+    public static ulong PrincipalOf(string name) => BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name))) | 1;
+
+    /// <summary>Returns the permissions on a channel, or on all channels that a pattern can match. Read subscribes and write publishes.</summary>
+    public GridRights OnTopic(ReadOnlySpan<byte> name, bool isPattern = false)
+    {
+        GridRights rights = Everywhere;
+        foreach (UserGrant grant in _grants)
+        {
+            if (grant.CoversTopic(name, isPattern))
+                rights |= grant.Rights;
+        }
+
+        return rights;
+    }
+
+    /// <summary>Like <see cref="On"/>, plus the permission to view the keyspace's statistics and indexes, which any other implies.</summary>
+    public GridRights EffectiveOn(ReadOnlySpan<byte> keyspace) =>
+        On(keyspace) is not GridRights.None and var rights ? rights | GridRights.View : GridRights.None;
+
+    /// <summary>Returns the permissions on a keyspace, given its UTF-8 name.</summary>
+    public GridRights On(ReadOnlySpan<byte> keyspace)
+    {
+        GridRights rights = Everywhere;
+        foreach (UserGrant grant in _grants)
+        {
+            if (grant.Covers(keyspace))
+                rights |= grant.Rights;
+        }
+
+        return rights;
+    }
+}

@@ -1,0 +1,70 @@
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Sessions;
+
+namespace Grid.Resp.Commands;
+
+/// <summary>FLUSHDB and FLUSHALL. Each shard of each keyspace is cleared separately.</summary>
+internal static class FlushCommands
+{
+    public static RespCommand[] All =>
+    [
+        Create("FLUSHDB", static (_, keyspace) => [keyspace]),
+        Create("FLUSHALL", static (server, _) => server.Databases),
+    ];
+
+    /// <summary>Returns whether the clear of a keyspace with data on <paramref name="shards"/> may have removed anything.</summary>
+    internal static bool MayHaveChanged(Task clear, int[] shards) => clear.Exception?.InnerException switch
+    {
+        GridManyException many => shards.Except(many.Failures.Where(static part => part.Error is not GridIndeterminateException)
+            .Select(static part => part.Index)).Any(),
+        null or GridIndeterminateException => true,
+        _ => false,
+    };
+
+    /// <param name="name">The command's name.</param>
+    /// <param name="targets">Returns the keyspaces to clear, given the selected one.</param>
+    private static RespCommand Create(string name, Func<RespServer, string, IReadOnlyList<string>> targets)
+    {
+        return new RespCommand(name, -1)
+        {
+            Traits = CommandTraits.AllShards,
+            Guard = (session, keyspace, _) => Authorize(session, keyspace),
+            AsyncHandler = async (session, request, reply) =>
+            {
+                CheckOptions(request.Arguments);
+                await ClearAsync(session.Server, name, Authorize(session, session.State.Keyspace)).ConfigureAwait(false);
+                reply.Ok();
+            },
+        };
+
+        IReadOnlyList<string> Authorize(RespSession session, string selected)
+        {
+            IReadOnlyList<string> keyspaces = targets(session.Server, selected);
+            foreach (string keyspace in keyspaces)
+                session.Server.Demand(session.State, GridRights.Delete, name, keyspace);
+            return keyspaces;
+        }
+    }
+
+    private static void CheckOptions(CommandArguments arguments)
+    {
+        if (arguments.Count > 2 || (arguments.Count == 2 && !arguments.Is(1, "SYNC"u8) && !arguments.Is(1, "ASYNC"u8)))
+            throw CommandException.Syntax();
+    }
+
+    private static async Task ClearAsync(RespServer server, string name, IReadOnlyList<string> keyspaces)
+    {
+        Task[] clears = [.. keyspaces.Select(keyspace => server.Data.GetKeyspace(keyspace).ClearAsync().AsTask())];
+        try
+        {
+            await Task.WhenAll(clears).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (clears.Zip(keyspaces.Select(server.Data.ShardsOf), MayHaveChanged).Contains(true))
+        {
+            throw RespErrors.PartlyApplied(name, server.Describe(failure));
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Text;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Sessions;
+
+namespace Grid.Resp.Commands;
+
+/// <summary>COMMAND and its subcommands.</summary>
+internal static class IntrospectionCommands
+{
+    public static RespCommand[] All =>
+    [
+        new("COMMAND", -1) { Handler = static (session, _, reply) => Describe([.. session.Server.Commands.All], reply) },
+        new("COMMAND COUNT", 2) { Handler = static (session, _, reply) => reply.Integer(session.Server.Commands.All.Count()) },
+        new("COMMAND LIST", 2) { Handler = List },
+        new("COMMAND INFO", -2) { Handler = Info },
+        new("COMMAND GETKEYS", -3) { Handler = GetKeys },
+    ];
+
+    private static void List(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        RespCommand[] commands = [.. session.Server.Commands.All.SelectMany(static command => command.Subcommands.Prepend(command))];
+        reply.Array(commands.Length);
+        foreach (RespCommand command in commands)
+            reply.Bulk(command.FullName);
+    }
+
+    private static void Info(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        List<RespCommand?> commands = arguments.Count == 2 ? [.. session.Server.Commands.All] : [];
+        for (int i = 2; i < arguments.Count; i++)
+            commands.Add(session.Server.Commands.Find(arguments[i]));
+        Describe(commands, reply);
+    }
+
+    private static void GetKeys(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        arguments = arguments.From(2);
+        RespCommand command = session.Server.Commands.Find(arguments[0]) ?? throw new CommandException("ERR Invalid command specified");
+        if (!command.Accepts(arguments.Count))
+            throw new CommandException("ERR Invalid number of arguments specified for command");
+        ReadOnlySpan<int> keys = command.Spec is null ? [] : ShardCommands.FindKeys(command.Spec, arguments);
+        reply.Array(keys.IsEmpty ? throw new CommandException("ERR The command has no key arguments") : keys.Length);
+        foreach (int index in keys)
+            reply.Bulk(arguments[index]);
+    }
+
+    private static void Describe(IReadOnlyList<RespCommand?> commands, RespWriter reply)
+    {
+        reply.Array(commands.Count);
+        foreach (RespCommand? command in commands)
+        {
+            if (command is null)
+                reply.Null();
+            else
+                Describe(command, reply);
+        }
+    }
+
+    private static void Describe(RespCommand command, RespWriter reply)
+    {
+        (int first, int last, int step) = command.Spec is { KeyFinder: null, Keys: { First: > 0 } keys } ? keys : default;
+        string[] flags = command.Spec is not { } spec ? [] : [spec.CanWrite ? "write" : "readonly", .. spec.KeyFinder is null ? [] : (string[])["movablekeys"]];
+        reply.Array(10);
+        reply.Bulk(command.FullName);
+        reply.Integer(command.Arity);
+        reply.Set(flags.Length);
+        foreach (string flag in flags)
+            reply.Status(Encoding.ASCII.GetBytes(flag));
+        reply.Integer(first);
+        reply.Integer(last);
+        reply.Integer(step);
+
+        // There are no ACL categories, tips or key specifications.
+        reply.Set(0);
+        reply.Set(0);
+        reply.Set(0);
+        Describe(command.Subcommands, reply);
+    }
+}

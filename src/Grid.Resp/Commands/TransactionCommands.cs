@@ -1,0 +1,93 @@
+using System.Text;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Protocol;
+using Grid.Resp.Sessions;
+
+namespace Grid.Resp.Commands;
+
+/// <summary>MULTI, EXEC and WATCH. EXEC is one batch, conditional on the watched keys' versions.</summary>
+internal static class TransactionCommands
+{
+    public static RespCommand[] All =>
+    [
+        new("MULTI", 1) { Handler = Begin, Traits = CommandTraits.NotInTransaction },
+        new("EXEC", 1) { Router = Execute, Traits = CommandTraits.NotQueued },
+        new("DISCARD", 1) { Handler = Discard, Traits = CommandTraits.NotQueued },
+        new("WATCH", -2) { AsyncHandler = WatchAsync, Traits = CommandTraits.NotInTransaction },
+        new("UNWATCH", 1) { Handler = Unwatch },
+    ];
+
+    private static void Begin(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        session.State.Transaction = new QueuedTransaction(session.State.Keyspace);
+        reply.Ok();
+    }
+
+    private static void Execute(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        ClientState state = session.State;
+        QueuedTransaction transaction = state.Transaction ?? throw new CommandException("ERR EXEC without MULTI");
+        WatchedKeys? watched = state.Watched;
+        (state.Transaction, state.Watched) = (null, null);
+        if (transaction.HasFailed)
+            throw new CommandException("EXECABORT Transaction discarded because of previous errors.");
+        if (watched is { HasFailed: true })
+            throw new CommandException("EXECABORT Transaction discarded because WATCH failed.");
+        TransactionRun run = new(session, transaction, watched);
+        session.Defer(command, new RespRequest(encoded), (_, _, reply) => run.RunAsync(reply), run.Scheduling);
+    }
+
+    private static void Discard(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        _ = session.State.Transaction ?? throw new CommandException("ERR DISCARD without MULTI");
+        session.State.Transaction = null;
+        Unwatch(session, arguments, reply);
+    }
+
+    private static void Unwatch(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        session.State.Watched = null;
+        reply.Ok();
+    }
+
+    private static async Task WatchAsync(RespSession session, RespRequest request, RespWriter reply)
+    {
+        ClientState state = session.State;
+        WatchedKeys watched = state.Watched ??= new WatchedKeys();
+        bool hadFailed = watched.HasFailed;
+
+        // A client that ignores an error of WATCH must not get an unconditional transaction.
+        watched.HasFailed = true;
+        for (int i = 1; i < request.Arguments.Count; i++)
+        {
+            byte[] key = ShardCommands.CheckKey(request.Arguments[i]).ToArray();
+            (string, string) name = (state.Keyspace, Encoding.Latin1.GetString(key));
+            if (watched.Versions.ContainsKey(name))
+                continue;
+            if (watched.Versions.Count == WatchedKeys.MaxKeys || (watched.Bytes += key.Length) > WatchedKeys.MaxBytes)
+                throw CommandException.Limit($"a connection can watch at most {WatchedKeys.MaxKeys} keys and {WatchedKeys.MaxBytes >> 20} MiB");
+            watched.Versions[name] = await ReadVersionAsync(session, key).ConfigureAwait(false);
+        }
+
+        watched.HasFailed = hadFailed;
+        reply.Ok();
+    }
+
+    private static async Task<byte[]> ReadVersionAsync(RespSession session, byte[] key)
+    {
+        byte[] version = await CallAsync(session, "GRID.WATCH", key).ConfigureAwait(false);
+
+        // A primary of version 0.2 can report only that a key is missing, and not whether it has stayed so.
+        if (version.AsSpan().StartsWith("-ERR unknown command"u8))
+            version = await CallAsync(session, "GRID.VERSION", key).ConfigureAwait(false);
+        return new RespReader(RespErrors.ThrowIfError(version)).Read().Text.ToArray();
+    }
+
+    private static Task<byte[]> CallAsync(RespSession session, string name, byte[] key)
+    {
+        string keyspace = session.State.Keyspace;
+        ShardCall call = new(session, keyspace, session.Server.Data.ShardOf(keyspace, key), key, isWrite: false);
+        return ShardCommands.CallAsync(session, call, key, RespRequest.Build(command => command.Add(name).Add(key)));
+    }
+}

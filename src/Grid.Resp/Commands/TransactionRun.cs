@@ -1,0 +1,161 @@
+using System.Text;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Protocol;
+using Grid.Resp.Scripting;
+using Grid.Resp.Sessions;
+
+namespace Grid.Resp.Commands;
+
+/// <summary>
+/// One EXEC. Its data commands run atomically at their shard. The port's own commands, such as PUBLISH, run afterward if the batch did,
+/// and the replies are merged in the queued order.
+/// </summary>
+internal sealed class TransactionRun
+{
+    private readonly RespSession _session;
+    private readonly List<Step> _steps = [];
+    private readonly WatchedKeys? _watched;
+    private (string Keyspace, byte[] Key, int Shard)? _route;
+
+    /// <exception cref="CommandException">A command is refused or cannot run in its order, or the keys are on several shards.</exception>
+    public TransactionRun(RespSession session, QueuedTransaction transaction, WatchedKeys? watched)
+    {
+        (_session, _watched) = (session, watched);
+        RespCommand? wide = null;
+        foreach ((RespCommand command, RespRequest request, string keyspace) in transaction.Commands)
+        {
+            Readmit(command, request, keyspace);
+            Step step = Plan(command, request, keyspace);
+            _steps.Add(step);
+            wide ??= command.Has(CommandTraits.AllShards) ? command : null;
+            if (!step.IsAtShard)
+                continue;
+            if (wide is not null)
+                throw new CommandException($"EXECABORT Transaction discarded because {wide.Name} uses all shards and must follow the data commands.");
+            foreach (int index in ShardCommands.FindKeys(command.Spec!, step.Request.Arguments))
+                AddKey(keyspace, step.Request.Arguments[index]);
+        }
+
+        foreach ((string watchedKeyspace, string key) in watched?.Versions.Keys.AsEnumerable() ?? [])
+            AddKey(watchedKeyspace, Encoding.Latin1.GetBytes(key));
+        if (_route is null && _steps.Find(static step => step.IsAtShard) is { } keyless)
+            AddKey(keyless.Keyspace, ShardCommands.NoKey);
+    }
+
+    /// <summary>The port's own commands use the connection's state, so no other command may run before they have.</summary>
+    public Scheduling Scheduling => _steps.TrueForAll(static step => step.IsAtShard) ? Scheduling.Concurrent : Scheduling.Exclusive;
+
+    public async Task RunAsync(RespWriter reply)
+    {
+        byte[] results = _route is null ? "*0\r\n"u8.ToArray() : RespErrors.ThrowIfError(await SendAsync().ConfigureAwait(false));
+        if (results[0] == (byte)RespType.Integer)
+        {
+            reply.NullArray();
+            return;
+        }
+
+        int position = results.AsSpan().IndexOf((byte)'\n') + 1;
+        reply.Array(_steps.Count);
+        foreach (Step step in _steps)
+        {
+            if (step.IsAtShard)
+                position += CopyValue(results.AsSpan(position), reply);
+            else if (step.Error is not null)
+                reply.Error(step.Error);
+            else
+                await RunAtPortAsync(step, reply).ConfigureAwait(false);
+        }
+    }
+
+    private int CopyValue(ReadOnlySpan<byte> values, RespWriter reply)
+    {
+        ReadOnlySpan<byte> value = new RespReader(values).ReadEncoded();
+        reply.Raw(ScriptMessages.Publish(value, _session.Server.Topics));
+        return value.Length;
+    }
+
+    /// <summary>Checks a command again, because the user's permissions may have changed since it was queued.</summary>
+    private void Readmit(RespCommand command, RespRequest request, string keyspace)
+    {
+        try
+        {
+            TransactionAdmission.Check(_session, command, keyspace, request.Arguments);
+        }
+        catch (CommandException refusal)
+        {
+            throw new CommandException($"EXECABORT Transaction discarded because of: {refusal.Message}");
+        }
+    }
+
+    private Step Plan(RespCommand command, RespRequest request, string keyspace)
+    {
+        try
+        {
+            return command.Name is "EVALSHA" or "EVALSHA_RO"
+                ? new Step(command, request, keyspace) { Script = ScriptLoading.Find(_session, request) }
+                : new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace);
+        }
+        catch (CommandException error)
+        {
+            return new Step(command, request, keyspace, error.Message);
+        }
+    }
+
+    private void AddKey(string keyspace, ReadOnlySpan<byte> key)
+    {
+        int shard = _session.Server.Data.ShardOf(keyspace, key);
+        _route ??= (keyspace, key.ToArray(), shard);
+        if (_route.Value.Shard != shard)
+            throw CommandException.CrossShard();
+    }
+
+    private Task<byte[]> SendAsync()
+    {
+        (string keyspace, byte[] key, int shard) = _route!.Value;
+        bool isWrite = _steps.Exists(static step => step.IsAtShard && step.Command.Spec!.CanWrite);
+        TransactionBatch batch = new(_watched);
+        foreach (Step step in _steps.Where(static step => step.IsAtShard))
+        {
+            if (step.Script is { } script)
+                batch.Add(step.Keyspace, step.Request, step.Command.Spec!.Name, script);
+            else
+                batch.Add(step.Keyspace, step.Request);
+        }
+
+        (RespRequest request, int level) = batch.Encode(_session.Server.FormatLevel);
+        level = _steps.Select(static step => step.IsAtShard ? step.Command.Spec!.FormatLevel : 0).Append(level).Max();
+        ShardCall call = new(_session, keyspace, shard, key, isWrite) { IsBarrier = true, FormatLevel = level };
+        return ShardCommands.CallAsync(_session, call, key, request);
+    }
+
+    private async Task RunAtPortAsync(Step step, RespWriter reply)
+    {
+        int start = reply.Buffer.Length;
+        try
+        {
+            if (step.Command.Handler is { } handler)
+                handler(_session, step.Request.Arguments, reply);
+            else
+                await step.Command.AsyncHandler!(_session, step.Request, reply).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            reply.Buffer.Truncate(start);
+            reply.Error(_session.Server.Describe(failure));
+        }
+    }
+
+    /// <summary>A queued command.</summary>
+    /// <param name="Command">The command.</param>
+    /// <param name="Request">Its arguments, after translation.</param>
+    /// <param name="Keyspace">The keyspace that the SELECT commands before it have chosen.</param>
+    /// <param name="Error">The reply, if the command cannot run.</param>
+    private sealed record Step(RespCommand Command, RespRequest Request, string Keyspace, string? Error = null)
+    {
+        /// <summary>The script of an EVALSHA, which is not translated.</summary>
+        public byte[]? Script { get; init; }
+
+        public bool IsAtShard => Error is null && Command.Spec is not null;
+    }
+}

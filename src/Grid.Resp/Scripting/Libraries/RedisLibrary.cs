@@ -1,0 +1,117 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Scripting.Runtime;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Resp.Scripting.Libraries;
+
+/// <summary>The <c>redis</c> library, which is also called <c>server</c>.</summary>
+internal static class RedisLibrary
+{
+    /// <summary>The largest argument that is written without an exponent.</summary>
+    private const double MaxInteger = 1L << 62;
+    private const int StepsPerCommand = 256;
+
+    private static readonly (string Name, LogLevel Level)[] LogLevels =
+        [("LOG_DEBUG", LogLevel.Trace), ("LOG_VERBOSE", LogLevel.Debug), ("LOG_NOTICE", LogLevel.Information), ("LOG_WARNING", LogLevel.Warning)];
+
+    public static void AddTo(Sandbox sandbox)
+    {
+        LuaTable redis = sandbox.AddLibrary("redis", new()
+        {
+            ["call"] = static a => Call(a, out bool hasFailed) is var reply && hasFailed ? throw ScriptError.Of(reply) : a.Return(reply),
+            ["error_reply"] = static a => a.Return(IsOneString(a) ? ErrorReply(a.String(0)) : Error("ERR wrong number or type of arguments")),
+            ["log"] = Log,
+            ["pcall"] = static a => a.Return(Call(a, out _)),
+
+            // A script's effects are always what is replicated.
+            ["replicate_commands"] = static a => a.Return(true),
+            ["setresp"] = SetProtocol,
+            ["sha1hex"] = static a => a.Count == 1
+                ? a.Return(Sha1Hex(LuaValues.ToBytes(LuaValues.TryText(a[0]) ?? "")))
+                : throw Raise("wrong number of arguments"),
+            ["status_reply"] = static a => a.Return(IsOneString(a) ? ScriptReplies.Wrap("ok", a[0]) : Error("ERR wrong number or type of arguments")),
+        });
+        for (int level = 0; level < LogLevels.Length; level++)
+            redis[LogLevels[level].Name] = level;
+        (redis["REDIS_VERSION"], redis["REDIS_VERSION_NUM"]) = ("7.2.4", 0x070204);
+        sandbox.Globals["server"] = redis;
+    }
+
+    /// <summary>Returns the text of an error table, or null for any other value.</summary>
+    public static string? ErrorTextOf(LuaValue value) => value.AsTable?["err"].AsString;
+
+    [SuppressMessage("Security", "CA5350", Justification = "Scripts ask for SHA-1 by name; Grid protects nothing with it.")]
+    private static string Sha1Hex(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA1.HashData(bytes));
+
+    private static bool IsOneString(LuaArguments a) => a is { Count: 1 } && a[0].Type == LuaType.String;
+
+    private static LuaTable Error(string text) => ScriptReplies.Wrap("err", text);
+
+    private static ScriptError Raise(string problem) => ScriptError.Of(Error($"ERR {problem}"));
+
+    /// <summary>The first word is the error code, unless it is the only word.</summary>
+    private static LuaTable ErrorReply(string text)
+    {
+        Sandbox.Current.Budget.Reserve(text.Length);
+        text = (text.StartsWith('-') ? text[1..] : text).TrimEnd('\r', '\n');
+        return Error(text.Contains(' ', StringComparison.Ordinal) ? text : $"ERR {text}");
+    }
+
+    private static LuaValue Call(LuaArguments a, out bool hasFailed)
+    {
+        (ScriptCall run, ScriptBudget budget) = (Sandbox.Current.Run, Sandbox.Current.Budget);
+        hasFailed = true;
+        if (a.Count == 0)
+            return Error("ERR Please specify at least one argument for this call");
+        run.Command.Truncate(0);
+        run.Reply.Truncate(0);
+        CommandWriter command = new(run.Command);
+        for (int i = 0; i < a.Count; i++)
+        {
+            if (a[i] is { IsNumber: true, Number: >= -MaxInteger and <= MaxInteger and var number } && double.IsInteger(number))
+                command.Add((long)number);
+            else if (a[i].IsNumber)
+                command.Add(a[i].Number);
+            else if (a[i].Type == LuaType.String)
+                command.Add(LuaValues.ToBytes(a.String(i)));
+            else
+                return Error("ERR Command arguments must be strings or integers");
+        }
+
+        RespWriter reply = new(run.Reply, run.IsResp3);
+        Transaction transaction = run.Context.Transaction;
+        (long steps, long written) = (transaction.RemainingSteps, transaction.WrittenBytes);
+        if (ScriptedCommands.Run(run, command.Written, reply) is { } rejection)
+            return Error(rejection);
+        budget.Spend(StepsPerCommand + (steps - transaction.RemainingSteps) + (transaction.WrittenBytes - written));
+        hasFailed = run.Reply.Span[0] == (byte)RespType.Error;
+        RespReader reader = new(run.Reply.Span);
+        return ScriptReplies.Read(ref reader, run.IsResp3);
+    }
+
+    private static int Log(LuaArguments a)
+    {
+        if (a.Count < 2)
+            throw Raise("server.log() requires two arguments or more.");
+        if (LuaValues.TryNumber(a[0]) is not { } level)
+            throw Raise("First argument must be a number (log level).");
+        if (!(level >= 0 && level < LogLevels.Length))
+            throw Raise("Invalid log level.");
+        TextBuilder text = new();
+        for (int i = 1; i < a.Count; i++)
+            text.Append(i > 1 ? " " : "").Append(LuaValues.TryText(a[i]));
+        Sandbox.Current.Run.WriteLog(LogLevels[(int)level].Level, text.ToString());
+        return a.Return();
+    }
+
+    private static int SetProtocol(LuaArguments a)
+    {
+        if (a.Count != 1)
+            throw Raise("server.setresp() requires one argument.");
+        Sandbox.Current.Run.IsResp3 = LuaValues.TryNumber(a[0]) switch { 2 => false, 3 => true, _ => throw Raise("RESP version must be 2 or 3.") };
+        return a.Return();
+    }
+}

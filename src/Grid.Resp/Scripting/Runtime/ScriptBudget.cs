@@ -1,0 +1,83 @@
+using Grid.Commands;
+using Grid.Commands.Transactions;
+using Grid.Resp.Hosting;
+
+namespace Grid.Resp.Scripting.Runtime;
+
+/// <summary>Enforces a script's limits on time and memory. The script cannot catch the errors.</summary>
+/// <remarks>
+/// All work is reported in steps, and the limits are checked after a fixed number of them. A pause of the process must not fail a short
+/// script, so the longest interval between two checks does not count. Memory is what the thread allocates, including garbage.
+/// </remarks>
+internal sealed class ScriptBudget
+{
+    private const int StepsPerCheck = 4096;
+    private const int BytesPerStep = 32;
+    private const int LongText = 256;
+    private static readonly TimeSpan LongRun = TimeSpan.FromMilliseconds(20);
+
+    private CommandContext? _context;
+    private int _maxMs;
+    private long _maxBytes;
+    private TimeProvider? _time;
+    private Action? _onLongRun;
+    private long _allocatedBefore;
+    private long _startedAt;
+    private TimeSpan _longestInterval;
+    private long _steps;
+
+    /// <summary>The time since the start, as of the last check.</summary>
+    public TimeSpan Elapsed { get; private set; }
+
+    /// <summary>Accounts for reading a string, if a script is running.</summary>
+    public static void SpendOnText(int length)
+    {
+        if (length >= LongText && Sandbox.IsRunning)
+            Sandbox.Current.Budget.Spend(length / BytesPerStep);
+    }
+
+    public void Start(CommandContext context, IRespSettings limits, TimeProvider time, Action? onLongRun)
+    {
+        (_context, _maxMs, _maxBytes, _onLongRun) = (context, limits.MaxScriptMs, limits.MaxScriptBytes, onLongRun);
+        (_time, _steps, Elapsed, _longestInterval) = (time, 0, TimeSpan.Zero, TimeSpan.Zero);
+        (_allocatedBefore, _startedAt) = (GC.GetAllocatedBytesForCurrentThread(), time.GetTimestamp());
+    }
+
+    public void Stop() => _context = null;
+
+    /// <summary>Accounts for work. A step is about one instruction.</summary>
+    public void Spend(long steps = 1)
+    {
+        if ((_steps += steps) >= StepsPerCheck)
+            Check();
+    }
+
+    /// <summary>Accounts for a string before it is created.</summary>
+    public void Reserve(long characters) => Allocate(characters * sizeof(char));
+
+    /// <summary>Accounts for memory before it is allocated.</summary>
+    public void Allocate(long bytes)
+    {
+        if ((_steps += 1 + (bytes / BytesPerStep)) >= StepsPerCheck)
+            Check(bytes);
+    }
+
+    /// <exception cref="CommandException">A limit is exceeded, or would be by the given allocation, or the script must yield.</exception>
+    public void Check(long plannedBytes = 0)
+    {
+        TimeSpan elapsed = _time!.GetElapsedTime(_startedAt);
+        if (elapsed - Elapsed > _longestInterval)
+            _longestInterval = elapsed - Elapsed;
+        (Elapsed, _steps) = (elapsed, 0);
+        if (GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore + plannedBytes > _maxBytes)
+            throw Exceeded($"allocate at most {_maxBytes >> 20} MiB", nameof(IRespSettings.MaxScriptBytes));
+        if ((elapsed - _longestInterval).TotalMilliseconds > _maxMs)
+            throw Exceeded($"run for at most {_maxMs} ms", nameof(IRespSettings.MaxScriptMs));
+        _context!.YieldIfNeeded();
+        if (elapsed > LongRun)
+            _onLongRun?.Invoke();
+    }
+
+    private static CommandException Exceeded(string limit, string setting) =>
+        CommandException.Limit($"a script can {limit}; nothing was written. Split its work, or raise Grid:{setting}");
+}

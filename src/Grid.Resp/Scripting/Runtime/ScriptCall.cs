@@ -1,0 +1,82 @@
+using Grid.Commands;
+using Grid.Formats.Buffers;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Resp.Scripting.Runtime;
+
+/// <summary>The state of one run of a script. Everything that a library lets a script change is here, and ends with the run.</summary>
+internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? topics, ILogger logger) : IDisposable
+{
+    private const int MaxLogMessages = 16;
+    private const int MaxLogLength = 1024;
+
+    private Dictionary<object, int>? _addresses;
+    private int _logged;
+
+    public CommandContext Context => context;
+
+    public bool CanWrite { get; set; }
+
+    public ScriptTopics? Topics => topics;
+
+    /// <summary>The messages to publish after the commit.</summary>
+    public List<(byte[] Channel, byte[] Payload)> Messages { get; } = [];
+
+    /// <summary>Whether the script receives the replies of commands in RESP3.</summary>
+    public bool IsResp3 { get; set; }
+
+    /// <summary>Holds a command that the script calls.</summary>
+    public PooledBuffer Command { get; } = PooledBuffer.Rent(256);
+
+    /// <summary>Holds the positions of the arguments in <see cref="Command"/>.</summary>
+    public List<(int Start, int Length)> Ranges { get; } = [];
+
+    /// <summary>Holds the reply to <see cref="Command"/>.</summary>
+    public PooledBuffer Reply { get; } = PooledBuffer.Rent(256);
+
+    /// <summary>The state of <c>math.random</c>, or null before its first use.</summary>
+    public long? RandomState { get; set; }
+
+    public JsonSettings Json => field ??= new JsonSettings();
+
+    /// <summary>Returns the number that <c>tostring</c> shows for an object. Scripts use such text as a unique key.</summary>
+    public int AddressOf(object value)
+    {
+        (_addresses ??= []).TryAdd(value, _addresses.Count + 1);
+        return _addresses[value];
+    }
+
+    public void WriteLog(LogLevel level, string message)
+    {
+        if (!logger.IsEnabled(level) || ++_logged > MaxLogMessages)
+            return;
+        string text = LuaValues.ToUnicode(message.AsSpan(0, Math.Min(message.Length, MaxLogLength))).ReplaceLineEndings(" ");
+        LogScriptMessage(level, text);
+    }
+
+    public void Dispose()
+    {
+        Command.Release();
+        Reply.Release();
+    }
+
+    [LoggerMessage(EventId = 3621, Message = "A script logged: {Text}")]
+    private partial void LogScriptMessage(LogLevel level, string text);
+}
+
+/// <summary>The settings of <c>cjson</c>.</summary>
+internal sealed class JsonSettings
+{
+    public const int MaxDepth = 1000;
+
+    public int EncodeDepth { get; set; } = MaxDepth;
+
+    public int DecodeDepth { get; set; } = MaxDepth;
+
+    public int Precision { get; set; } = 14;
+
+    public bool EncodesInvalidNumbers { get; set; }
+
+    /// <summary>Whether a very sparse array becomes an object instead of an error.</summary>
+    public bool ConvertsSparseArrays { get; set; }
+}

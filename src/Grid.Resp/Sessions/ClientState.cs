@@ -1,0 +1,68 @@
+namespace Grid.Resp.Sessions;
+
+/// <summary>The settings of one connection. Only its current command changes them; other connections may read them for display.</summary>
+internal sealed class ClientState(long id, string keyspace, long createdAt)
+{
+    public long Id => id;
+
+    public long CreatedAt { get; } = createdAt;
+
+    /// <summary>The timestamp of the last input.</summary>
+    public long ActiveAt { get; set; } = createdAt;
+
+    public string Name { get; set; } = "";
+
+    public string LibraryName { get; set; } = "";
+
+    public string LibraryVersion { get; set; } = "";
+
+    /// <summary>The user, or an empty string before a login.</summary>
+    public string User { get; set; } = "";
+
+    public int Database { get; set; }
+
+    /// <summary>The keyspace of <see cref="Database"/>.</summary>
+    public string Keyspace { get; set; } = keyspace;
+
+    public bool IsResp3 { get; set; }
+
+    public string LastCommand { get; set; } = "NULL";
+
+    public long Commands { get; set; }
+
+    /// <summary>The commands since MULTI, or null outside a transaction.</summary>
+    public QueuedTransaction? Transaction { get; set; }
+
+    /// <summary>The watched keys, or null if there are none.</summary>
+    public WatchedKeys? Watched { get; set; }
+
+    /// <summary>Ends the wait of a blocked command, or null if there is none.</summary>
+    public BlockedCommand? Blocked { get; set; }
+
+    /// <summary>The subscriptions, or null if there has never been one.</summary>
+    public Subscriptions? Subscriptions { get; set; }
+
+    public bool IsSubscribed => Subscriptions is { IsEmpty: false };
+
+    /// <summary>The setting of CLIENT REPLY for the following commands.</summary>
+    public ReplyMode ReplyMode { get; set; }
+
+    /// <summary>Whether the reply to the current command is discarded.</summary>
+    public bool IsMuted { get; set; }
+
+    /// <summary>Applies <see cref="ReplyMode"/> to the next command.</summary>
+    public void BeginCommand()
+    {
+        IsMuted = ReplyMode != ReplyMode.On;
+        if (ReplyMode == ReplyMode.Skip)
+            ReplyMode = ReplyMode.On;
+    }
+}
+
+/// <summary>Which commands get a reply: all, none, or all but the next.</summary>
+internal enum ReplyMode
+{
+    On,
+    Off,
+    Skip,
+}

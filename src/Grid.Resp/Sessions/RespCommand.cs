@@ -1,0 +1,103 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Commands;
+using Grid.Formats.Commands;
+using Grid.Resp.Protocol;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>Runs a command at the port at once. It writes its reply or throws <c>CommandException</c>.</summary>
+internal delegate void RespHandler(RespSession session, CommandArguments arguments, RespWriter reply);
+
+/// <summary>Runs a command at the port that has to wait. It writes its reply or throws <c>CommandException</c>.</summary>
+internal delegate Task AsyncRespHandler(RespSession session, RespRequest request, RespWriter reply);
+
+/// <summary>Starts a command by one call of <see cref="RespSession.Forward"/> or <see cref="RespSession.Defer"/>, or throws.</summary>
+internal delegate void RespRouter(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded);
+
+/// <summary>Throws <c>CommandException</c> if a command on a keyspace would be refused for a permission or a limit.</summary>
+internal delegate void RespGuard(RespSession session, string keyspace, CommandArguments arguments);
+
+/// <summary>How an <see cref="AsyncRespHandler"/> is ordered with the connection's other commands.</summary>
+internal enum Scheduling
+{
+    /// <summary>It starts after all earlier calls have completed, and later commands start after it has completed.</summary>
+    Exclusive,
+
+    /// <summary>It starts at once. It must make its calls and use the connection's state before its first await.</summary>
+    Concurrent,
+
+    /// <summary>Like <see cref="Concurrent"/>, but it starts after all earlier writes have completed.</summary>
+    AfterWrites,
+
+    /// <summary>Like <see cref="Exclusive"/>, for a command that waits for other clients.</summary>
+    Blocking,
+}
+
+/// <summary>The states of a connection in which a command behaves specially.</summary>
+[Flags]
+internal enum CommandTraits
+{
+    None = 0,
+
+    /// <summary>It runs before a login.</summary>
+    Anonymous = 1,
+
+    /// <summary>It runs on a RESP2 connection that has subscriptions.</summary>
+    Subscribed = 2,
+
+    /// <summary>It runs at once between MULTI and EXEC.</summary>
+    NotQueued = 4,
+
+    /// <summary>It is an error between MULTI and EXEC.</summary>
+    NotInTransaction = 8,
+
+    /// <summary>It can touch keys that it does not name; see <see cref="ShardCall.IsBarrier"/>.</summary>
+    Barrier = 16,
+
+    /// <summary>It uses all shards, so in a transaction it runs after the batch, and no data command may follow it.</summary>
+    AllShards = 32,
+
+    /// <summary>Its reply is a message, which CLIENT REPLY does not suppress.</summary>
+    NeverMuted = 64,
+}
+
+/// <summary>A command of the RESP port. It has a <see cref="Spec"/> if a shard runs it, and otherwise a handler.</summary>
+/// <param name="Name">The name in uppercase. That of a subcommand has two words.</param>
+/// <param name="Arity">The number of arguments including the name, or its negation if that is the minimum.</param>
+internal sealed record RespCommand(string Name, int Arity)
+{
+    public CommandSpec? Spec { get; init; }
+
+    public RespHandler? Handler { get; init; }
+
+    public AsyncRespHandler? AsyncHandler { get; init; }
+
+    /// <summary>Starts the command outside a transaction, in place of the default.</summary>
+    public RespRouter? Router { get; init; }
+
+    /// <summary>Runs the command if its keys are on several shards. Without it, that is an error.</summary>
+    public RespRouter? Splitter { get; init; }
+
+    /// <summary>Converts the command to the one that the shard runs.</summary>
+    public Func<RespSession, RespRequest, RespRequest>? Translator { get; init; }
+
+    public Scheduling Scheduling { get; init; }
+
+    public CommandTraits Traits { get; init; }
+
+    /// <summary>The permissions on the cluster that the command needs.</summary>
+    public GridRights Rights { get; init; }
+
+    /// <summary>Makes the handler's own checks in advance, for a transaction that the command must not fail in the middle of.</summary>
+    public RespGuard? Guard { get; init; }
+
+    /// <summary>The subcommands, if the command is only their common first word.</summary>
+    public IReadOnlyList<RespCommand> Subcommands { get; init; } = [];
+
+    /// <summary>The name in lowercase, as in <c>client|id</c>.</summary>
+    public string FullName { get; } = Name.ToLowerInvariant().Replace(' ', '|');
+
+    public bool Accepts(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
+
+    public bool Has(CommandTraits trait) => (Traits & trait) != 0;
+}

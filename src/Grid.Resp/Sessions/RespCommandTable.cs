@@ -1,0 +1,68 @@
+using System.Buffers;
+using System.Collections.Frozen;
+using System.Text;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>The commands of the RESP port by name. Immutable.</summary>
+internal sealed class RespCommandTable
+{
+    private const int MaxNameLength = 32;
+    private const int MaxQuotedLength = 128;
+
+    private readonly FrozenDictionary<string, RespCommand>.AlternateLookup<ReadOnlySpan<char>> _byName;
+
+    /// <summary>Creates a table, and a parent command for each group of subcommands that has none.</summary>
+    public RespCommandTable(IEnumerable<RespCommand> commands) => _byName = commands
+        .GroupBy(static command => command.Name.Split(' ')[0])
+        .Select(static group => (group.SingleOrDefault(command => command.Name == group.Key) ?? new RespCommand(group.Key, -2)) with
+        {
+            Subcommands = [.. group.Where(command => command.Name != group.Key)],
+        })
+        .ToFrozenDictionary(static command => command.Name, StringComparer.OrdinalIgnoreCase)
+        .GetAlternateLookup<ReadOnlySpan<char>>();
+
+    /// <summary>The commands in alphabetical order, without subcommands.</summary>
+    public IEnumerable<RespCommand> All => _byName.Dictionary.Values.OrderBy(static command => command.Name, StringComparer.Ordinal);
+
+    /// <summary>Returns the command with a name in any case, or null.</summary>
+    public RespCommand? Find(ReadOnlySpan<byte> name)
+    {
+        Span<char> text = stackalloc char[MaxNameLength];
+        return Ascii.ToUtf16(name, text, out int length) == OperationStatus.Done && _byName.TryGetValue(text[..length], out RespCommand? command)
+            ? command
+            : null;
+    }
+
+    /// <summary>Returns the command or subcommand that the arguments name.</summary>
+    /// <exception cref="CommandException">There is none, or it does not accept this many arguments.</exception>
+    public RespCommand Resolve(CommandArguments arguments)
+    {
+        RespCommand command = Find(arguments[0]) ?? throw Unknown(arguments);
+        if (command.Subcommands.Count > 0 && arguments.Count > 1)
+            command = FindSubcommand(command, arguments[1]);
+        return command.Accepts(arguments.Count) ? command : throw CommandException.WrongArity(command.FullName);
+    }
+
+    private static RespCommand FindSubcommand(RespCommand parent, ReadOnlySpan<byte> name)
+    {
+        foreach (RespCommand subcommand in parent.Subcommands)
+        {
+            if (Ascii.EqualsIgnoreCase(name, subcommand.Name.AsSpan(parent.Name.Length + 1)))
+                return subcommand;
+        }
+
+        string known = string.Join(", ", parent.Subcommands.Select(subcommand => subcommand.Name[(parent.Name.Length + 1)..]));
+        throw new CommandException($"ERR unknown subcommand '{CommandException.Quote(name)}'. {parent.Name} supports {known}.");
+    }
+
+    private static CommandException Unknown(CommandArguments arguments)
+    {
+        string quoted = "";
+        for (int i = 1; i < arguments.Count && quoted.Length < MaxQuotedLength; i++)
+            quoted += $"'{CommandException.Quote(arguments[i])}' ";
+        return new CommandException($"ERR unknown command '{CommandException.Quote(arguments[0])}', with args beginning with: {quoted}");
+    }
+}

@@ -1,0 +1,174 @@
+using System.Security.Cryptography;
+using System.Text;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Hosting;
+using Grid.Resp.Protocol;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>The state that all connections of a silo's RESP port share, and the checks that precede every command.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed partial class RespServer(
+    RespCommandTable commands, IRespData data, IRespHost host, TimeProvider time, ILogger<RespServer> logger) : IDisposable
+{
+    /// <summary>The Redis version whose commands clients may use.</summary>
+    public const string RedisVersion = "7.2.4";
+
+    /// <summary>The number of unanswered commands of a connection from which no further command starts.</summary>
+    public const int MaxPipelineDepth = 1024;
+
+    /// <summary>The size of a connection's commands in flight from which no further command starts.</summary>
+    public const long MaxPipelineBytes = 16 << 20;
+
+    private KeyspaceEvents? _events;
+
+    public RespCommandTable Commands => commands;
+
+    public IRespData Data => data;
+
+    public IRespHost Host => host;
+
+    public IClusterTopics Topics => host.Topics;
+
+    public KeyspaceEvents Events => _events ?? Interlocked.CompareExchange(ref _events, new KeyspaceEvents(this), null) ?? _events;
+
+    public IRespSettings Options => host.Settings;
+
+    /// <summary>The format level of the cluster, as far as this silo knows.</summary>
+    public int FormatLevel => host.FormatLevel;
+
+    public UserTable Users => host.Users;
+
+    public IAuditLog Audit => host.Audit;
+
+    public TimeProvider Time => time;
+
+    /// <summary>The keyspace of each database.</summary>
+    public IReadOnlyList<string> Databases { get; } = host.Settings.RespKeyspaces;
+
+    public RespClients Clients { get; } = new();
+
+    public RespBuffers Buffers { get; init; } = new(RespBuffers.DefaultMaxBytes);
+
+    public LoadedScripts Scripts { get; } = new();
+
+    public SlowLog SlowLog { get; } = new(time);
+
+    public long StartedAt { get; } = time.GetTimestamp();
+
+    /// <summary>Identifies this run of the silo.</summary>
+    public string RunId { get; } = RandomNumberGenerator.GetHexString(40, lowercase: true);
+
+    public bool IsAuthenticated(ClientState state) => Users is { HasUsers: false } || Users.Find(state.User) is not null;
+
+    /// <summary>Returns whether a connection with this much in flight may start another command.</summary>
+    public bool HasCapacity(int commandsInFlight, long bytesInFlight)
+    {
+        IRespSettings options = host.Settings;
+        return commandsInFlight < (options.ClientRequestsMax is > 0 and < MaxPipelineDepth and var depth ? depth : MaxPipelineDepth)
+            && bytesInFlight < (options.ClientBytesMax is > 0 and < MaxPipelineBytes and var bytes ? bytes : MaxPipelineBytes);
+    }
+
+    /// <summary>Checks the permissions of a connection's user on a keyspace or, if it is null, on the cluster.</summary>
+    /// <exception cref="CommandException">A permission is missing.</exception>
+    public void Demand(ClientState state, GridRights needed, string command, string? keyspace = null)
+    {
+        if (Missing(state, needed, keyspace) is not GridRights.None and var missing)
+            throw Deny(state, command, missing, keyspace is null ? "the cluster" : $"keyspace '{keyspace}'");
+    }
+
+    /// <summary>Returns the permissions that a connection's user lacks on a keyspace or, if it is null, on the cluster.</summary>
+    public GridRights Missing(ClientState state, GridRights needed, string? keyspace)
+    {
+        if (needed == GridRights.None || Users is not { HasUsers: true } users)
+            return GridRights.None;
+        KnownUser? user = users.Find(state.User);
+        return needed & ~((keyspace is null ? user?.Everywhere : user?.EffectiveOn(Encoding.UTF8.GetBytes(keyspace))) ?? GridRights.None);
+    }
+
+    /// <summary>Logs a missing permission and returns the error for it.</summary>
+    public CommandException Deny(ClientState state, string command, GridRights missing, string target)
+    {
+        Audit.Denied(state.User, $"run {command}, which needs {missing} on {target}");
+        return new CommandException($"NOPERM This user lacks the permission '{missing}' on {target}");
+    }
+
+    /// <summary>Starts or queues a command. It results in exactly one reply, apart from the commands that subscribe.</summary>
+    public void Dispatch(RespSession session, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        ClientState state = session.State;
+        QueuedTransaction? failing = state.Transaction;
+        state.Commands++;
+        state.BeginCommand();
+        try
+        {
+            RespCommand command = commands.Resolve(arguments);
+            state.LastCommand = command.FullName;
+            state.IsMuted &= !command.Has(CommandTraits.NeverMuted);
+            Admit(state, command);
+            if (failing is not null && !command.Has(CommandTraits.NotQueued))
+            {
+                failing.Add(session, command, arguments, encoded);
+                session.Reply(static (_, _, reply) => reply.Status("QUEUED"u8), default);
+                return;
+            }
+
+            failing = null;
+            Start(session, command, arguments, encoded);
+        }
+        catch (Exception failure)
+        {
+            failing?.HasFailed = true;
+            ReplyWithError(session, Describe(failure));
+        }
+    }
+
+    /// <summary>Returns the error reply for an exception, and logs the exception if it is a bug.</summary>
+    public string Describe(Exception failure)
+    {
+        if (RespErrors.Describe(failure) is { } known)
+            return known;
+        LogFailure(failure);
+        return $"ERR internal error ({failure.GetType().Name}): {failure.Message}";
+    }
+
+    public void Dispose() => _events?.Dispose();
+
+    private static void ReplyWithError(RespSession session, string error) => session.Reply((_, _, reply) => reply.Error(error), default);
+
+    private static void Start(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        if (command.Router is { } router)
+            router(session, command, arguments, encoded);
+        else if (command.Handler is { } handler)
+            session.Reply(handler, arguments);
+        else if (command.AsyncHandler is { } deferred)
+            session.Defer(command, new RespRequest(encoded), deferred, command.Scheduling);
+        else if (command.Translator?.Invoke(session, new RespRequest(encoded)) is { } translated)
+            ShardCommands.Forward(session, command, translated.Arguments, translated.Encoded);
+        else
+            ShardCommands.Forward(session, command, arguments, encoded);
+    }
+
+    private void Admit(ClientState state, RespCommand command)
+    {
+        if (!command.Has(CommandTraits.Anonymous) && !IsAuthenticated(state))
+            throw new CommandException("NOAUTH Authentication required.");
+        if (state is { IsResp3: false, IsSubscribed: true } && !command.Has(CommandTraits.Subscribed))
+        {
+            throw new CommandException(
+                $"ERR Can't execute '{command.FullName}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+        }
+
+        if (state.Transaction is not null && command.Has(CommandTraits.NotInTransaction))
+            throw new CommandException($"ERR Command not allowed inside a transaction: {command.Name}");
+        Demand(state, command.Rights, command.Name);
+    }
+
+    [LoggerMessage(EventId = 3201, Level = LogLevel.Error, Message = "A command on the RESP port failed unexpectedly")]
+    private partial void LogFailure(Exception failure);
+}

@@ -1,0 +1,78 @@
+using System.IO.Hashing;
+using Grid.Client.Operations;
+using Grid.Formats.Commands;
+using Grid.Resp.Scripting;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>One operation that a connection sends to a shard, with the facts that <see cref="CommandOrder"/> needs.</summary>
+/// <param name="session">The connection.</param>
+/// <param name="keyspace">The keyspace.</param>
+/// <param name="shard">The shard.</param>
+/// <param name="key">The routing key.</param>
+/// <param name="isWrite">Whether the operation can write.</param>
+internal sealed class ShardCall(RespSession session, string keyspace, int shard, ReadOnlySpan<byte> key, bool isWrite) : PendingReply
+{
+    private HashSet<ulong>? _otherKeys;
+
+    public string Keyspace => keyspace;
+
+    public int Shard => shard;
+
+    public bool IsWrite => isWrite;
+
+    public bool IsResp3 { get; } = session.State.IsResp3;
+
+    /// <summary>Whether it goes to its shard regardless of the routing key.</summary>
+    public bool IsForShard { get; init; }
+
+    /// <summary>Whether it is a script or a transaction, which may touch any key of its shard and follows all earlier writes.</summary>
+    public bool IsBarrier { get; init; }
+
+    /// <summary>The format level that the cluster must have before it is sent, or 0 if it needs no more than any command.</summary>
+    public int FormatLevel { get; init; }
+
+    /// <summary>Whether it touches keys other than its routing key.</summary>
+    public bool IsWide => IsBarrier || _otherKeys is not null;
+
+    /// <summary>Receives the reply. If it is null, the reply goes to the client.</summary>
+    public TaskCompletionSource<byte[]>? Result { get; set; }
+
+    /// <summary>The command's name, for the slow log.</summary>
+    public string Command { get; init; } = "";
+
+    /// <summary>The client, if the call takes elements for it or is an attempt of its wait. Other calls run even if it has gone.</summary>
+    public IRecipient? Recipient => IsTake || session.State.Blocked is { Wait: not null } ? session.Presence : null;
+
+    public long StartedAt { get; set; }
+
+    public int RequestBytes { get; set; }
+
+    /// <summary>The position in <see cref="CommandOrder"/>.</summary>
+    public int Index { get; set; }
+
+    private bool IsTake =>
+        isWrite && (PutBackCommand.IsPop(Command) || Command is "LMOVE" or "RPOPLPUSH" or "XREADGROUP" or "XAUTOCLAIM" or "XCLAIM");
+
+    private ulong KeyHash { get; } = XxHash3.HashToUInt64(key);
+
+    /// <summary>Records the keys of a command with several.</summary>
+    public void AddKeys(CommandArguments arguments, ReadOnlySpan<int> indexes)
+    {
+        foreach (int index in indexes)
+        {
+            if (XxHash3.HashToUInt64(arguments[index]) is var hash && hash != KeyHash)
+                (_otherKeys ??= []).Add(hash);
+        }
+    }
+
+    public bool HasSameRoute(ShardCall other) => KeyHash == other.KeyHash && Keyspace == other.Keyspace;
+
+    /// <summary>Returns whether two calls on one shard with different routes may touch the same key.</summary>
+    public bool Overlaps(ShardCall other) =>
+        IsBarrier || other.IsBarrier || _otherKeys?.Contains(other.KeyHash) == true
+        || (other._otherKeys is { } keys && (keys.Contains(KeyHash) || _otherKeys?.Overlaps(keys) == true));
+
+    /// <summary>Delivers the reply, which may be an error. Call this once, on any thread, without holding a lock.</summary>
+    public void Complete(ReadOnlySpan<byte> reply) => session.OnCompleted(this, ScriptMessages.Publish(reply, session.Server.Topics));
+}

@@ -1,0 +1,130 @@
+using System.Runtime.InteropServices;
+using Grid.Client;
+using Grid.Commands;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Formats.Operations;
+using Grid.Resp.Protocol;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>Finds the shard of an engine command and sends it there on behalf of a connection.</summary>
+internal static class ShardCommands
+{
+    /// <summary>The shard of a command whose keys are on several.</summary>
+    public const int SeveralShards = -1;
+
+    private const int MaxRetainedKeys = 1024;
+
+    [ThreadStatic]
+    private static List<int>? _keys;
+
+    /// <summary>The routing key of a command without keys.</summary>
+    public static ReadOnlySpan<byte> NoKey => "{}"u8;
+
+    /// <summary>Sends a command whose reply goes to the client as it is, or splits it if its keys are on several shards.</summary>
+    /// <exception cref="CommandException">The command cannot be sent.</exception>
+    public static void Forward(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        if (Prepare(session, command, arguments, out ReadOnlySpan<byte> key) is { } call)
+            session.Forward(call, ToOperation(session, call, key, encoded));
+        else
+            (command.Splitter ?? throw CommandException.CrossShard())(session, command, arguments, encoded);
+    }
+
+    /// <summary>Sends GET, or SET without options, as the shard's own operation, which is faster but has no user to check.</summary>
+    public static void ForwardString(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        ClientState state = session.State;
+        bool isWrite = command.Spec!.CanWrite;
+        if (arguments.Count > 3 || session.Server.Users.PrincipalOf(state.User) != 0)
+        {
+            Forward(session, command, arguments, encoded);
+            return;
+        }
+
+        ReadOnlySpan<byte> key = CheckKey(arguments[1]);
+        ShardCall call = new(session, state.Keyspace, session.Server.Data.ShardOf(state.Keyspace, key), key, isWrite) { Command = command.Name };
+        session.Forward(call, isWrite
+            ? new Operation { Kind = OperationKind.Set, Key = key, Value = arguments[2] }
+            : new Operation { Kind = OperationKind.Get, Key = key });
+    }
+
+    /// <summary>Sends a command for a handler.</summary>
+    /// <returns>The reply, which may be an error.</returns>
+    /// <exception cref="CommandException">The command cannot be sent.</exception>
+    public static Task<byte[]> CallAsync(RespSession session, RespRequest request)
+    {
+        RespCommand command = session.Server.Commands.Resolve(request.Arguments);
+        ShardCall call = Prepare(session, command, request.Arguments, out ReadOnlySpan<byte> key) ?? throw CommandException.CrossShard();
+        return session.CallAsync(call, ToOperation(session, call, key, request.Encoded));
+    }
+
+    /// <summary>Sends a command that clients cannot name.</summary>
+    /// <returns>The reply, which may be an error.</returns>
+    public static Task<byte[]> CallAsync(RespSession session, ShardCall call, ReadOnlySpan<byte> key, RespRequest request) =>
+        session.CallAsync(call, ToOperation(session, call, key, request.Encoded));
+
+    /// <summary>Returns the indexes of a command's keys. They are valid until this thread's next call.</summary>
+    public static ReadOnlySpan<int> FindKeys(CommandSpec spec, CommandArguments arguments)
+    {
+        List<int> keys = _keys is { Capacity: <= MaxRetainedKeys } ? _keys : _keys = [];
+        keys.Clear();
+        spec.FindKeys(arguments, keys);
+        return CollectionsMarshal.AsSpan(keys);
+    }
+
+    /// <summary>Returns the shard of some arguments, or <see cref="SeveralShards"/>.</summary>
+    /// <exception cref="CommandException">An argument is not a valid key.</exception>
+    public static int ShardOf(RespSession session, string keyspace, CommandArguments arguments, ReadOnlySpan<int> keys)
+    {
+        IRespData data = session.Server.Data;
+        int shard = data.ShardOf(keyspace, keys.IsEmpty ? NoKey : CheckKey(arguments[keys[0]]));
+        for (int i = 1; i < keys.Length; i++)
+        {
+            if (data.ShardOf(keyspace, CheckKey(arguments[keys[i]])) != shard)
+                shard = SeveralShards;
+        }
+
+        return shard;
+    }
+
+    /// <exception cref="CommandException">The key is empty or too long.</exception>
+    public static ReadOnlySpan<byte> CheckKey(ReadOnlySpan<byte> key) => key.Length is > 0 and <= GridLimits.KeyBytesMax
+        ? key
+        : throw new CommandException($"ERR a key must have 1 to {GridLimits.KeyBytesMax} bytes");
+
+    /// <exception cref="CommandException">The encoded command is too long.</exception>
+    public static ReadOnlySpan<byte> CheckSize(ReadOnlySpan<byte> encoded) => encoded.Length <= GridLimits.ValueBytesMax
+        ? encoded
+        : throw CommandException.Limit($"a command can have at most {GridLimits.ValueBytesMax >> 20} MiB");
+
+    /// <returns>Null if the keys are on several shards.</returns>
+    private static ShardCall? Prepare(RespSession session, RespCommand command, CommandArguments arguments, out ReadOnlySpan<byte> key)
+    {
+        string keyspace = session.State.Keyspace;
+        ReadOnlySpan<int> keys = FindKeys(command.Spec!, arguments);
+        key = keys.IsEmpty ? NoKey : arguments[keys[0]];
+        int shard = ShardOf(session, keyspace, arguments, keys);
+        if (shard == SeveralShards)
+            return null;
+        ShardCall call = new(session, keyspace, shard, key, command.Spec!.CanWrite)
+        {
+            Command = command.Name,
+            FormatLevel = command.Spec.FormatLevel,
+            IsBarrier = command.Has(CommandTraits.Barrier),
+        };
+        if (keys.Length > 1)
+            call.AddKeys(arguments, keys);
+        return call;
+    }
+
+    private static Operation ToOperation(RespSession session, ShardCall call, ReadOnlySpan<byte> key, ReadOnlySpan<byte> encoded) => new()
+    {
+        Kind = call.IsWrite ? OperationKind.WriteCommand : OperationKind.ReadCommand,
+        Flags = call.IsResp3 ? OperationFlags.None : OperationFlags.Resp2,
+        Principal = session.Server.Users.PrincipalOf(session.State.User),
+        Key = key,
+        Value = CheckSize(encoded),
+    };
+}

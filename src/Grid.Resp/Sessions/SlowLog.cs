@@ -1,0 +1,45 @@
+namespace Grid.Resp.Sessions;
+
+/// <summary>A command that took long. Like all of Grid's logs, it has no keys or values.</summary>
+internal sealed record SlowCommand(long Id, DateTimeOffset At, TimeSpan Duration, string Name, string Address, string Client);
+
+/// <summary>Keeps the latest commands whose time from arrival to reply reached a threshold. Thread-safe.</summary>
+internal sealed class SlowLog(TimeProvider time)
+{
+    public const int MaxLength = 128;
+
+    private readonly Queue<SlowCommand> _entries = new();
+    private long _nextId;
+
+    /// <summary>The threshold in microseconds. A negative one turns the log off.</summary>
+    public long ThresholdMicroseconds { get; set; } = 10_000;
+
+    /// <summary>The entries, newest first.</summary>
+    public SlowCommand[] Entries
+    {
+        get
+        {
+            lock (_entries)
+                return [.. _entries.Reverse()];
+        }
+    }
+
+    public void Observe(RespSession session, string command, long startedAt)
+    {
+        TimeSpan duration = time.GetElapsedTime(startedAt);
+        if (ThresholdMicroseconds < 0 || duration.Ticks / TimeSpan.TicksPerMicrosecond < ThresholdMicroseconds)
+            return;
+        lock (_entries)
+        {
+            if (_entries.Count == MaxLength)
+                _entries.Dequeue();
+            _entries.Enqueue(new SlowCommand(_nextId++, time.GetUtcNow(), duration, command, $"{session.Peer.RemoteEndPoint}", session.State.Name));
+        }
+    }
+
+    public void Clear()
+    {
+        lock (_entries)
+            _entries.Clear();
+    }
+}

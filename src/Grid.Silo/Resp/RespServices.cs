@@ -1,0 +1,49 @@
+using Grid.Commands;
+using Grid.Resp.Commands;
+using Grid.Resp.Hosting;
+using Grid.Resp.Scripting;
+using Grid.Resp.Scripting.Runtime;
+using Grid.Resp.Sessions;
+using Grid.Silo.Commands;
+using Grid.Silo.Resp.Data;
+using Grid.Silo.Time;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Silo.Resp;
+
+/// <summary>Registers the Redis port and Lua.</summary>
+/// <remarks>Every silo has Lua, also without a port, because a script runs on its shard's primary, whichever silo received it.</remarks>
+internal static class RespServices
+{
+    public static void AddTo(IServiceCollection services)
+    {
+        services.AddSingleton<IRespHost, RespHost>();
+        services.AddSingleton(CreateScripts);
+        services.AddSingleton<ICommandProvider, ScriptProvider>();
+
+        services.AddSingleton<RespData>();
+        services.AddSingleton<IRespData>(static provider => provider.GetRequiredService<RespData>());
+        services.AddSingleton(static provider =>
+            RespCommands.Create(provider.GetRequiredService<SiloCommands>().Table, provider.GetRequiredService<ScriptCommands>()));
+        services.AddSingleton<RespServer>();
+        services.AddSingleton<RespLogin>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, RespPort>();
+    }
+
+    private static ScriptCommands CreateScripts(IServiceProvider provider)
+    {
+        IRespHost host = provider.GetRequiredService<IRespHost>();
+        return new ScriptCommands(provider.GetRequiredService<ILogger<ScriptCommands>>(), TimeProvider.System, () => host.Settings)
+        {
+            Topics = new ScriptTopics(host),
+            OnLongRun = ThreadPoolGuard.NoteLongWork,
+        };
+    }
+
+    /// <summary>Adds the commands that run scripts to those of the primaries.</summary>
+    internal sealed class ScriptProvider(ScriptCommands scripts) : ICommandProvider
+    {
+        public IEnumerable<CommandSpec> Commands => scripts.Commands;
+    }
+}
