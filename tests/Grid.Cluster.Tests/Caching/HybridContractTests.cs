@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Grid.Caching;
 using Grid.Client;
 using Grid.Cluster.Tests.Embedding;
+using Grid.Testing;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -234,7 +235,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
     [InlineData(5, 5)]
     public async Task Entries_expire_by_the_default_entry_options_and_the_applications_clock(int? gridMinutes, int expectedMinutes)
     {
-        ShiftedTime time = new();
+        AdjustedTime time = CreateClock();
         ServiceCollection registrations = new();
         registrations.AddSingleton<TimeProvider>(time).AddHybridCache(static options => options.DefaultEntryOptions = new() { Expiration = TimeSpan.FromHours(1) });
         if (gridMinutes is { } minutes)
@@ -242,9 +243,9 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
         using ServiceProvider services = Application($"defaults{gridMinutes}", services: registrations);
         HybridCache cache = services.GetRequiredService<HybridCache>();
         Assert.Equal("1", await MakeAsync(cache));
-        time.Shift = TimeSpan.FromMinutes(expectedMinutes - 3);
+        time.WallOffset = TimeSpan.FromMinutes(expectedMinutes - 3);
         Assert.Equal("1", await MakeAsync(cache));
-        time.Shift = TimeSpan.FromMinutes(expectedMinutes + 1);
+        time.WallOffset = TimeSpan.FromMinutes(expectedMinutes + 1);
         Assert.Equal("2", await MakeAsync(cache));
     }
 
@@ -259,13 +260,17 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
         Assert.Equal("2", await MakeAsync(cache, new() { Flags = HybridCacheEntryFlags.None }));
     }
 
+    /// <summary>Its timers are slow, so that a starved machine does not run into the timeout for the start of the watch.</summary>
+    private static AdjustedTime CreateClock() =>
+        new(TimeProvider.System) { MapDelay = static delay => delay >= TimeSpan.FromSeconds(5) ? Until.Limit : delay };
+
     private ValueTask<string> MakeAsync(HybridCache cache, HybridCacheEntryOptions? options = null, string key = "k", string[]? tags = null) =>
         cache.GetOrCreateAsync(key, _ => ValueTask.FromResult($"{Interlocked.Increment(ref _made)}"), options, tags, Token);
 
     private ServiceProvider Application(string keyspace, Action<GridHybridCacheOptions>? configure = null, ServiceCollection? services = null)
     {
         services ??= [];
-        services.TryAddSingleton<TimeProvider>(new ShiftedTime());
+        services.TryAddSingleton<TimeProvider>(CreateClock());
         services.AddSingleton(EmbeddedHost.GridOf(silo.Host));
         services.AddGridHybridCache(options =>
         {
@@ -277,17 +282,6 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
 
     [ImmutableObject(true)]
     private sealed record Fixed(string Value);
-
-    /// <summary>Its timers are slow, so that a starved machine does not run into the timeout for the start of the watch.</summary>
-    private sealed class ShiftedTime : TimeProvider
-    {
-        public TimeSpan Shift { get; set; }
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Shift;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime >= TimeSpan.FromSeconds(5) ? Until.Limit : dueTime, period);
-    }
 
     private sealed class Open
     {

@@ -8,6 +8,7 @@ using Grid.Silo.Copies;
 using Grid.Silo.Hosting;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Services;
+using Grid.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,7 +25,7 @@ public sealed class HealthTests
     [Fact]
     public async Task A_silo_that_drains_or_hangs_says_so_to_health_checks_and_probes()
     {
-        SkippingTime time = new();
+        AdjustedTime time = new(TimeProvider.System);
         Muting calls = new();
         int[] ports = Ports.Free(3);
         using IHost silo = Build(ports, time, calls);
@@ -64,7 +65,7 @@ public sealed class HealthTests
         Assert.Null(health.Hang());
     }
 
-    private static IHost Build(int[] ports, SkippingTime time, Muting calls)
+    private static IHost Build(int[] ports, AdjustedTime time, Muting calls)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
@@ -109,16 +110,6 @@ public sealed class HealthTests
     {
         using HttpResponseMessage answer = await http.GetAsync(new Uri(path, UriKind.Relative), TestContext.Current.CancellationToken);
         return answer.StatusCode;
-    }
-
-    /// <summary>The system clock plus an offset that the test can advance.</summary>
-    private sealed class SkippingTime : TimeProvider
-    {
-        private long _skipped;
-
-        public void Skip(TimeSpan by) => Interlocked.Add(ref _skipped, (long)(by.TotalSeconds * TimestampFrequency));
-
-        public override long GetTimestamp() => base.GetTimestamp() + Volatile.Read(ref _skipped);
     }
 
     /// <summary>Intercepts the silo's calls to itself and leaves them unanswered while muted.</summary>

@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Locks;
+using Grid.Testing;
 using Xunit;
 
 namespace Grid.Cluster.Tests.OrleansProviders;
@@ -15,7 +16,7 @@ public sealed class LockWakeTests(GrainSilo silo)
     {
         GridLock other = silo.Grid.GetLock("woken");
         HeldLock held = await other.AcquireAsync(Token);
-        NoPollingTime time = new();
+        AdjustedTime time = new(TimeProvider.System) { MapDelay = static delay => delay == TimeSpan.Zero ? delay : Timeout.InfiniteTimeSpan };
         Task<HeldLock> waiting = new GridLock(new LockTable(silo.Grid, time), "woken", TimeSpan.FromHours(1)).AcquireAsync(Token).AsTask();
         await Until.OverAsync("the waiter sleeps", time.FirstTimer);
         await held.DisposeAsync();
@@ -27,19 +28,5 @@ public sealed class LockWakeTests(GrainSilo silo)
             return again is null;
         });
         await (await waiting).DisposeAsync();
-    }
-
-    /// <summary>A clock whose timers fire only when they are due immediately.</summary>
-    private sealed class NoPollingTime : TimeProvider
-    {
-        private readonly TaskCompletionSource _firstTimer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task FirstTimer => _firstTimer.Task;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            _firstTimer.TrySetResult();
-            return base.CreateTimer(callback, state, dueTime == TimeSpan.Zero ? dueTime : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        }
     }
 }

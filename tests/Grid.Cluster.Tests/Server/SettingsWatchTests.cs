@@ -5,6 +5,7 @@ using Grid.Cluster.Tests.Embedding;
 using Grid.Server.Configuration;
 using Grid.Server.Serving;
 using Grid.Silo;
+using Grid.Testing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Xunit;
@@ -50,10 +51,10 @@ public sealed class SettingsWatchTests
         GridSettings grid = new(Options.Create(settings.Grid));
         ConcurrentQueue<string> log = new();
         using ILoggerFactory loggers = LoggerFactory.Create(logging => logging.AddProvider(new LineLog(log)));
-        HurriedTime time = new();
+        AdjustedTime time = new(TimeProvider.System) { MapDelay = static delay => delay / 100 };
         using SettingsWatch watch = new(settings, grid, time, loggers.CreateLogger<SettingsWatch>());
         await watch.StartAsync(TestContext.Current.CancellationToken);
-        await Until.OverAsync("the file is looked at", time.Runs);
+        await Until.OverAsync("the file is looked at", time.FirstTimer);
 
         await ExpectAsync("""{ "Grid": { "Compression": "Lz4", """, $"changed, but was not applied: {file} cannot be read: ");
         await ExpectAsync("""{ "Grid": { "Compression": "Zip", "SyncWindowMs": 70 } }""", "changed, but was not applied: Grid:Compression is 'Zip'");
@@ -94,21 +95,6 @@ public sealed class SettingsWatchTests
         {
             ChildProcess process = cluster.Silo(silo);
             await Until.TrueAsync(() => (process.Output + process.Errors).Split(text).Length > times, () => $"silo {silo} has not said '{text}' {times} time(s):\n{process.Output}{process.Errors}");
-        }
-    }
-
-    /// <summary>A clock whose timers fire a hundred times as often.</summary>
-    private sealed class HurriedTime : TimeProvider
-    {
-        private readonly TaskCompletionSource _runs = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        /// <summary>Completes when a timer has been created.</summary>
-        public Task Runs => _runs.Task;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            _runs.TrySetResult();
-            return base.CreateTimer(callback, state, dueTime / 100, period / 100);
         }
     }
 }

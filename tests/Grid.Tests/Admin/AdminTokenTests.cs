@@ -1,5 +1,7 @@
 using System.Net;
 using Grid.Server.Web.Admin;
+using Grid.Testing;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Admin;
@@ -11,7 +13,7 @@ public sealed class AdminTokenTests
     [Fact]
     public async Task Only_the_token_itself_as_a_bearer_header_is_right()
     {
-        AdminToken token = new(Secret, new ImpatientTime());
+        AdminToken token = new(Secret, new AdjustedTime(TimeProvider.System) { MapDelay = static _ => TimeSpan.Zero });
         Assert.Equal(TokenVerdict.Right, await CheckAsync(token, $"Bearer {Secret}"));
         Assert.Equal(TokenVerdict.Right, await CheckAsync(token, $"bearer {Secret}"));
         foreach (string? wrong in (string?[])[null, "", Secret, $"Basic {Secret}", $"Bearer {Secret} ", $"Bearer {Secret[..^1]}", $"Bearer {Secret.ToUpperInvariant()}", "Bearer "])
@@ -29,13 +31,13 @@ public sealed class AdminTokenTests
     [Fact]
     public async Task Wrong_tokens_wait_each_in_its_place_and_there_are_few()
     {
-        HeldTime time = new();
+        FakeTimeProvider time = new();
         AdminToken token = new(Secret, time);
         Task<TokenVerdict>[] wrong = [.. Enumerable.Range(0, AdminToken.PlacesMax).Select(i => CheckAsync(token, $"Bearer guess-{i}"))];
         Assert.All(wrong, static check => Assert.False(check.IsCompleted));
         Assert.Equal(TokenVerdict.Busy, await CheckAsync(token, "Bearer one-more"));
         Assert.Equal(TokenVerdict.Busy, await CheckAsync(token, $"Bearer {Secret}"));
-        time.Release();
+        time.Advance(AdminToken.WrongTime);
         Assert.All(await Task.WhenAll(wrong), static verdict => Assert.Equal(TokenVerdict.Wrong, verdict));
         Assert.Equal(TokenVerdict.Right, await CheckAsync(token, $"Bearer {Secret}"));
     }
@@ -43,7 +45,7 @@ public sealed class AdminTokenTests
     [Fact]
     public async Task Token_guessing_does_not_block_other_callers()
     {
-        HeldTime time = new();
+        FakeTimeProvider time = new();
         AdminToken token = new(Secret, time);
         List<Task<TokenVerdict>> wrong = [.. Enumerable.Range(0, AdminToken.PlacesMax).Select(i => CheckAsync(token, $"Bearer guess-{i}", "2001:db8:0:1::1"))];
         Assert.Equal(TokenVerdict.Right, await CheckAsync(token, $"Bearer {Secret}"));
@@ -55,37 +57,11 @@ public sealed class AdminTokenTests
         Assert.All(wrong, static check => Assert.False(check.IsCompleted));
         Assert.Equal(TokenVerdict.Busy, await CheckAsync(token, "Bearer guess", "198.51.100.1"));
         Assert.Equal(TokenVerdict.Right, await CheckAsync(token, $"Bearer {Secret}", "192.0.2.1"));
-        time.Release();
+        time.Advance(AdminToken.WrongTime);
         Assert.All(await Task.WhenAll(wrong), static verdict => Assert.Equal(TokenVerdict.Wrong, verdict));
         Assert.Equal(TokenVerdict.Right, await CheckAsync(token, $"Bearer {Secret}", "2001:db8:0:1::2"));
     }
 
     private static Task<TokenVerdict> CheckAsync(AdminToken token, string? authorization, string from = "203.0.113.7") =>
         token.CheckAsync(authorization, IPAddress.Parse(from), TestContext.Current.CancellationToken);
-
-    /// <summary>A clock whose timers fire immediately.</summary>
-    private sealed class ImpatientTime : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, TimeSpan.Zero, period);
-    }
-
-    /// <summary>A clock whose timers fire on the test's signal.</summary>
-    private sealed class HeldTime : TimeProvider
-    {
-        private readonly List<Action> _due = [];
-
-        public void Release()
-        {
-            foreach (Action due in _due)
-                due();
-        }
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            Assert.Equal(AdminToken.WrongTime, dueTime);
-            _due.Add(() => callback(state));
-            return base.CreateTimer(static _ => { }, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        }
-    }
 }

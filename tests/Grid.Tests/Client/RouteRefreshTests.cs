@@ -3,9 +3,11 @@ using System.Threading.Channels;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Routes;
+using Grid.Testing;
 using Grid.Tests.Transport;
 using Grid.Transport;
 using Grid.Transport.Connections;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static Grid.Tests.Client.FrontTransportTests;
 
@@ -20,15 +22,19 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
 
     private readonly Dictionary<string, (ScriptedSilo Silo, RequestConnection Connection)> _ends = [];
     private readonly GatewayLossSignal _gateways = new();
-    private readonly SteppedTime _time = new();
+    private readonly Channel<(TimeSpan Duration, Action Elapse)> _waits = Channel.CreateUnbounded<(TimeSpan, Action)>();
+    private readonly AdjustedTime _time;
     private readonly FrontTransport _transport;
     private string? _unreachable;
     private Action? _whenAsked;
     private int _primary;
     private int _refreshes;
 
-    public RouteRefreshTests() =>
+    public RouteRefreshTests()
+    {
+        _time = new AdjustedTime(new FakeTimeProvider()) { OnTimer = OnTimer };
         _transport = new FrontTransport(Played.Of<IGrainFactory>(FindGrain), 2, ThreadPoolWorkQueue.Instance, _time, _gateways, this);
+    }
 
     [Fact]
     public async Task A_connected_client_waits_for_a_silo_to_report_a_change()
@@ -38,10 +44,10 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
         Assert.Same(_ends["a"].Connection, _transport.FindConnection(0));
 
         _ends["b"].Silo.NotifyRoutesChanged();
-        Action elapse = await _time.NextAsync(Poll);
+        Action elapse = await NextWaitAsync(Poll);
         Assert.Same(_ends["b"].Connection, _transport.FindConnection(0));
         elapse();
-        await _time.NextAsync(Quiet);
+        await NextWaitAsync(Quiet);
         Assert.Equal(2, _refreshes);
     }
 
@@ -56,8 +62,8 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
         };
         _ends["a"].Silo.NotifyRoutesChanged();
         await UseUntilElapsedAsync(Poll);
-        await _time.NextAsync(Quiet);
-        await _time.NextAsync(Poll);
+        await NextWaitAsync(Quiet);
+        await NextWaitAsync(Poll);
         Assert.Equal(3, _refreshes);
     }
 
@@ -77,7 +83,7 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
             _ => elapse,
         };
         happen();
-        await _time.NextAsync(Poll);
+        await NextWaitAsync(Poll);
         Assert.Equal(2, _refreshes);
     }
 
@@ -88,7 +94,7 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
         await _transport.GetAsync();
         for (int i = 0; i < 3; i++)
             await UseUntilElapsedAsync(Poll);
-        await _time.NextAsync(Poll);
+        await NextWaitAsync(Poll);
         Assert.Equal(4, _refreshes);
     }
 
@@ -105,17 +111,32 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
         return Task.FromResult<RequestConnection?>(connection);
     }
 
+    /// <summary>Hands each wait of the refresh loop to the test. No other timer fires.</summary>
+    private void OnTimer(TimeSpan duration, Action elapse)
+    {
+        if (duration == Poll || duration == Quiet)
+            _waits.Writer.TryWrite((duration, elapse));
+    }
+
+    /// <summary>Checks the duration of the next wait, and returns the action that lets it elapse.</summary>
+    private async Task<Action> NextWaitAsync(TimeSpan expected)
+    {
+        (TimeSpan duration, Action elapse) = await _waits.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(expected, duration);
+        return elapse;
+    }
+
     /// <returns>The action that ends the wait for a report with a timeout.</returns>
     private async Task<Action> StartQuietAsync()
     {
         await _transport.GetAsync();
         await UseUntilElapsedAsync(Poll);
-        return await _time.NextAsync(Quiet);
+        return await NextWaitAsync(Quiet);
     }
 
     private async Task UseUntilElapsedAsync(TimeSpan wait)
     {
-        Action elapse = await _time.NextAsync(wait);
+        Action elapse = await NextWaitAsync(wait);
         _transport.FindConnection(0);
         elapse();
     }
@@ -132,28 +153,5 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
         _refreshes += key == 0 ? 1 : 0;
         Interlocked.Exchange(ref _whenAsked, null)?.Invoke();
         return new FrontInfo(Silos[key % Silos.Length], Silos, [_primary]) { BundleAddress = "127.0.0.1:30000" };
-    }
-
-    /// <summary>A clock that hands each wait of the refresh loop to the test. No other timer fires.</summary>
-    private sealed class SteppedTime : TimeProvider
-    {
-        private readonly Channel<(TimeSpan Duration, Action Elapse)> _waits = Channel.CreateUnbounded<(TimeSpan, Action)>();
-
-        public override long GetTimestamp() => 0;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            if (dueTime == Poll || dueTime == Quiet)
-                _waits.Writer.TryWrite((dueTime, () => callback(state)));
-            return System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        }
-
-        /// <summary>Checks the duration of the next wait, and returns the action that lets it elapse.</summary>
-        public async Task<Action> NextAsync(TimeSpan expected)
-        {
-            (TimeSpan duration, Action elapse) = await _waits.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(1));
-            Assert.Equal(expected, duration);
-            return elapse;
-        }
     }
 }

@@ -5,6 +5,7 @@ using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Replication.Primary;
+using Grid.Testing;
 using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
 using Xunit;
@@ -27,8 +28,12 @@ public sealed class WatchTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
 
+    /// <summary>Creates a clock that completes delays but never times out, because these tests may be starved of CPU time.</summary>
+    private static AdjustedTime CreateClock() =>
+        new(TimeProvider.System) { MapDelay = static delay => delay <= TimeSpan.FromSeconds(2) ? delay : Timeout.InfiniteTimeSpan };
+
     private OperationDispatcher MakeDispatcher() =>
-        new(new GridClientOptions { RetryDelayMax = TimeSpan.FromMilliseconds(10) }, _way, _way, new PatientTime(), ThreadPoolWorkQueue.Instance, new Random(1));
+        new(new GridClientOptions { RetryDelayMax = TimeSpan.FromMilliseconds(10) }, _way, _way, CreateClock(), ThreadPoolWorkQueue.Instance, new Random(1));
 
     [Fact]
     public async Task Lost_answers_make_nothing_twice_and_nothing_missing()
@@ -159,13 +164,6 @@ public sealed class WatchTests : IAsyncDisposable
     {
         Assert.False(ChangePosition.TryParse(text, out _));
         Assert.Throws<FormatException>(() => ChangePosition.Parse(text));
-    }
-
-    /// <summary>A clock that completes delays but never times out, because these tests may be starved of CPU time.</summary>
-    private sealed class PatientTime : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime <= TimeSpan.FromSeconds(2) ? dueTime : Timeout.InfiniteTimeSpan, period);
     }
 
     /// <summary>The transport to the only shard.</summary>

@@ -3,6 +3,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Server;
 using Grid.Server.Commands.Operations;
 using Grid.Tests.Client;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
@@ -34,7 +35,8 @@ public sealed class DrainVerbTests
         Queue<ClusterStatus> told = ((TellingGrid)(object)grid).Told;
         for (int minute = 1; minute <= 3; minute++)
             told.Enqueue(Status(answers: false, holds: false));
-        CommandException silent = await Assert.ThrowsAsync<CommandException>(() => DrainVerb.WaitAsync(grid, Drained, "silo-0", new HastyTime(), TestContext.Current.CancellationToken));
+        FakeTimeProvider hasty = new() { AutoAdvanceAmount = TimeSpan.FromMinutes(1) };
+        CommandException silent = await Assert.ThrowsAsync<CommandException>(() => DrainVerb.WaitAsync(grid, Drained, "silo-0", hasty, TestContext.Current.CancellationToken));
         Assert.Equal(ExitCode.Failed, silent.ExitCode);
         Assert.StartsWith("silo-0 has not reported its copies for 2 minutes", silent.Message, StringComparison.Ordinal);
         Assert.Empty(told);
@@ -59,16 +61,6 @@ public sealed class DrainVerbTests
         Replicas = 1,
         Warnings = [],
     };
-
-    /// <summary>A clock that advances by a minute on each read.</summary>
-    private sealed class HastyTime : TimeProvider
-    {
-        private long _minutes;
-
-        public override long TimestampFrequency => 1;
-
-        public override long GetTimestamp() => 60 * _minutes++;
-    }
 
     /// <summary>A fake cluster that returns a sequence of statuses.</summary>
     public class TellingGrid : DispatchProxy

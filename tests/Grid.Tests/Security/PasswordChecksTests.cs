@@ -2,6 +2,8 @@ using System.Net;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Silo.Security;
+using Grid.Testing;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Security;
@@ -14,7 +16,7 @@ public sealed class PasswordChecksTests
     [Fact]
     public async Task Only_a_users_own_password_is_right()
     {
-        using PasswordChecks checks = new(new HeldTime { IsOver = true });
+        using PasswordChecks checks = new(new AdjustedTime(TimeProvider.System) { MapDelay = static _ => TimeSpan.Zero });
         Assert.Equal(LoginAnswer.Welcome, await CheckAsync(checks, Anna, "anna's"));
         Assert.Equal(LoginAnswer.Refused, await CheckAsync(checks, Anna, "ben's"));
         Assert.Equal(LoginAnswer.Refused, await CheckAsync(checks, Anna, ""));
@@ -32,7 +34,7 @@ public sealed class PasswordChecksTests
     [Fact]
     public async Task Wrong_ones_wait_in_few_places_of_their_own()
     {
-        HeldTime time = new();
+        FakeTimeProvider time = new();
         using PasswordChecks checks = new(time);
         Assert.Equal(LoginAnswer.Welcome, await CheckAsync(checks, Anna, "anna's"));
         Task<LoginAnswer>[] wrong = [.. Enumerable.Range(0, PasswordChecks.PlacesMax).Select(guess => CheckAsync(checks, Anna, $"{guess}"))];
@@ -43,8 +45,12 @@ public sealed class PasswordChecksTests
         Assert.Equal(LoginAnswer.Welcome, await CheckAsync(checks, Anna, "anna's", "203.0.113.8"));
         Assert.Equal(LoginAnswer.Welcome, await CheckAsync(checks, Ben, "ben's"));
         Assert.All(wrong, static check => Assert.False(check.IsCompleted));
-        time.IsOver = true;
-        Assert.All(await Task.WhenAll(wrong), static answer => Assert.Equal(LoginAnswer.Refused, answer));
+
+        // Each check starts its delay only after it has hashed the password.
+        Task<LoginAnswer[]> answers = Task.WhenAll(wrong);
+        while (await Task.WhenAny(answers, Task.Delay(10, TestContext.Current.CancellationToken)) != answers)
+            time.Advance(PasswordChecks.WrongTime);
+        Assert.All(await answers, static answer => Assert.Equal(LoginAnswer.Refused, answer));
         Assert.Equal(LoginAnswer.Welcome, await CheckAsync(checks, Anna, "anna's"));
     }
 
@@ -52,33 +58,4 @@ public sealed class PasswordChecksTests
 
     private static Task<LoginAnswer> CheckAsync(PasswordChecks checks, KnownUser user, string password, string from = "203.0.113.7") =>
         checks.CheckAsync(user.Name, user, password, new IPEndPoint(IPAddress.Parse(from), 1));
-
-    /// <summary>A clock whose timers fire on the test's signal.</summary>
-    private sealed class HeldTime : TimeProvider
-    {
-        private readonly List<ITimer> _held = [];
-        private bool _isOver;
-
-        public bool IsOver
-        {
-            set
-            {
-                lock (_held)
-                {
-                    _isOver = value;
-                    _held.ForEach(static timer => timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan));
-                }
-            }
-        }
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            lock (_held)
-            {
-                ITimer timer = base.CreateTimer(callback, state, _isOver ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-                _held.Add(timer);
-                return timer;
-            }
-        }
-    }
 }

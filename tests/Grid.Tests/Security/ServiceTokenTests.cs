@@ -6,6 +6,7 @@ using Grid.Silo.Security;
 using Grid.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Security;
@@ -17,7 +18,7 @@ public sealed class ServiceTokenTests : IDisposable
 
     private readonly TestIssuer _issuer = new();
     private readonly string _file = Path.GetTempFileName();
-    private readonly PatientTime _time = new();
+    private readonly AdjustedTime _time = new(new FakeTimeProvider(DateTimeOffset.UtcNow));
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -80,19 +81,19 @@ public sealed class ServiceTokenTests : IDisposable
         Assert.Null(await tokens.JudgeAsync(_issuer.Issue(Subject), Token));
         File.WriteAllText(_file, TestIssuer.KeySet(_issuer));
         Assert.Null(await tokens.JudgeAsync(_issuer.Issue(Subject), Token));
-        _time.Advance(TimeSpan.FromSeconds(10));
+        _time.Skip(TimeSpan.FromSeconds(10));
         Assert.Equal(Subject, (await tokens.JudgeAsync(_issuer.Issue(Subject), Token))?.Subject);
 
         // Repeated unknown key IDs trigger only an occasional reload.
         File.WriteAllText(_file, TestIssuer.KeySet(next));
         Assert.True((await tokens.JudgeAsync(next.Issue(Subject), Token))?.IsKeyUnknown);
-        _time.Advance(TimeSpan.FromSeconds(10));
+        _time.Skip(TimeSpan.FromSeconds(10));
         Assert.Null((await tokens.JudgeAsync(next.Issue(Subject), Token))!.Value.Refusal);
         Assert.True((await tokens.JudgeAsync(_issuer.Issue(Subject), Token))?.IsKeyUnknown);
 
         // The loaded keys stay valid while the file is missing.
         File.Delete(_file);
-        _time.Advance(TimeSpan.FromMinutes(5));
+        _time.Skip(TimeSpan.FromMinutes(5));
         Assert.Null((await tokens.JudgeAsync(next.Issue(Subject), Token))!.Value.Refusal);
     }
 
@@ -107,7 +108,7 @@ public sealed class ServiceTokenTests : IDisposable
         await serving;
 
         // One caller's unknown key must not make others wait for an unresponsive server.
-        _time.Advance(TimeSpan.FromSeconds(10));
+        _time.Skip(TimeSpan.FromSeconds(10));
         using TestIssuer stranger = new();
         Task<TokenVerdict?> unknown = tokens.JudgeAsync(stranger.Issue(Subject), Token);
         using TcpClient asking = await server.AcceptTcpClientAsync(Token);
@@ -145,20 +146,5 @@ public sealed class ServiceTokenTests : IDisposable
         }
 
         await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {body.Length}\r\nConnection: close\r\n\r\n{body}"), Token);
-    }
-
-    /// <summary>A manual clock whose timers never fire, so that nothing times out on a busy machine.</summary>
-    private sealed class PatientTime : TimeProvider
-    {
-        private long _ticks;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-
-        public void Advance(TimeSpan by) => _ticks += by.Ticks;
     }
 }

@@ -5,8 +5,9 @@ using Grid.Replication.Time;
 using Grid.Silo.Events;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Time;
-using Grid.Tests.Streams;
+using Grid.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -110,8 +111,8 @@ public sealed class ClockTests
     [Fact]
     public void A_jump_is_told_once_with_its_way_and_size_and_small_corrections_are_not()
     {
-        EventRing ring = new("127.0.0.1:11111@1", new FakeTime());
-        using ClockWatch watch = new(null!, null!, ring, new FakeTime(), NullLogger<ClockWatch>.Instance);
+        EventRing ring = new("127.0.0.1:11111@1", new FakeTimeProvider());
+        using ClockWatch watch = new(null!, null!, ring, new FakeTimeProvider(), NullLogger<ClockWatch>.Instance);
         watch.Look(new Instant(1000, 501_000), 0);
         watch.Look(new Instant(2000, 502_900), 0);
         watch.Look(new Instant(3000, 503_900), 0);
@@ -128,28 +129,12 @@ public sealed class ClockTests
     [Fact]
     public void The_clock_for_activation_ages_never_goes_back()
     {
-        SetTime clock = new();
+        FakeTimeProvider monotonic = new();
+        AdjustedTime clock = new(monotonic);
         SteadyTime steady = new(clock);
         DateTimeOffset began = steady.GetUtcNow();
-        clock.Advance(TimeSpan.FromMinutes(1));
-        clock.Set(TimeSpan.FromHours(-1));
+        monotonic.Advance(TimeSpan.FromMinutes(1));
+        clock.WallOffset = TimeSpan.FromHours(-1);
         Assert.Equal(began + TimeSpan.FromMinutes(1), steady.GetUtcNow());
-    }
-
-    /// <summary>A clock whose date can be set independently of its timestamps.</summary>
-    private sealed class SetTime : TimeProvider
-    {
-        private long _ticks;
-        private TimeSpan _set;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks;
-
-        public override DateTimeOffset GetUtcNow() => new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero) + TimeSpan.FromTicks(_ticks) + _set;
-
-        public void Advance(TimeSpan by) => _ticks += by.Ticks;
-
-        public void Set(TimeSpan by) => _set += by;
     }
 }

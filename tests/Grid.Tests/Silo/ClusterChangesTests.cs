@@ -11,9 +11,9 @@ using Grid.Silo.Shards;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Grid.Tests.Replication.Rigs;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -40,7 +40,7 @@ public sealed class ClusterChangesTests : IDisposable
         SiloMembership membership = new(_members, new FakeSilo());
         GridSettings settings = new(Options.Create(new GridOptions { Replicas = 1, NodeLeftDelayMs = 60_000 }));
         AwaitedSilos awaited = new(membership, settings, NullLogger<AwaitedSilos>.Instance);
-        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()), TimeProvider.System);
+        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
         _book = new SiloBook(null!, membership, _host, _role, settings, stalls, awaited, disk, Options.Create(new GridZoneOptions()), NullLogger<SiloBook>.Instance, TimeProvider.System);
         _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, null!, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);

@@ -8,9 +8,9 @@ using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Grid.Storage;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Configuration;
 using Orleans.Storage;
 using Xunit;
@@ -24,7 +24,7 @@ public sealed class ClusterFormatTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("grid-level-").FullName;
     private readonly LosingStorage _storage = new() { Value = Initial };
-    private readonly FakeTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly Roster _roster = new();
     private readonly List<ServiceProvider> _silos = [];
 

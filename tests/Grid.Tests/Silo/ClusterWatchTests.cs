@@ -6,9 +6,9 @@ using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Grid.Storage;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 using Xunit;
 using SiloStatus = Orleans.Runtime.SiloStatus;
@@ -28,11 +28,11 @@ public sealed class ClusterWatchTests
         FakeMembership members = new();
         members.Set(new FakeSilo().SiloAddress, SiloStatus.Active);
         IOptions<GridOptions> options = Options.Create(new GridOptions());
-        EventRing events = new("127.0.0.1:1@1", new FakeTime());
+        EventRing events = new("127.0.0.1:1@1", new FakeTimeProvider());
         await using ServiceProvider services = new ServiceCollection()
             .AddLogging().AddOptions()
             .AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _storage)
-            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTime()).AddSingleton<Troubles>().AddSingleton<ShardRecordStore>()
+            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<Troubles>().AddSingleton<ShardRecordStore>()
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
             .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();

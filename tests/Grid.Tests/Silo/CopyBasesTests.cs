@@ -6,9 +6,9 @@ using Grid.Silo.Copies;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Storage;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -31,7 +31,7 @@ public sealed class CopyBasesTests : IAsyncLifetime
     {
         _folder = FileFolder.Open(_home.FullName);
         _bases = new CopyBases(_host, _settings, NullLogger<CopyBases>.Instance, TimeProvider.System) { RetryMs = 10 };
-        CopyDisk disk = new(new FakeSilo(), _settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()), TimeProvider.System);
+        CopyDisk disk = new(new FakeSilo(), _settings, new Troubles(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, _settings, NullLogger<CopyWriter>.Instance);
     }
 

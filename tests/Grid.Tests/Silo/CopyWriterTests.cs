@@ -10,9 +10,9 @@ using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Storage;
 using Grid.Tests.Simulation;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -31,7 +31,7 @@ public sealed class CopyWriterTests : IDisposable
     {
         // After the first round the next one is half a minute away. The memory limit leaves a backlog of 64 KiB for each of 64 shards.
         GridSettings settings = new(Options.Create(new GridOptions { FlushMs = 60_000, MemoryMax = "32MiB", ShardCount = 64 }));
-        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTime()), new FakeTime()), TimeProvider.System);
+        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _bases = new CopyBases(_host, settings, NullLogger<CopyBases>.Instance, TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, settings, NullLogger<CopyWriter>.Instance);
     }

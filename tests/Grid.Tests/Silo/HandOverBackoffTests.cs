@@ -1,5 +1,5 @@
 using Grid.Silo.Rebalancing;
-using Grid.Tests.Streams;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -7,7 +7,7 @@ namespace Grid.Tests.Silo;
 /// <summary>Checks that a shard is not offered to the same silo repeatedly, because each attempt pauses writes.</summary>
 public sealed class HandOverBackoffTests
 {
-    private readonly FakeTime _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Fact]
     public void Each_failure_doubles_the_pause_of_that_shard_and_silo_up_to_a_bound_and_a_success_ends_it()

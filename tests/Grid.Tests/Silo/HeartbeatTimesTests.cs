@@ -1,5 +1,7 @@
 using System.Net;
 using Grid.Silo.Membership.Peers;
+using Grid.Testing;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -10,18 +12,25 @@ public sealed class HeartbeatTimesTests
     private static readonly DateTime Begin = new(2026, 1, 1, 12, 0, 0, DateTimeKind.Utc);
     private static readonly SiloAddress Silo = SiloAddress.New(IPAddress.Loopback, 11111, 1);
 
-    private readonly TwoClocks _time = new();
+    private readonly FakeTimeProvider _monotonic = new(Begin);
+    private readonly AdjustedTime _time;
     private readonly HeartbeatTimes _signs;
 
-    public HeartbeatTimesTests() => _signs = new HeartbeatTimes(_time);
+    public HeartbeatTimesTests()
+    {
+        _time = new AdjustedTime(_monotonic);
+        _signs = new HeartbeatTimes(_time);
+    }
+
+    private DateTime Wall => _time.GetUtcNow().UtcDateTime;
 
     [Fact]
     public void A_heartbeat_time_is_used_unchanged_when_clocks_agree()
     {
         Assert.Equal(Begin - TimeSpan.FromSeconds(3), Alive(Begin - TimeSpan.FromSeconds(3)));
-        _time.Pass(5);
+        _monotonic.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal(Begin - TimeSpan.FromSeconds(3), Alive(Begin - TimeSpan.FromSeconds(3)));
-        _time.Pass(5);
+        _monotonic.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal(Begin + TimeSpan.FromSeconds(7), Alive(Begin + TimeSpan.FromSeconds(7)));
     }
 
@@ -30,7 +39,7 @@ public sealed class HeartbeatTimesTests
     {
         Assert.Equal(TimeSpan.Zero, _signs.SilenceOf(Silo));
         Alive(Begin - TimeSpan.FromSeconds(3));
-        _time.Pass(5);
+        _monotonic.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal(TimeSpan.FromSeconds(8), _signs.SilenceOf(Silo));
         Alive(Begin + TimeSpan.FromSeconds(4));
         Assert.Equal(TimeSpan.FromSeconds(1), _signs.SilenceOf(Silo));
@@ -45,13 +54,13 @@ public sealed class HeartbeatTimesTests
         Alive(told);
         for (int i = 0; i < 10; i++)
         {
-            _time.Pass(5);
+            _monotonic.Advance(TimeSpan.FromSeconds(5));
             told += TimeSpan.FromSeconds(5);
-            Assert.InRange(_time.Wall - Alive(told), TimeSpan.Zero, TimeSpan.FromSeconds(5));
+            Assert.InRange(Wall - Alive(told), TimeSpan.Zero, TimeSpan.FromSeconds(5));
         }
 
-        _time.Pass(60);
-        Assert.InRange(_time.Wall - Alive(told), TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(65));
+        _monotonic.Advance(TimeSpan.FromSeconds(60));
+        Assert.InRange(Wall - Alive(told), TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(65));
     }
 
     [Theory]
@@ -60,11 +69,11 @@ public sealed class HeartbeatTimesTests
     public void Nobody_is_gone_because_this_silos_clock_was_set(int bySeconds)
     {
         Alive(Begin);
-        _time.Pass(2);
-        _time.Wall += TimeSpan.FromSeconds(bySeconds);
-        Assert.Equal(TimeSpan.FromSeconds(2), _time.Wall - Alive(Begin));
-        _time.Pass(3);
-        Assert.InRange(_time.Wall - Alive(Begin + TimeSpan.FromSeconds(5)), TimeSpan.Zero, TimeSpan.FromSeconds(3));
+        _monotonic.Advance(TimeSpan.FromSeconds(2));
+        _time.WallOffset += TimeSpan.FromSeconds(bySeconds);
+        Assert.Equal(TimeSpan.FromSeconds(2), Wall - Alive(Begin));
+        _monotonic.Advance(TimeSpan.FromSeconds(3));
+        Assert.InRange(Wall - Alive(Begin + TimeSpan.FromSeconds(5)), TimeSpan.Zero, TimeSpan.FromSeconds(3));
     }
 
     /// <summary>Orleans evicts a silo that has been joining for five minutes, measured by the observer's clock.</summary>
@@ -77,21 +86,21 @@ public sealed class HeartbeatTimesTests
         SiloAddress first = SiloAddress.New(IPAddress.Loopback, 1, 1), later = SiloAddress.New(IPAddress.Loopback, 2, 1);
         MembershipEntry[] rows = [Joining(first)];
         Assert.InRange(JoiningFor(first), TimeSpan.Zero, TimeSpan.FromSeconds(3));
-        _time.Pass(5);
+        _monotonic.Advance(TimeSpan.FromSeconds(5));
         rows = [.. rows, Joining(later)];
         Assert.InRange(JoiningFor(later), TimeSpan.Zero, TimeSpan.FromSeconds(8));
-        _time.Pass(600);
+        _monotonic.Advance(TimeSpan.FromSeconds(600));
         Assert.InRange(JoiningFor(first), TimeSpan.FromSeconds(600), TimeSpan.FromSeconds(610));
         Assert.InRange(JoiningFor(later), TimeSpan.FromSeconds(600), TimeSpan.FromSeconds(610));
 
         MembershipEntry Joining(SiloAddress silo)
         {
-            DateTime told = _time.Wall.AddSeconds(aheadSeconds);
+            DateTime told = Wall.AddSeconds(aheadSeconds);
             return new MembershipEntry { SiloAddress = silo, Status = SiloStatus.Joining, StartTime = told.AddSeconds(-2), IAmAliveTime = told };
         }
 
         TimeSpan JoiningFor(SiloAddress silo) =>
-            _time.Wall - _signs.Read(new MembershipTableData([.. rows.Select(static row => Tuple.Create(row, "tag"))], new TableVersion(1, "tag"))).TryGet(silo)!.Item1.StartTime;
+            Wall - _signs.Read(new MembershipTableData([.. rows.Select(static row => Tuple.Create(row, "tag"))], new TableVersion(1, "tag"))).TryGet(silo)!.Item1.StartTime;
     }
 
     [Fact]

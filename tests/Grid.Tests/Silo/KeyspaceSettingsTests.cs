@@ -7,10 +7,10 @@ using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata.Migration;
 using Grid.Storage;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 using Xunit;
 
@@ -215,6 +215,6 @@ public sealed class KeyspaceSettingsTests
             registered.AddSingleton(next);
         ServiceProvider services = registered.BuildServiceProvider();
         GridSettings settings = new(options);
-        return (new ClusterKeyspaces(services, settings, new SiloMembership(new FakeMembership(), new FakeSilo()), null!, options, new FakeTime(), NullLogger<ClusterKeyspaces>.Instance), settings);
+        return (new ClusterKeyspaces(services, settings, new SiloMembership(new FakeMembership(), new FakeSilo()), null!, options, new FakeTimeProvider(), NullLogger<ClusterKeyspaces>.Instance), settings);
     }
 }

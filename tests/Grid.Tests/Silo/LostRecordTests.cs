@@ -5,10 +5,10 @@ using Grid.Silo.Events;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Grid.Silo.Services;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 using Xunit;
 
@@ -24,7 +24,7 @@ public sealed class LostRecordTests
 
     private readonly LosingStorage _storage = new();
     private readonly PresentPrimary _witness = new();
-    private readonly EventRing _events = new("127.0.0.1:11111@1", new FakeTime());
+    private readonly EventRing _events = new("127.0.0.1:11111@1", new FakeTimeProvider());
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -106,6 +106,6 @@ public sealed class LostRecordTests
     {
         GridOptions options = new();
         ServiceProvider services = new ServiceCollection().AddKeyedSingleton<IGrainStorage>(options.RecordStorage, _storage).AddSingleton<IRecordWitness>(_witness).BuildServiceProvider();
-        return new ShardRecordStore(services, Options.Create(options), new Troubles(_events, new FakeTime()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System) { AttemptTimeMax = attempt ?? TimeSpan.FromSeconds(5) };
+        return new ShardRecordStore(services, Options.Create(options), new Troubles(_events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System) { AttemptTimeMax = attempt ?? TimeSpan.FromSeconds(5) };
     }
 }

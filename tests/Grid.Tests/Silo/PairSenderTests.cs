@@ -14,6 +14,7 @@ using Grid.Silo.Telemetry;
 using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Metadata;
 using Orleans.Streams;
 using Xunit;
@@ -29,7 +30,7 @@ public sealed class PairSenderTests : IDisposable
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly LocalShards _shards = new();
     private readonly OtherSilo _silo = new();
-    private readonly FakeTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly PairFlush _flush;
     private readonly PairConnections _connections;
     private readonly PairSender _sender;

@@ -13,10 +13,10 @@ using Grid.Silo.Records;
 using Grid.Silo.Services;
 using Grid.Storage;
 using Grid.Tests.Simulation;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 using Xunit;
 
@@ -42,9 +42,9 @@ public sealed class ShardPollsTests : IDisposable
     public ShardPollsTests()
     {
         IOptions<GridOptions> options = Options.Create(new GridOptions());
-        _events = new EventRing(_host.Silo, new FakeTime());
+        _events = new EventRing(_host.Silo, new FakeTimeProvider());
         ServiceProvider services = new ServiceCollection().AddOptions().AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _store).BuildServiceProvider();
-        ShardRecordStore records = new(services, options, new Troubles(_events, new FakeTime()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
+        ShardRecordStore records = new(services, options, new Troubles(_events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
         SiloMembership membership = new(_seen, new FakeSilo());
         _bootstrap = new ClusterBootstrap(services, records, membership, _host, options, _events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System) { WriteBackTime = TimeSpan.FromHours(1) };
 

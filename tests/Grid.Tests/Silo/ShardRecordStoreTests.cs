@@ -2,10 +2,10 @@ using Grid.Replication.Records;
 using Grid.Silo;
 using Grid.Silo.Events;
 using Grid.Silo.Metadata;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 using Xunit;
 
@@ -69,7 +69,7 @@ public sealed class ShardRecordStoreTests
     {
         GridOptions options = new();
         ServiceProvider services = new ServiceCollection().AddKeyedSingleton<IGrainStorage>(options.RecordStorage, _storage).BuildServiceProvider();
-        FakeTime time = new();
+        FakeTimeProvider time = new();
         return new ShardRecordStore(services, Options.Create(options), new Troubles(new EventRing("127.0.0.1:11111@1", time), time), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
     }
 

@@ -9,10 +9,10 @@ using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Grid.Silo.Shards;
 using Grid.Silo.Telemetry;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 
 namespace Grid.Tests.Silo;
@@ -23,7 +23,7 @@ internal sealed class ShardServices : IDisposable
     public ShardServices()
     {
         Provider = new ServiceCollection().AddOptions().AddMetrics().AddKeyedSingleton<IGrainStorage>(Options.Value.RecordStorage, Storage).AddSingleton<IRecordWitness>(Witness).BuildServiceProvider();
-        Records = new ShardRecordStore(Provider, Options, new Troubles(Events, new FakeTime()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
+        Records = new ShardRecordStore(Provider, Options, new Troubles(Events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
         IMeterFactory meters = Provider.GetRequiredService<IMeterFactory>();
         Reports = new PrimaryReports(new ReplicationInstruments(meters), new TakeoverInstruments(meters), Events, new GridSettings(Options), NullLogger<ShardGrain>.Instance);
     }
@@ -36,7 +36,7 @@ internal sealed class ShardServices : IDisposable
 
     public PresentPrimary Witness { get; } = new();
 
-    public EventRing Events { get; } = new("127.0.0.1:1@1", new FakeTime());
+    public EventRing Events { get; } = new("127.0.0.1:1@1", new FakeTimeProvider());
 
     public ShardRecordStore Records { get; }
 

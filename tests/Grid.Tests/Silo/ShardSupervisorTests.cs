@@ -9,10 +9,10 @@ using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Grid.Silo.Shards;
 using Grid.Storage;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 using Xunit;
 
@@ -27,11 +27,11 @@ public sealed class ShardSupervisorTests
         seen.Set(new FakeSilo().SiloAddress, SiloStatus.Active);
         SiloMembership membership = new(seen, new FakeSilo());
         IOptions<GridOptions> options = Options.Create(new GridOptions { ShardCount = 1 });
-        EventRing events = new(membership.Local, new FakeTime());
+        EventRing events = new(membership.Local, new FakeTimeProvider());
         await using ServiceProvider services = new ServiceCollection()
             .AddLogging().AddOptions()
             .AddKeyedSingleton(options.Value.RecordStorage, DispatchProxy.Create<IGrainStorage, MadeCluster>())
-            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTime()).AddSingleton<Troubles>().AddSingleton<ShardRecordStore>()
+            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<Troubles>().AddSingleton<ShardRecordStore>()
             .AddSingleton<DevelopmentTable>().AddSingleton<IClusterMembershipService>(seen).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton(membership)
             .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();

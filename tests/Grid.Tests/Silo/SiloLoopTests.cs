@@ -2,10 +2,10 @@ using System.Diagnostics.Metrics;
 using Grid.Client.Contracts.Operator;
 using Grid.Silo.Events;
 using Grid.Silo.Time;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -15,7 +15,7 @@ public sealed class SiloLoopTests
     [Fact]
     public async Task Work_that_fails_ends_its_other_parts_is_told_and_goes_on()
     {
-        FakeTime time = new();
+        FakeTimeProvider time = new();
         EventRing ring = new("127.0.0.1:11111@1", time);
         TaskCompletionSource goesOn = new(TaskCreationOptions.RunContinuationsAsynchronously);
         long counted = 0;

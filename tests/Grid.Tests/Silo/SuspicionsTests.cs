@@ -1,8 +1,8 @@
 using Grid.Silo;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Time;
-using Grid.Tests.Streams;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -55,7 +55,7 @@ public sealed class SuspicionsTests
     [Fact]
     public void A_timer_that_comes_late_is_a_stall_that_is_remembered_for_a_while()
     {
-        FakeTime time = new();
+        FakeTimeProvider time = new();
         using SiloStalls stalls = new(time, NullLogger<SiloStalls>.Instance);
         stalls.OnTick(TimeSpan.FromMilliseconds(180));
         Assert.Equal(TimeSpan.Zero, stalls.Longest(SiloStalls.Remembered));

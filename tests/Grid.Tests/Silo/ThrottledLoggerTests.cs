@@ -1,5 +1,6 @@
 using Grid.Silo.Events;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -7,7 +8,7 @@ namespace Grid.Tests.Silo;
 public sealed partial class ThrottledLoggerTests : IDisposable
 {
     private readonly Recorder _log = new();
-    private readonly ManualTimers _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly ThrottledLogger<ThrottledLoggerTests> _throttled;
 
     public ThrottledLoggerTests() => _throttled = new ThrottledLogger<ThrottledLoggerTests>(_log, _time);
@@ -21,9 +22,9 @@ public sealed partial class ThrottledLoggerTests : IDisposable
             LogShard(_throttled, attempt % 64);
         Assert.Equal(["Shard 0 failed"], _log.Lines);
 
-        _time.Fire();
+        _time.Advance(ThrottledLogger<ThrottledLoggerTests>.Interval);
         LogShard(_throttled, 7);
-        _time.Fire();
+        _time.Advance(ThrottledLogger<ThrottledLoggerTests>.Interval);
 
         Assert.Equal(
             [
@@ -37,7 +38,7 @@ public sealed partial class ThrottledLoggerTests : IDisposable
     public void After_a_quiet_interval_a_warning_is_logged_at_once()
     {
         LogShard(_throttled, 1);
-        _time.Fire();
+        _time.Advance(ThrottledLogger<ThrottledLoggerTests>.Interval);
         LogShard(_throttled, 2);
 
         Assert.Equal(["Shard 1 failed", "Shard 2 failed"], _log.Lines);
@@ -58,12 +59,12 @@ public sealed partial class ThrottledLoggerTests : IDisposable
     {
         using ThrottledLogger<ThrottledLoggerTests> retrying = new(_log, _time) { GracePeriod = TimeSpan.FromSeconds(15) };
         LogText(retrying, "transient");
-        _time.Fire();
+        _time.Advance(ThrottledLogger<ThrottledLoggerTests>.Interval);
         Assert.Empty(_log.Lines);
 
         foreach (string text in (string[])["a", "b", "c"])
             LogText(retrying, text);
-        _time.Fire();
+        _time.Advance(ThrottledLogger<ThrottledLoggerTests>.Interval);
 
         Assert.Equal(["a", "Repeated 2 time(s): c"], _log.Lines);
     }
@@ -94,18 +95,5 @@ public sealed partial class ThrottledLoggerTests : IDisposable
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
             Lines.Add(formatter(state, exception));
-    }
-
-    private sealed class ManualTimers : TimeProvider
-    {
-        private readonly List<Action> _callbacks = [];
-
-        public void Fire() => _callbacks.ToList().ForEach(static callback => callback());
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            _callbacks.Add(() => callback(state));
-            return System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        }
     }
 }

@@ -1,13 +1,13 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Silo.Events;
-using Grid.Tests.Streams;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
 
 public sealed class TroublesTests
 {
-    private readonly FakeTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly EventRing _ring;
     private readonly Troubles _troubles;
 

@@ -3,6 +3,7 @@ using System.Reflection;
 using Grid.Silo;
 using Grid.Silo.Membership.Peers;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -52,23 +53,23 @@ public sealed class VotesOfTheLivingTests
     [InlineData(-3600)]
     public void A_vote_that_is_not_repeated_holds_for_a_while_whatever_the_voters_clock_says(int aheadSeconds)
     {
-        TwoClocks time = new();
+        FakeTimeProvider time = new();
         FreshVotes votes = new(time, TimeSpan.FromSeconds(2));
         Assert.Empty(Voters());
-        time.Pass(1);
+        time.Advance(TimeSpan.FromSeconds(1));
         DateTime first = Now();
         Assert.Equal([2], Voters((2, first)));
-        time.Pass(1.5);
+        time.Advance(TimeSpan.FromSeconds(1.5));
         DateTime second = Now();
         Assert.Equal([2, 3], Voters((2, first), (3, second)));
-        time.Pass(1);
+        time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal([3], Voters((2, first), (3, second)));
         DateTime third = Now();
         Assert.Equal([2, 3], Voters((2, third), (3, second)));
-        time.Pass(3);
+        time.Advance(TimeSpan.FromSeconds(3));
         Assert.Empty(Voters((2, third), (3, second)));
 
-        DateTime Now() => time.Wall.AddSeconds(aheadSeconds);
+        DateTime Now() => time.GetUtcNow().UtcDateTime.AddSeconds(aheadSeconds);
 
         int[] Voters(params (int Voter, DateTime At)[] cast)
         {

@@ -1,5 +1,5 @@
 using Grid.Storage;
-using Grid.Tests.Streams;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Storage;
@@ -65,7 +65,7 @@ public sealed class PagePoolTests
     [Fact]
     public void Slabs_freed_a_short_while_ago_are_used_again_for_pages_of_any_size_and_go_when_nobody_wants_them()
     {
-        FakeTime time = new();
+        FakeTimeProvider time = new();
         var pool = new PagePool(TimeSpan.FromSeconds(10), time);
         int perSlab = PagePool.SlabBytes >> PagePool.LargestPageLog2;
         var pages = Enumerable.Range(0, 4 * perSlab).Select(_ => pool.Rent(PagePool.LargestPageLog2)).ToList();
@@ -93,7 +93,7 @@ public sealed class PagePoolTests
     [Fact]
     public void A_prepared_slab_is_one_freed_before_if_there_is_one()
     {
-        var pool = new PagePool(TimeSpan.FromSeconds(10), new FakeTime());
+        var pool = new PagePool(TimeSpan.FromSeconds(10), new FakeTimeProvider());
         int perSlab = PagePool.SlabBytes >> PagePool.LargestPageLog2;
         var pages = Enumerable.Range(0, 3 * perSlab).Select(_ => pool.Rent(PagePool.LargestPageLog2)).ToList();
         HashSet<nint> memory = [.. pages.Select(page => PlaceOf(pool, page))];

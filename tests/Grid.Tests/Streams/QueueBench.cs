@@ -1,6 +1,7 @@
 using Grid.Formats.Buffers;
 using Grid.Streams;
 using Grid.Streams.Queues;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Grid.Tests.Streams;
 
@@ -19,7 +20,7 @@ internal sealed class QueueBench : IAgentSignal, IDisposable
 
     public static StreamId Id { get; } = StreamId.Create("test", "stream");
 
-    public FakeTime Time { get; } = new();
+    public FakeTimeProvider Time { get; } = new();
 
     public StreamQueue<PooledBuffer> Queue { get; }
 

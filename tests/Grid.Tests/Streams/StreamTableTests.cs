@@ -2,6 +2,7 @@ using Grid.Formats.Buffers;
 using Grid.Streams;
 using Grid.Streams.Lanes;
 using Grid.Streams.Queues;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Streams;
@@ -36,7 +37,7 @@ public sealed class StreamTableTests : IDisposable
     [Fact]
     public async Task Failures_that_nobody_asks_for_give_their_places_to_new_streams()
     {
-        FakeTime time = new();
+        FakeTimeProvider time = new();
         StreamTable streams = With(new GridStreamOptions { StreamsMax = 2, IdleTimeMax = TimeSpan.FromSeconds(1) }, time);
         for (int s = 0; s < 2; s++)
         {
@@ -58,6 +59,6 @@ public sealed class StreamTableTests : IDisposable
 
     public void Dispose() => _instruments.Dispose();
 
-    private StreamTable With(GridStreamOptions options, FakeTime? time = null) =>
-        new("test", new StreamSetting(options, time ?? new FakeTime(), _instruments, null, static (_, _) => { }), static () => { });
+    private StreamTable With(GridStreamOptions options, FakeTimeProvider? time = null) =>
+        new("test", new StreamSetting(options, time ?? new FakeTimeProvider(), _instruments, null, static (_, _) => { }), static () => { });
 }
