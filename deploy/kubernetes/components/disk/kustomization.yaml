@@ -1,5 +1,5 @@
 # A volume for each silo, so that data and cluster metadata survive the failure of all silos.
-# For an existing StatefulSet, see "Add disks to a running cluster" in deploy/kubernetes/README.md.
+# For an existing StatefulSet, see "Add or enlarge disks" in deploy/kubernetes/README.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -6,7 +6,7 @@ resources:
   - namespace.yaml
   - ../../base
 # If the cluster metadata is in Redis or PostgreSQL, replace ../../components/disk with ../../components/store.
-# The last four components are optional and have prerequisites. Before you enable the autoscaler on a running cluster, see "Autoscaling" in
+# The last four components are optional and have prerequisites. Before you enable the autoscaler on a running cluster, see "Kustomize" in
 # deploy/kubernetes/README.md.
 components:
   - size

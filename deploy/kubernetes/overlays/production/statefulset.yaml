@@ -5,7 +5,7 @@ metadata:
 spec:
   template:
     spec:
-      terminationGracePeriodSeconds: 350
+      terminationGracePeriodSeconds: 340
       containers:
         - name: silo
           lifecycle:

@@ -35,10 +35,11 @@ internal static class DoctorVerb
             Description = "Check only the configuration and the store, without connecting to a cluster.",
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        Option<bool> allowWarnings = new("--allow-warnings") { Description = "Exit with code 0 if there are warnings but no errors." };
         Command doctor = new("doctor",
             "Check the configuration, store, silos and shards, and suggest fixes. Exits with code 1 if there are errors, or 4 if there are " +
             "warnings.")
-        { gateway, cluster, timeout, offline, json };
+        { gateway, cluster, timeout, offline, json, allowWarnings };
         layers.AddTo(doctor);
         timeout.Validators.Add(result =>
         {
@@ -59,18 +60,20 @@ internal static class DoctorVerb
                     await CheckClusterAsync(settings, parsed.GetValue(gateway) ?? [], TimeSpan.FromSeconds(parsed.GetValue(timeout)), findings, cancellation);
             }
 
-            return Report(findings.All, parsed.GetValue(json));
+            Report(findings.All, parsed.GetValue(json));
+            return ExitCodeOf(findings.All, parsed.GetValue(allowWarnings));
         });
         return doctor;
     }
 
     /// <summary>Returns the exit code for the most severe finding.</summary>
-    public static int ExitCodeOf(IReadOnlyCollection<Finding> findings) => findings.Select(static finding => finding.Severity).DefaultIfEmpty(Severity.Note).Max() switch
-    {
-        Severity.Error => ExitCode.Failed,
-        Severity.Warning => ExitCode.No,
-        _ => ExitCode.Done,
-    };
+    public static int ExitCodeOf(IReadOnlyCollection<Finding> findings, bool allowWarnings = false) =>
+        findings.Select(static finding => finding.Severity).DefaultIfEmpty(Severity.Note).Max() switch
+        {
+            Severity.Error => ExitCode.Failed,
+            Severity.Warning when !allowWarnings => ExitCode.No,
+            _ => ExitCode.Done,
+        };
 
     private static async Task<StoreExamination?> AskStoreAsync(ClusteringSettings clustering, CancellationToken cancellation)
     {
@@ -140,13 +143,12 @@ internal static class DoctorVerb
             findings.Add(finding.Severity, finding.Check, finding.What, finding.Change);
     }
 
-    private static int Report(IReadOnlyList<Finding> findings, bool json)
+    private static void Report(IReadOnlyList<Finding> findings, bool json)
     {
-        int code = ExitCodeOf(findings);
         if (json)
         {
             Terminal.WriteJson(new { Findings = findings, Errors = Count(findings, Severity.Error), Warnings = Count(findings, Severity.Warning), Notes = Count(findings, Severity.Note) });
-            return code;
+            return;
         }
 
         foreach (Finding finding in findings)
@@ -156,7 +158,6 @@ internal static class DoctorVerb
         }
 
         Console.Out.WriteLine($"{Count(findings, Severity.Error)} error(s), {Count(findings, Severity.Warning)} warning(s), {Count(findings, Severity.Note)} note(s).");
-        return code;
     }
 
     private static string Mark(Severity severity) => severity switch

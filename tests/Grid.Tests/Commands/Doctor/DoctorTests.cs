@@ -179,6 +179,7 @@ public sealed partial class DoctorTests
         foreach (Severity severity in severities)
             all.Add(severity, "x", "What.", "Change.");
         Assert.Equal(code, DoctorVerb.ExitCodeOf(all.All));
+        Assert.Equal(severities.Contains(Severity.Error) ? 1 : 0, DoctorVerb.ExitCodeOf(all.All, allowWarnings: true));
         Assert.Equal(severities.OrderDescending(), all.All.Select(finding => finding.Severity));
     }
 

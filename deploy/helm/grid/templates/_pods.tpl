@@ -1,0 +1,134 @@
+{{/* The fields that all pods share. They meet the restricted Pod Security level. */}}
+{{- define "grid.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 1654
+  runAsGroup: 1654
+  fsGroup: 1654
+  seccompProfile:
+    type: RuntimeDefault
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $field := list "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with get $.Values $field }}
+{{ $field }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "grid.container" -}}
+image: {{ include "grid.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+{{- end -}}
+
+{{/* Folders are mounted, because Kubernetes never updates a file that is mounted individually. */}}
+{{- define "grid.volumeMounts" -}}
+- name: configuration
+  mountPath: /etc/grid
+  readOnly: true
+- name: temporary
+  mountPath: /tmp
+{{- if .Values.tls.enabled }}
+- name: certificates
+  mountPath: /etc/certificates
+  readOnly: true
+{{- end }}
+{{- end -}}
+
+{{- define "grid.volumes" -}}
+- name: configuration
+  configMap:
+    name: {{ include "grid.name" . }}-settings
+- name: temporary
+  emptyDir:
+    sizeLimit: 256Mi
+{{- if .Values.tls.enabled }}
+- name: certificates
+  secret:
+    secretName: {{ include "grid.certificateSecret" . | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* A variable from a secret, or nothing if no secret is named. Takes (list VARIABLE SECRET KEY). */}}
+{{- define "grid.secretVariable" -}}
+{{- if index . 1 }}
+- name: {{ index . 0 }}
+  valueFrom:
+    secretKeyRef:
+      name: {{ index . 1 | quote }}
+      key: {{ index . 2 }}
+{{- end }}
+{{- end -}}
+
+{{- define "grid.tlsVariables" -}}
+{{- if .Values.tls.enabled }}
+- name: GRID__Security__Certificate
+  value: /etc/certificates/tls.crt
+{{- /* Prevents other certificates from the same CA from joining as silos. */}}
+- name: GRID__Security__Name
+  value: {{ include "grid.name" . }}-silos
+{{- end }}
+{{- end -}}
+
+{{- define "grid.storeVariables" -}}
+{{- with .Values.metadataStore }}
+{{- include "grid.secretVariable" (list "GRID__Clustering__ConnectionString" .secretName "connection-string") }}
+{{- include "grid.secretVariable" (list "GRID__Clustering__NextConnectionString" .next.secretName "connection-string") }}
+{{- end }}
+{{- end -}}
+
+{{/* The template of a pod that runs one grid command against the cluster. Takes a dict with root, component, args and optionally claim. */}}
+{{- define "grid.commandPod" -}}
+{{- $ := .root -}}
+metadata:
+  labels:
+    {{- include "grid.selector" (list $ .component) | nindent 4 }}
+    grid.client: "true"
+spec:
+  {{- include "grid.commandPodSpec" . | nindent 2 }}
+{{- end -}}
+
+{{- define "grid.commandPodSpec" -}}
+{{- $ := .root -}}
+restartPolicy: Never
+{{ include "grid.pod" $ }}
+containers:
+  - name: {{ .component }}
+    {{- include "grid.container" $ | nindent 4 }}
+    args: {{ concat .args (list "--config" "/etc/grid/silo.json" "--gateway" (printf "%s:30000" (include "grid.name" $))) | toJson }}
+    env:
+      {{- include "grid.tlsVariables" $ | indent 6 }}
+      {{- include "grid.storeVariables" $ | indent 6 }}
+      {{- include "grid.secretVariable" (list "GRID__Security__User" $.Values.users.jobSecret "name") | indent 6 }}
+      {{- include "grid.secretVariable" (list "GRID__Security__UserPassword" $.Values.users.jobSecret "password") | indent 6 }}
+    resources:
+      requests:
+        cpu: 250m
+        memory: {{ $.Values.backup.memory }}
+      limits:
+        memory: {{ $.Values.backup.memory }}
+    volumeMounts:
+      {{- include "grid.volumeMounts" $ | nindent 6 }}
+      {{- if .claim }}
+      - name: backups
+        mountPath: /var/backups/grid
+      {{- end }}
+volumes:
+  {{- include "grid.volumes" $ | nindent 2 }}
+  {{- with .claim }}
+  - name: backups
+    persistentVolumeClaim:
+      claimName: {{ quote . }}
+  {{- end }}
+{{- end -}}

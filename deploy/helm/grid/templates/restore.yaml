@@ -1,0 +1,27 @@
+{{- with .Values.restore }}
+{{- if .enabled }}
+{{- $args := list "restore" "/var/backups/grid" "--timeout" "120" }}
+{{- if .backup }}
+{{- $args = concat $args (list "--backup" (int .backup | toString)) }}
+{{- end }}
+{{- if .overwrite }}
+{{- $args = append $args "--overwrite" }}
+{{- end }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "grid.metadata" (list $ "-restore") | nindent 2 }}
+  annotations:
+    helm.sh/hook: post-install
+spec:
+  # Retries cover a cluster that is still starting.
+  backoffLimit: 6
+  podFailurePolicy:
+    rules:
+      # The backup is corrupt, or the cluster already has entries.
+      - action: FailJob
+        onExitCodes: {operator: In, values: [4]}
+  template:
+    {{- include "grid.commandPod" (dict "root" $ "component" "restore" "args" $args "claim" .existingClaim) | nindent 4 }}
+{{- end }}
+{{- end }}

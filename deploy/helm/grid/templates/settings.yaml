@@ -1,0 +1,14 @@
+{{- include "grid.checkSettings" . }}
+{{- include "grid.checkValues" . }}
+{{- include "grid.checkSafety" . }}
+{{- include "grid.checkUpgrade" . }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "grid.metadata" (list . "-settings") | nindent 2 }}
+  annotations:
+    # The next upgrade checks that it does not skip a step.
+    grid.encryption: {{ include "grid.encryption" . | quote }}
+data:
+  silo.json: |
+    {{- include "grid.settings" . | nindent 4 }}

@@ -1,0 +1,160 @@
+{{- $name := include "grid.name" . }}
+{{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "grid.metadata" (list . "") | nindent 2 }}
+    app.kubernetes.io/component: silo
+spec:
+  serviceName: {{ $name }}-silos
+  {{- with include "grid.replicas" . }}
+  replicas: {{ . }}
+  {{- end }}
+  # After a full stop, no silo can become ready alone. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  minReadySeconds: 15
+  selector:
+    matchLabels:
+      {{- include "grid.silos" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{ merge (include "grid.silos" . | fromYaml) .Values.podLabels | toJson }}
+      {{- $annotations := dict "prometheus.io/scrape" "true" "prometheus.io/port" "8080" "prometheus.io/path" "/metrics" }}
+      {{- if .Values.tls.enabled }}
+      {{- $_ := set $annotations "prometheus.io/scheme" "https" }}
+      {{- end }}
+      annotations: {{ mergeOverwrite $annotations .Values.podAnnotations (dict "checksum/settings" (include "grid.restartChecksum" .)) | toJson }}
+    spec:
+      serviceAccountName: {{ quote $name }}
+      {{- include "grid.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ add .Values.preStopSeconds (include "grid.stopSeconds" .) }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" .Values.zones.required }}
+          {{- if .Values.zones.required }}
+          minDomains: {{ add1 .Values.settings.Grid.Replicas }}
+          {{- end }}
+          labelSelector:
+            matchLabels:
+              {{- include "grid.silos" . | nindent 14 }}
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" .Values.spreadOverHosts }}
+          labelSelector:
+            matchLabels:
+              {{- include "grid.silos" . | nindent 14 }}
+      containers:
+        - name: silo
+          {{- include "grid.container" . | nindent 10 }}
+          args: [serve, --config, /etc/grid/silo.json]
+          env:
+            - name: GRID__Silo__Name
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: GRID__Silo__Address
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            - name: GRID__Silo__Zone
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: DOTNET_GCHeapHardLimit
+              value: {{ include "grid.heapLimit" . | quote }}
+            {{- if .Values.disk.enabled }}
+            - name: GRID__Grid__DataDirectory
+              value: /var/lib/grid
+            {{- end }}
+            {{- if .Values.resp.enabled }}
+            - name: GRID__Grid__RespPort
+              value: "6379"
+            - name: GRID__Grid__RespAddress
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            {{- end }}
+            {{- include "grid.tlsVariables" . | indent 12 }}
+            {{- include "grid.storeVariables" . | indent 12 }}
+            {{- include "grid.secretVariable" (list "GRID__Admin__Token" .Values.admin.tokenSecret "token") | indent 12 }}
+            {{- with .Values.users.administratorSecret }}
+            {{- include "grid.secretVariable" (list "GRID__Security__Administrator" . "name") | indent 12 }}
+            {{- include "grid.secretVariable" (list "GRID__Security__AdministratorPassword" . "password-hash") | indent 12 }}
+            {{- end }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - name: silo
+              containerPort: 11111
+            - name: gateway
+              containerPort: 30000
+            - name: http
+              containerPort: 8080
+            {{- if .Values.resp.enabled }}
+            - name: resp
+              containerPort: 6379
+            {{- end }}
+          startupProbe:
+            httpGet: {path: /healthz/startup, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            # A silo reads its data from disk before it joins.
+            failureThreshold: 450
+          readinessProbe:
+            httpGet: {path: /healthz/ready, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 5
+            timeoutSeconds: 2
+            failureThreshold: 2
+            successThreshold: 3
+          livenessProbe:
+            httpGet: {path: /healthz/live, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: {{ int .Values.preStopSeconds }}
+          resources:
+            requests:
+              cpu: {{ quote .Values.cpu }}
+              memory: {{ .Values.memory }}
+            limits:
+              memory: {{ .Values.memory }}
+          volumeMounts:
+            {{- include "grid.volumeMounts" . | nindent 12 }}
+            {{- if .Values.disk.enabled }}
+            - name: records
+              mountPath: /var/lib/grid
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      volumes:
+        {{- include "grid.volumes" . | nindent 8 }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
+  {{- if .Values.disk.enabled }}
+  # A silo that stopped before its drain finished might hold the last copy of a shard.
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: Retain
+  volumeClaimTemplates:
+    - metadata:
+        name: records
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.disk.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ include "grid.diskSize" . | quote }}
+  {{- end }}

@@ -1,0 +1,169 @@
+# The defaults create three silos with a volume each, and keep three copies of every shard. See deploy/kubernetes/README.md.
+
+# The name of the StatefulSet and the prefix of all other names. If empty, the release name, followed by -grid unless it contains "grid".
+fullnameOverride: ""
+
+image:
+  repository: grid
+  # If empty, the chart's appVersion.
+  tag: ""
+  # sha256:... Takes precedence over the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+  # The names of secrets for a private registry.
+  pullSecrets: []
+
+# The number of silos. Ignored if autoscaling is enabled.
+replicas: 3
+# The memory request and limit of each silo, in Mi, Gi or Ti. At least 512Mi.
+memory: 4Gi
+# The share of the memory that the .NET heap can use. The rest is for code, threads and connections.
+heapPercent: 75
+# The CPU request. There is no limit, because a throttled silo can be declared dead.
+cpu: 1
+
+# How long a stopping silo can wait for its data to move. It stops as soon as the data is safe.
+drainSeconds: 300
+# How long a stopping pod keeps serving, so that DNS removes it first.
+preStopSeconds: 5
+
+# The content of silo.json; see src/Grid.Server/Configuration/REFERENCE.md. The silos reload a changed setting, or are restarted one at a
+# time if the setting requires it.
+settings:
+  Silo:
+    # Fixed for the cluster's life.
+    ClusterId: grid
+    ServiceId: grid
+  Grid:
+    # Fixed for the cluster's life.
+    ShardCount: 64
+    # Three copies of each shard. Writes continue while one is unavailable.
+    Replicas: 2
+    MinInSync: 1
+    MemoryMax: 80%
+
+# Permits configurations in which a single failure can lose data or stop writes, such as one silo for development.
+allowUnsafe: false
+
+disk:
+  # Gives each silo a volume, so that data and metadata survive the failure of all pods.
+  enabled: true
+  # If empty, twice the memory at the time of installation.
+  size: ""
+  # If empty, the default storage class.
+  storageClass: ""
+
+zones:
+  # Requires a zone for each copy of a shard. If false, the scheduler only prefers to spread the pods over zones.
+  required: false
+# Requires an even spread over nodes. If false, the scheduler only prefers it.
+spreadOverHosts: true
+
+tls:
+  enabled: false
+  # A secret with tls.crt, tls.key and ca.crt. The certificate must have the DNS name NAME-silos. If empty, NAME-certificates.
+  secretName: ""
+  # To enable TLS on a running cluster, upgrade three times: with Accepted, Used and Required.
+  mode: Required
+  # If set, cert-manager creates and renews the secret. For example: {kind: Issuer, name: grid}
+  issuerRef: {}
+
+users:
+  # A secret with the keys "name" and "password-hash" that defines the first administrator. Clients must then authenticate.
+  administratorSecret: ""
+  # A secret with the keys "name" and "password" for the backup, restore and test pods. If empty, they use the silos' certificate.
+  jobSecret: ""
+
+admin:
+  # A secret with the key "token" that enables actions on the admin page. If empty, the page is read-only.
+  tokenSecret: ""
+
+resp:
+  # Opens the port for Redis clients at NAME-resp:6379.
+  enabled: false
+
+metadataStore:
+  # Embedded (the silos store the cluster metadata), Redis or PostgreSql.
+  provider: Embedded
+  # For Redis and PostgreSql: a secret with the key "connection-string".
+  secretName: ""
+  # The target of 'grid records move'.
+  next:
+    provider: None
+    secretName: ""
+
+backup:
+  enabled: false
+  schedule: 20 2 * * *
+  # The number of backups to retain.
+  keep: 14
+  # The size of the claim NAME-backups, which 'helm uninstall' keeps. Allow for two full backups and the changes between them.
+  size: 100Gi
+  storageClass: ""
+  # A claim to use instead of NAME-backups.
+  existingClaim: ""
+  # The memory of the backup and restore pods.
+  memory: 1Gi
+
+restore:
+  # Restores a backup at the end of 'helm install'. Upgrades never restore.
+  enabled: false
+  # The claim that holds the backups.
+  existingClaim: ""
+  # The number of the backup, or 0 for the newest.
+  backup: 0
+  # Allows restoring into keyspaces that have entries.
+  overwrite: false
+
+autoscaling:
+  # Needs metrics-server. Removes at most one silo every 15 minutes.
+  enabled: false
+  minReplicas: 6
+  maxReplicas: 24
+  # The target memory use. The rest is headroom for the data of lost silos and for loading copies.
+  memoryPercent: 50
+  # The target throughput of each silo. Needs a Prometheus adapter. If empty, only memory counts.
+  operationsPerSecond: 100k
+
+monitoring:
+  # The namespace of Prometheus and the OpenTelemetry collector, for the network policy.
+  namespace: monitoring
+  podMonitor:
+    # For the Prometheus operator. Other Prometheus servers use the pod annotations.
+    enabled: false
+    interval: 15s
+    labels: {}
+
+networkPolicy:
+  enabled: true
+  # The pods that can connect as clients. The chart's own jobs always can.
+  clients:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          grid.client: "true"
+  dnsNamespace: kube-system
+  # The addresses and ports of an external metadata store.
+  store:
+    cidrs: [0.0.0.0/0]
+    ports: [6379, 6380, 5432]
+  # Further rules for the silos, in the format of a NetworkPolicy.
+  extraIngress: []
+  extraEgress: []
+
+test:
+  # Whether 'helm test' fails if 'grid doctor' has warnings. Errors always fail it.
+  failOnWarnings: false
+
+# For all pods.
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# For the silos' pods, in the formats of Kubernetes.
+podLabels: {}
+podAnnotations: {}
+affinity: {}
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
