@@ -144,10 +144,9 @@ public static class GridSiloExtensions
         Commands.ProcedureCommands.AddTo(services);
 
         services.AddSingleton<ILocalCopies, LocalCopies>();
-        services.AddSingleton<LocalShards>();
+        PrimaryServices.AddTo(services);
         services.AddSingleton<FrontCalls>();
         services.AddSingleton<SiloFront>();
-        services.AddSingleton<ReadExecutor>();
         services.AddSingleton<SiloTransport>();
         services.AddSingleton<IGridTransport>(static sp => sp.GetRequiredService<SiloTransport>());
         services.AddLoop<PrimaryMap>();

@@ -4,7 +4,6 @@ using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Silo.Copies;
 using Grid.Silo.Events;
-using Grid.Silo.Requests;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
@@ -23,7 +22,6 @@ internal sealed partial class CopyRestart(
     CopyHost host,
     CopyWriter writer,
     CopyBases bases,
-    FrontCalls calls,
     PagePool pages,
     GridSettings settings,
     EventRing events,
@@ -89,7 +87,6 @@ internal sealed partial class CopyRestart(
 
         bases.Start(_folder!);
         writer.Start(_journal!);
-        calls.Executed = writer.WriteGathered;
     }
 
     private Task BeginRestore(string folder, CancellationToken cancellation) =>

@@ -3,6 +3,7 @@ using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Replica;
 using Grid.Silo.Copies;
+using Grid.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Disks;
@@ -15,7 +16,8 @@ namespace Grid.Silo.Disks;
 /// Runs on a dedicated thread, so a stalled disk blocks only writes that require persistence. After a failure, it retries until the disk
 /// works. Copies continue in memory meanwhile, and those whose log has advanced too far get a new checkpoint.
 /// </remarks>
-internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases bases, GridSettings settings, ILogger<CopyWriter> logger) : IDisposable
+internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases bases, GridSettings settings, ILogger<CopyWriter> logger)
+    : IFlushable, IDisposable
 {
     /// <summary>Limits a round, so that continuously written copies cannot delay the flush for the others.</summary>
     private const int PartsMax = 16;
@@ -37,7 +39,6 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     private long _checkedFilesAt;
     private long _backlogBytes;
     private bool _isWhole;
-    private volatile bool _hasGathered;
     private volatile bool _ends;
     private volatile bool _isLate;
 
@@ -60,30 +61,18 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
 
     /// <summary>
     /// Requests that a copy's current log be flushed. Callable from any thread, including under the copy's lock. Does nothing without a
-    /// disk.
+    /// disk. The requests within a <see cref="FlushScope"/> share one flush, which starts when the scope ends.
     /// </summary>
-    /// <param name="hosted">The copy.</param>
-    /// <param name="isGathered">Whether the request is part of a batch. The caller then calls <see cref="WriteGathered"/>, and one flush
-    /// serves the whole batch.</param>
-    public void Persist(HostedCopy hosted, bool isGathered = false)
+    public void Persist(HostedCopy hosted)
     {
         if (_thread is null)
             return;
         hosted.AwaitDisk();
-        if (isGathered)
-            _hasGathered = true;
-        else
+        if (!FlushScope.TryDefer(this))
             Wake();
     }
 
-    /// <summary>Starts the flush for batched requests. Callable from any thread.</summary>
-    public void WriteGathered()
-    {
-        if (!_hasGathered)
-            return;
-        _hasGathered = false;
-        Wake();
-    }
+    void IFlushable.Flush() => Wake();
 
     /// <summary>
     /// Writes a copy early if its log is about to drop mutations that are not on disk, which would require a new checkpoint. The copy's

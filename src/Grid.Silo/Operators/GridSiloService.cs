@@ -17,6 +17,7 @@ using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Grid.Silo.Operators;
 using Grid.Silo.Pairs;
+using Grid.Silo.Primaries;
 using Grid.Silo.Rebalancing;
 using Grid.Silo.Requests;
 using Grid.Silo.Security;
@@ -93,8 +94,8 @@ internal sealed class GridSiloService(
     {
         foreach (AcknowledgeCall acknowledgement in acknowledgements)
         {
-            if (shards.Find(acknowledgement.Shard) is { } inbox)
-                inbox.Acknowledge(acknowledgement);
+            if (shards.Find(acknowledgement.Shard) is { } primary)
+                primary.Acknowledge(acknowledgement.ToAcknowledgement());
             else
                 _ = grains.GetGrain<IShardReplicationGrain>(acknowledgement.Shard).AcknowledgeAsync(acknowledgement);
         }

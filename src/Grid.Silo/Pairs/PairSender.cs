@@ -3,6 +3,7 @@ using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Replication.Pairs;
 using Grid.Silo.Contracts;
+using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
 using Grid.Silo.Services;
 using Grid.Silo.Telemetry;
@@ -127,7 +128,7 @@ internal sealed partial class PairSender(
     private void Tell(string silo, PairCall call, PairAnswer answer)
     {
         foreach (AcknowledgeCall acknowledgement in answer.Acknowledgements)
-            Tell(acknowledgement.Shard, (Inbox: shards.Find(acknowledgement.Shard), Told: acknowledgement with { Silo = silo }), static to => to.Inbox?.Acknowledge(to.Told));
+            Tell(acknowledgement.Shard, (Host: shards.Find(acknowledgement.Shard), Told: acknowledgement with { Silo = silo }), static to => to.Host?.Acknowledge(to.Told.ToAcknowledgement()));
         foreach (int shard in answer.Absent)
             Tell(shard, (Link: call.Links.Find(link => link.Shard == shard) as CommandLink, Silo: silo), static of => of.Link?.Refused($"the copy on silo {of.Silo} has no active replica"));
     }

@@ -1,6 +1,7 @@
 using System.Threading.Tasks.Sources;
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
+using Grid.Silo.Primaries;
 
 namespace Grid.Silo.Requests;
 
@@ -62,7 +63,7 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     public ValueTask<BatchBundle> Task => new(this, _source.Version);
 
     /// <summary>Returns the reply token for the batch at <paramref name="place"/>.</summary>
-    public ReplyToken At(int place) => new Slot(this, place);
+    public ReplyToken At(int place, bool canExecuteInline) => new Slot(this, place, canExecuteInline);
 
     /// <summary>Waits for more replies.</summary>
     public ValueTask<BatchBundle> Collect(long ticket, long nowMs)
@@ -136,7 +137,6 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     {
         if (Interlocked.Increment(ref _executed) != _count)
             return;
-        _calls.TellExecuted();
         lock (_gate)
             AnswerIf(!_answeredOnce && _ready.Count > 0);
     }
@@ -170,9 +170,9 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     void IValueTaskSource<BatchBundle>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _source.OnCompleted(continuation, state, token, flags);
 
-    private sealed class Slot(FrontCall call, int place) : ReplyToken
+    private sealed class Slot(FrontCall call, int place, bool canExecuteInline) : ReplyToken
     {
-        public override bool IsGathered => true;
+        public override bool CanExecuteInline => canExecuteInline;
 
         public override void OnExecuted() => call.NoteExecuted();
 

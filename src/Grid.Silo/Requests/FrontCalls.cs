@@ -35,12 +35,6 @@ internal sealed class FrontCalls : IDisposable
     /// <summary>The total number of bundles and batches received.</summary>
     public (long Bundles, long Batches) Received => (Volatile.Read(ref _bundles), Volatile.Read(ref _batches));
 
-    /// <summary>
-    /// Called on any thread when all batches of a bundle have executed, and every few milliseconds while any bundle is open, so that shared
-    /// work runs once.
-    /// </summary>
-    public Action? Executed { get; set; }
-
     /// <summary>The number of open bundles.</summary>
     public int Count
     {
@@ -86,9 +80,6 @@ internal sealed class FrontCalls : IDisposable
         Interlocked.Increment(ref _bundles);
         Interlocked.Add(ref _batches, batches);
     }
-
-    /// <summary>Signals that all batches of a bundle have executed.</summary>
-    public void TellExecuted() => Executed?.Invoke();
 
     /// <summary>Removes a finished call.</summary>
     public void Forget(FrontCall call)
@@ -137,8 +128,6 @@ internal sealed class FrontCalls : IDisposable
                 _looked.AddRange(_calls.Values);
             }
 
-            // Signal anyway, because one slow shard could otherwise delay the whole bundle.
-            TellExecuted();
             long now = NowMs;
             foreach (FrontCall call in _looked)
             {

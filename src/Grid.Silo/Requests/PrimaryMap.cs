@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
+using Grid.Silo.Primaries;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Silo.Primaries;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;
@@ -65,7 +66,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     }
 
     /// <summary>Called after the batches of one read have been executed or queued. A request with direct reads counts as a batch.</summary>
-    protected virtual void OnBatchesRead(int batches) => front.EndRead(batches);
+    protected virtual void OnBatchesRead(int batches) => front.CountRead(batches);
 
     /// <summary>Answers a request with direct reads.</summary>
     protected virtual void Read(in Frame request) => Read(request, static _ => true);
@@ -108,8 +109,6 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
 
         /// <summary>Gets or sets whether the batch counts toward the limits of its client.</summary>
         public bool IsLimited { get; set; }
-
-        public override bool CanExecuteInline => true;
 
         public override int MaxPrefetchedOperations => BatchPrefetcher.MaxOperations;
 

@@ -1,6 +1,7 @@
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Silo.Primaries;
 using Grid.Silo.Security;
 using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
@@ -74,7 +75,7 @@ internal sealed class ServedClient(
         {
             if (limits.Enter(_client, new ClientWork(1, pending.Bytes)) is { } reason)
             {
-                new ShardWork(pending, batch).Refuse(BatchStatus.Overloaded, reason);
+                pending.Refuse(batch, BatchStatus.Overloaded, reason);
                 return;
             }
 

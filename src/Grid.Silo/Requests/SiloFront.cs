@@ -2,8 +2,9 @@ using Grid.Client.Contracts;
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Silo.Copies;
+using Grid.Silo.Primaries;
 using Grid.Silo.Telemetry;
+using Grid.Transport;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -13,8 +14,11 @@ namespace Grid.Silo.Requests;
 /// Dispatches batches on this silo. Each batch goes to its shard's primary, or is forwarded if the primary is on another silo.
 /// </summary>
 internal sealed partial class SiloFront(
-    LocalShards shards, CopyHost copies, FrontCalls calls, ReadExecutor reads, IOptions<GridOptions> options, ILogger<SiloFront> logger)
+    LocalShards shards, FrontCalls calls, ReadExecutor reads, IOptions<GridOptions> options, ILogger<SiloFront> logger)
 {
+    /// <summary>How much of a bundle executes on the thread of its grain call. The rest runs in parallel, on the turns of its shards.</summary>
+    private const int MaxInlineBundleBytes = 64 << 10;
+
     /// <summary>Executes the direct reads of connections.</summary>
     public ReadExecutor Reads => reads;
 
@@ -28,12 +32,18 @@ internal sealed partial class SiloFront(
         if (calls.TryOpen(bundle.Count) is not { } call)
             return new(RefuseAll(bundle));
         ValueTask<BatchBundle> task = call.Task;
+        using FlushScope scope = FlushScope.Begin();
+        long bytes = 0;
         for (int i = 0; i < bundle.Count; i++)
-            Dispatch(call.At(bundle[i].Place), bundle[i].Blob, elsewhere);
+        {
+            bytes += bundle[i].Blob.Length;
+            Dispatch(call.At(bundle[i].Place, canExecuteInline: bytes <= MaxInlineBundleBytes), bundle[i].Blob, elsewhere);
+        }
+
         return task;
     }
 
-    /// <summary>Dispatches one batch. If it may execute inline, call <see cref="EndRead"/> after the last batch at hand.</summary>
+    /// <summary>Dispatches one batch.</summary>
     /// <param name="token">Receives the reply.</param>
     /// <param name="batch">The batch. This method takes ownership of the buffer.</param>
     /// <param name="elsewhere">The transport to shards on other silos.</param>
@@ -41,33 +51,29 @@ internal sealed partial class SiloFront(
     {
         if (!RequestHeader.TryReadShard(batch.Span, out int shard))
         {
-            new ShardWork(token, batch).Refuse(BatchStatus.Malformed, "The request is too short to be a batch.");
+            token.Refuse(batch, BatchStatus.Malformed, "The request is too short to be a batch.");
             return;
         }
 
-        ShardInbox? inbox = shards.Find(shard);
-        if (inbox is null && shard >= options.Value.ShardCount)
+        ShardHost? host = shards.Find(shard);
+        if (host is null && shard >= options.Value.ShardCount)
         {
             RefuseUnknownShard(token, shard, batch);
             return;
         }
 
-        token.Trace = BatchTrace.AtFront(batch, shard, isHere: inbox is not null);
-        if (inbox is not null)
-            inbox.Submit(new ShardWork(token, batch));
+        token.Trace = BatchTrace.AtFront(batch, shard, isHere: host is not null);
+        if (host is not null)
+            host.Submit(token, batch);
         else
             _ = PassOnAsync(token, shard, batch, elsewhere);
     }
 
     /// <summary>Creates the prefetcher for a connection.</summary>
-    public BatchPrefetcher CreatePrefetcher() => new(copies);
+    public BatchPrefetcher CreatePrefetcher() => new(shards);
 
-    /// <summary>Counts the batches that a connection read at once, and starts the disk flush that they share.</summary>
-    public void EndRead(int batches)
-    {
-        calls.CountBundle(batches);
-        calls.TellExecuted();
-    }
+    /// <summary>Counts the batches that a connection read at once.</summary>
+    public void CountRead(int batches) => calls.CountBundle(batches);
 
     /// <summary>Collects more replies; see <see cref="IFrontGrain.CollectAsync"/>.</summary>
     public ValueTask<BatchBundle> CollectAsync(long ticket) => calls.Collect(ticket);
@@ -94,11 +100,11 @@ internal sealed partial class SiloFront(
     private void RefuseUnknownShard(ReplyToken token, int shard, PooledBuffer blob)
     {
         int count = options.Value.ShardCount;
-        token.Complete(RequestHeader.ReadShardCount(blob.Span) == 0
-            ? ReplyHeader.Refusal(BatchStatus.Malformed, 0, $"There is no shard {shard}, the cluster has {count}: the client is using the shard count of another cluster. Restart the client.")
-            : ReplyHeader.Refusal(BatchStatus.ShardCountChanged, 0, $"There is no shard {shard}, the cluster has {count}: it was recreated after the client connected.", count));
-        token.OnExecuted();
-        blob.ReleaseReceived();
+        string reason = $"There is no shard {shard}, the cluster has {count}";
+        if (RequestHeader.ReadShardCount(blob.Span) == 0)
+            token.Refuse(blob, BatchStatus.Malformed, $"{reason}: the client is using the shard count of another cluster. Restart the client.");
+        else
+            token.Refuse(blob, BatchStatus.ShardCountChanged, $"{reason}: it was recreated after the client connected.", count);
     }
 
     private static BatchBundle RefuseAll(BatchBundle bundle)

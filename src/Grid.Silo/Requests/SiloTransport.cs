@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
+using Grid.Client.Local;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Formats.Buffers;
@@ -14,7 +15,7 @@ using Microsoft.Extensions.Options;
 namespace Grid.Silo.Requests;
 
 /// <summary>
-/// Routes requests from within a silo: directly to the inbox of a local primary, in bundles to other silos, and by plain grain calls if the
+/// Routes requests from within a silo: directly to a local primary, in bundles to other silos, and by plain grain calls if the
 /// location is unknown.
 /// </summary>
 internal sealed class SiloTransport : IGridTransport
@@ -25,13 +26,13 @@ internal sealed class SiloTransport : IGridTransport
     /// </summary>
     private const int RelayedUnderWayMax = 256;
 
-    private readonly LocalShards _shards;
+    private readonly ILocalShards _shards;
     private readonly OrleansTransport _grains;
     private readonly SiloRoutes _own;
     private readonly SiloRoutes _relayed;
 
     public SiloTransport(
-        LocalShards shards,
+        ILocalShards shards,
         IGridSiloServiceClient silos,
         ISiloConnections connections,
         IGrainFactory grains,
@@ -62,15 +63,13 @@ internal sealed class SiloTransport : IGridTransport
         return new ValueTask<PooledBuffer>(reply.Task);
     }
 
-    public bool CanSendInline(int shard) => _shards.Find(shard) is null && _own.Transport.CanSendInline(shard);
+    public bool CanSendInline(int shard) => !_shards.Contains(shard) && _own.Transport.CanSendInline(shard);
 
-    public RequestConnection? FindConnection(int shard) => _shards.Find(shard) is null ? _own.Transport.FindConnection(shard) : null;
+    public RequestConnection? FindConnection(int shard) => !_shards.Contains(shard) ? _own.Transport.FindConnection(shard) : null;
 
     public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
     {
-        if (_shards.Find(shard) is { } inbox)
-            inbox.Post(new ShardWork(new LocalReply(receiver), request));
-        else
+        if (!_shards.TrySend(shard, request, receiver, inline: false, out _))
             _own.Transport.Send(shard, request, receiver, inline);
     }
 

@@ -3,69 +3,59 @@ using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Requests;
-using Grid.Silo.Shards;
+using Grid.Silo.Primaries;
+using Grid.Transport;
 
 namespace Grid.Silo.Grains;
 
-/// <content>Executes the state machine's effects. Called under the copy's lock. Nothing here calls back into the state machine, so every
-/// await yields first.</content>
-internal sealed partial class ShardGrain : IPrimaryOutput
+/// <content>Executes the primary's effects for the host. Nothing here calls back into the primary, so every await yields first.</content>
+internal sealed partial class ShardGrain : IShardOwner
 {
-    private readonly TakenItems _taken = new();
     private Action<LeaseRequest, CopyName>? _onGranted;
-    private string? _downReason;
-    private bool _tellsLater;
 
-    void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item)
+    IFlushable IShardOwner.Links => _streams!.Calls;
+
+    void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item) => NoteSending(_streams!.SendAsync(silo, attach, item), silo, attach);
+
+    bool IShardOwner.TrySendInline(string silo, long attach, PooledBuffer item)
     {
-        if (!_isInline)
-        {
-            NoteSending(_streams!.SendAsync(silo, attach, item), silo, attach);
-        }
-        else if (_deferred.Count == 0 && _streams!.FindPairLink(silo, attach) is { } link)
-        {
-            _hasSentInline = true;
-            NoteSending(link.SendAsync(item), silo, attach);
-        }
-        else
-        {
-            SendOnTurn(silo, attach, item);
-        }
+        if (_streams!.FindPairLink(silo, attach) is not { } link)
+            return false;
+        NoteSending(link.SendAsync(item), silo, attach);
+        return true;
     }
 
     void IPrimaryOutput.Reply(object token, PooledBuffer reply) => ((ReplyToken)token).Complete(reply, operations, _shard);
 
-    void IPrimaryOutput.WriteRecord(ShardRecord record) => OnTurn(() => _ = _record!.WriteAsync(record));
+    void IPrimaryOutput.WriteRecord(ShardRecord record) => _ = _record!.WriteAsync(record);
 
-    void IPrimaryOutput.StartReplica(string silo, long endedAttach) =>
-        OnTurn(() => _ = StartReplicaAsync(silo, _primary!.Epoch, endedAttach));
+    void IPrimaryOutput.StartReplica(string silo, long endedAttach) => _ = StartReplicaAsync(silo, _host!.Primary.Epoch, endedAttach);
 
     void IPrimaryOutput.AskGrants(LeaseRequest request, IReadOnlyList<CopyName> copies)
     {
         foreach (CopyName copy in copies)
-            leases.Ask(request, copy, _onGranted ??= OnGranted);
+            leases.Ask(request, copy, _onGranted ??= _host!.Grant);
     }
 
-    void IPrimaryOutput.AbandonLink(string silo) => OnTurn(() =>
+    void IPrimaryOutput.AbandonLink(string silo)
     {
         _snapshots!.Leave(silo);
         _streams!.Abandon(silo);
-    });
+    }
 
-    void IPrimaryOutput.RequestSync(long request) => OnTurn(() => _snapshots!.RequestPlace(request));
+    void IPrimaryOutput.RequestSync(long request) => _snapshots!.RequestPlace(request);
 
-    void IPrimaryOutput.ReleaseSync() => OnTurn(() => _snapshots!.ReleasePlace());
+    void IPrimaryOutput.ReleaseSync() => _snapshots!.ReleasePlace();
 
-    void IPrimaryOutput.BeginSnapshot(SnapshotPlan plan) => OnTurn(() => _snapshots!.Begin(plan));
+    void IPrimaryOutput.BeginSnapshot(SnapshotPlan plan) => _snapshots!.Begin(plan);
 
-    void IPrimaryOutput.SendSnapshot(SavedSnapshot saved, SnapshotMember member) => OnTurn(() => _snapshots!.Send(saved, member));
+    void IPrimaryOutput.SendSnapshot(SavedSnapshot saved, SnapshotMember member) => _snapshots!.Send(saved, member);
 
-    void IPrimaryOutput.CancelSnapshot(long snapshotId) => OnTurn(() => _snapshots!.Cancel(snapshotId));
+    void IPrimaryOutput.CancelSnapshot(long snapshotId) => _snapshots!.Cancel(snapshotId);
 
-    void IPrimaryOutput.Persist() => disk.Persist(_hosted!, _isGathered);
+    void IPrimaryOutput.Persist() => disk.Persist(_hosted!);
 
-    void IPrimaryOutput.StepDown(string reason) => OnTurn(() => _downReason = reason);
+    void IPrimaryOutput.StepDown(string reason) => shards.Remove(_host!);
 
     void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details) => reports.Note(what, _shard, _primary, silo, details);
 
@@ -73,95 +63,62 @@ internal sealed partial class ShardGrain : IPrimaryOutput
 
     void IPrimaryOutput.CountLinkEnd(LinkEndReason reason) => reports.OnLinkEnded(reason);
 
-    /// <summary>
-    /// Delivers a lease grant from any thread. Grants from an earlier term are ignored, because each term numbers its own requests.
-    /// </summary>
-    private void OnGranted(LeaseRequest request, CopyName copy)
-    {
-        if (!TryInline((request, copy), static (_, primary, grant, now) => primary.IsSteady && Deliver(primary, grant, now)))
-            Post(() => Run(static (primary, grant, now) => Deliver(primary, grant, now), (request, copy)));
+    void IShardOwner.SetIdle(bool isIdle) => _wakes!.Rests = isIdle;
 
-        static bool Deliver(ShardPrimary primary, (LeaseRequest Request, CopyName Copy) grant, Instant now)
-        {
-            if (primary.Epoch == grant.Request.Epoch)
-                primary.OnGranted(grant.Copy, grant.Request.Number, now);
-            return true;
-        }
+    void IShardOwner.RequestTick() => _wakes!.Wake();
+
+    bool IShardOwner.ExpectTurn() => _streams!.Calls.ExpectTurn();
+
+    void IShardOwner.EndTurn() => _streams!.Calls.EndTurn();
+
+    void IShardOwner.OnDefect(Exception defect, Instant now)
+    {
+        reports.OnDefect(_shard, _host!.Primary.Epoch, defect);
+        _hosted!.Defects.Note(now.MonotonicMs);
     }
 
-    /// <summary>Called on the disk writer thread.</summary>
-    private void OnPersisted()
+    void IShardOwner.OnTermEnded(string reason)
     {
-        if (!TryInline(0, static (_, primary, _, now) => primary.TryPersisted(now)))
-            Post(() => Run(static (primary, _, now) => primary.OnPersisted(now), 0));
+        reports.LogSteppedDown(_shard, _host!.Primary.Epoch, reason);
+        shards.Remove(_host);
+        lock (_hosted!.Copy.Gate)
+        {
+            // Another activation may have taken the copy and be starting its term.
+            if (_hosted.Primary == _host.Primary)
+                _hosted.Primary = null;
+        }
+
+        _primary = null;
+        EndWork();
+        DeactivateOnIdle();
     }
 
     /// <inheritdoc/>
     public Task Post(Action turn) =>
         Task.Factory.StartNew(turn, CancellationToken.None, TaskCreationOptions.DenyChildAttach, _turns);
 
-    private void SendOnTurn(string silo, long attach, PooledBuffer item) =>
-        OnTurn(() => NoteSending(_streams!.SendAsync(silo, attach, item), silo, attach));
-
     private void NoteSending(Task sending, string silo, long attach)
     {
         if (sending.IsCompletedSuccessfully)
-            _taken.Add(silo, attach);
+            _host!.NoteSent(silo, attach);
         else
-            ReportSentLater(sending, silo, attach);
-    }
-
-    private void ReportSentLater(Task sending, string silo, long attach) => OnTurn(() => _ = ReportSentLaterAsync(sending, silo, attach));
-
-    /// <summary>Reports the items that were sent synchronously. This may send more items, up to a limit per turn.</summary>
-    private void ReportSent(ShardPrimary primary, Instant now)
-    {
-        bool some = _taken.Tell((Primary: primary, Now: now), static (told, silo, attach) => told.Primary.OnSent(silo, attach, told.Now));
-        if (!some || _tellsLater)
-            return;
-        _tellsLater = true;
-        Post(() =>
-        {
-            _tellsLater = false;
-            Run(static (_, _, _) => { }, 0);
-        });
-    }
-
-    /// <summary>Flushes the turn's replication traffic, and deactivates the grain if the term has ended.</summary>
-    private void AfterTurn()
-    {
-        _streams!.Calls.Flush();
-        if (_downReason is null || _primary is null)
-            return;
-        reports.LogSteppedDown(_shard, _primary.Epoch, _downReason);
-        CloseInbox(_downReason);
-        lock (_hosted!.Copy.Gate)
-        {
-            // Another activation may have taken the copy and be starting its term.
-            if (_hosted.Primary == _primary)
-                _hosted.Primary = null;
-        }
-
-        _primary = null;
-        _taken.Clear();
-        EndWork();
-        DeactivateOnIdle();
+            _ = ReportSentLaterAsync(sending, silo, attach);
     }
 
     /// <summary>Called on any thread when a replica's silo rejects a link's items.</summary>
-    private void OnRefused(string silo, long attach, string reason) => Post(() =>
-        Run(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.reason, now), (silo, attach, reason)));
+    private void OnRefused(string silo, long attach, string reason) =>
+        _host!.Post(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.reason, now), (silo, attach, reason));
 
     private async Task ReportSentLaterAsync(Task sending, string silo, long attach)
     {
         try
         {
-            await sending.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding);
-            Run(static (primary, link, now) => primary.OnSent(link.silo, link.attach, now), (silo, attach));
+            await sending.ConfigureAwait(false);
+            _host!.Post(static (primary, link, now) => primary.OnSent(link.silo, link.attach, now), (silo, attach));
         }
         catch (Exception failure)
         {
-            Run(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.Message, now), (silo, attach, failure.Message));
+            OnRefused(silo, attach, failure.Message);
         }
     }
 

@@ -24,7 +24,13 @@ internal sealed partial class ShardGrain
         TaskCompletionSource<string?> outcome = _handOver = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _handOverSince = Stopwatch.GetTimestamp();
         string? obstacle = $"Shard {_shard} has just lost its primary.";
-        Run((primary, receiver, now) => obstacle = primary.HandOver(receiver, now), silo, flush: true);
+        Run(
+            (primary, receiver, now) =>
+            {
+                obstacle = primary.HandOver(receiver, now);
+                primary.Flush(now);
+            },
+            silo);
         if (obstacle is not null)
             outcome.TrySetResult(obstacle);
         return await outcome.Task;

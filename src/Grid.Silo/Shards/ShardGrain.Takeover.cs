@@ -1,10 +1,13 @@
+using Grid.Client.Routing;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Silo.Copies;
 using Grid.Silo.Metadata;
+using Grid.Silo.Primaries;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
 using Grid.Silo.Time;
+using Grid.Transport;
 
 namespace Grid.Silo.Grains;
 
@@ -32,19 +35,25 @@ internal sealed partial class ShardGrain
             if (!copy.IsOwnedBy(token))
                 return false;
             _hosted = hosted;
-            _defect = null;
-            _primary = new ShardPrimary(copy, token, stored.Record, settings.Current.ToPrimaryOptions(), SiloEntropy.Instance, this);
-            _primary.CommandHost = commands.Host with { MustYield = MustYield };
+            _host = new ShardHost(
+                copy,
+                output => new ShardPrimary(copy, token, stored.Record, settings.Current.ToPrimaryOptions(), SiloEntropy.Instance, output),
+                this,
+                commands.Host,
+                new ShardScheduling(() => time.Now, new GrainTurns(_turns), ThreadPoolWorkQueue.Instance));
+            _primary = _host.Primary;
             _record = new PrimaryRecord(_primary, this, records, stored.ETag, reports, time);
             _snapshots = new PrimarySnapshots(_shard, _primary, this, new CopyTurns(copy, _turns), _streams!, syncs, settings, reports, time);
             hosted.Primary = _primary;
-            hosted.Persisted = OnPersisted;
+            hosted.Persisted = _host.Persisted;
             hosted.IsPinned = false;
         }
 
         Run((primary, ledger, _) => primary.ShareLimits(ledger, () => _wakes!.Wake()), usage.Ledger);
-        cluster.Start(_primary, this);
-        OpenInbox();
+        Run(static (primary, silo, _) => primary.ServeOnlyOwnKeys(silo.Current.ShardCount, ShardHash.Shard, () => silo.Current.Routing), settings);
+        cluster.Start(_host.Primary, this);
+        if (_primary is not null)
+            shards.Add(_host);
 
         // The shutdown notification fires only once and may have fired before the term started.
         if (cluster.SiloEnds.IsCancellationRequested)

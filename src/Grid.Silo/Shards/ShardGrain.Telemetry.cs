@@ -1,9 +1,9 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Links;
 using Grid.Replication.Primary;
-using Grid.Replication.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Requests;
+using Grid.Silo.Primaries;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
 
@@ -31,17 +31,13 @@ internal sealed partial class ShardGrain
 
     void IPrimaryOutput.CountEvicted(Keyspace keyspace) => TallyOf(keyspace).AddEvicted();
 
-    private void Execute(ShardPrimary primary, ReplyToken token, PooledBuffer request, Instant now)
-    {
-        token.Trace = BatchTrace.AtShard(token.Trace, request, _shard, primary.Epoch);
-        primary.Execute(token, request, now);
-    }
+    void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request) =>
+        token.Trace = BatchTrace.AtShard(token.Trace, request, _shard, _host!.Primary.Epoch);
 
-    private void TakeAcknowledgement(ShardPrimary primary, in AcknowledgeCall acknowledgement, Instant now)
+    void IShardOwner.OnAcknowledging(in Acknowledgement acknowledgement)
     {
         if (!_awaited.IsEmpty)
-            _awaited.OnAcknowledged(acknowledgement);
-        primary.OnAcknowledged(acknowledgement.ToAcknowledgement(), now);
+            _awaited.OnAcknowledged(AcknowledgeCall.From(acknowledgement));
     }
 
     /// <summary>Caches the tally by keyspace ID, which is stable, so that each name is looked up once per activation.</summary>

@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -11,6 +10,7 @@ using Grid.Silo.Copies;
 using Grid.Silo.Disks;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
+using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
@@ -22,11 +22,10 @@ using Orleans.Placement;
 
 namespace Grid.Silo.Grains;
 
-/// <summary>The primary of a shard. It wraps <see cref="ShardPrimary"/>, feeds it calls and ticks, and executes its effects.</summary>
-/// <remarks>
-/// The state machine is called on the grain's turns under the copy's lock, and effects are executed afterward. Safety relies on the copy's
-/// owner token and the epoch, not on Orleans running a single activation.
-/// </remarks>
+/// <summary>
+/// The primary of a shard. It takes the shard over, owns the <see cref="ShardHost"/> for the term, and executes the effects that need Orleans.
+/// </summary>
+/// <remarks>Safety relies on the copy's owner token and the epoch, not on Orleans running a single activation.</remarks>
 [GrainType(ShardDirectory.ShardType), ShardPlacement, Reentrant, KeepAlive, Immovable]
 internal sealed partial class ShardGrain(
     CopyClock clock,
@@ -51,6 +50,11 @@ internal sealed partial class ShardGrain(
     private CopyWaker? _wakes;
     private int _shard;
     private HostedCopy? _hosted;
+
+    /// <summary>The host of the activation's only term. It stays set after the term, and then ignores all steps.</summary>
+    private ShardHost? _host;
+
+    /// <summary>The host's primary, until the term ends.</summary>
     private ShardPrimary? _primary;
     private ReplicaStreams? _streams;
     private PrimarySnapshots? _snapshots;
@@ -102,9 +106,7 @@ internal sealed partial class ShardGrain(
         if (_primary is null)
             return ExecuteOncePrimaryAsync(request);
         PendingRequest pending = new();
-        Run(static (primary, call, now) => call.Grain.Execute(primary, call.Pending, call.Request, now), (Grain: this, Pending: pending, Request: request), flush: true);
-        request.ReleaseReceived();
-        AnswerIfTermEnded(pending);
+        _host!.Submit(pending, request);
         return pending.Task;
     }
 
@@ -133,7 +135,7 @@ internal sealed partial class ShardGrain(
     /// <inheritdoc/>
     public Task AcknowledgeAsync(AcknowledgeCall call)
     {
-        Run(static (primary, told, now) => told.Grain.TakeAcknowledgement(primary, told.Call, now), (Grain: this, Call: call));
+        _host?.Acknowledge(call.ToAcknowledgement());
         return Task.CompletedTask;
     }
 
@@ -150,16 +152,6 @@ internal sealed partial class ShardGrain(
         return ReplyHeader.Refusal(status, 0, problem).HandOver();
     }
 
-    /// <summary>
-    /// Answers a request that was executing when the term ended; stepping down answers only the waiting ones. A call that never completes
-    /// would block deactivation and keep the shard unavailable.
-    /// </summary>
-    private void AnswerIfTermEnded(ReplyToken token)
-    {
-        if (_primary is null)
-            token.Complete(ReplyHeader.Refusal(BatchStatus.Indeterminate, 0, $"Shard {_shard} lost its primary during the request."), operations, _shard);
-    }
-
     private void OnSettingsChanged(GridOptions changed) => Post(() =>
         Run(static (primary, options, now) => primary.Reconfigure(options, now), changed.ToPrimaryOptions()));
 
@@ -171,13 +163,8 @@ internal sealed partial class ShardGrain(
             return;
         }
 
-        // The primary stepped down in a turn that did not complete.
-        if (_primary.IsDown)
-        {
-            _downReason ??= "an internal error ended the term";
-            AfterTurn();
+        if (_host!.EndIfDown())
             return;
-        }
 
         // A leaving silo must not remove replicas whose links its own shutdown breaks, or it would take the only in-sync copy with it.
         if (cluster.WhyInactive is { } inactive)
@@ -188,6 +175,14 @@ internal sealed partial class ShardGrain(
 
         cluster.Tick(_primary, this);
         disk.KeepUp(_hosted!);
+    }
+
+    private bool TryTick()
+    {
+        if (_host?.TryInline(static (primary, cluster, now) => primary.IsSteady && cluster.TryTick(primary, now), cluster) is not true)
+            return false;
+        disk.KeepUp(_hosted!);
+        return true;
     }
 
     /// <summary>Stops ticks and takeover attempts, so that a deactivating grain starts no new term.</summary>
@@ -205,36 +200,5 @@ internal sealed partial class ShardGrain(
             Run(step, argument);
     }
 
-    /// <summary>Delivers one event to the state machine and executes its effects.</summary>
-    private void Run<T>(Action<ShardPrimary, T, Instant> step, T argument, bool flush = false)
-    {
-        if (_primary is not { } primary || _hosted is not { } hosted)
-            return;
-        lock (hosted.Copy.Gate)
-        {
-            // With an earlier time, a lease that has expired could release the reply to a batch that ran inline in the meantime.
-            Instant now = time.Now;
-            try
-            {
-                RunDeferredEffects();
-                if (_defect is { } earlier)
-                    ExceptionDispatchInfo.Throw(earlier);
-                step(primary, argument, now);
-                if (flush)
-                    primary.Flush(now);
-                ReportSent(primary, now);
-            }
-            catch (Exception defect)
-            {
-                // The state may be inconsistent, so the primary must not continue.
-                reports.OnDefect(_shard, primary.Epoch, defect);
-                hosted.Defects.Note(now.MonotonicMs);
-                primary.StepDown($"an internal error ended its term: {defect.Message}");
-            }
-
-            _wakes!.Rests = primary.Rests;
-        }
-
-        AfterTurn();
-    }
+    private void Run<T>(Action<ShardPrimary, T, Instant> step, T argument) => _host?.Run(step, argument);
 }

@@ -10,6 +10,7 @@ using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Storage;
 using Grid.Tests.Simulation;
+using Grid.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
@@ -118,13 +119,15 @@ public sealed class CopyWriterTests : IDisposable
         _writer.Start(journal);
         AwaitDisk(1);
         long flushes = journal.Counts.Flushes;
-        foreach (HostedCopy hosted in all)
+        using (FlushScope.Begin())
         {
-            hosted.Use(static copy => copy.Log.Commit(Mutation.WriteBarrier(copy.Log.Reserve(3, Mutation.LengthMax(0, 0)))));
-            _writer.Persist(hosted, isGathered: true);
+            foreach (HostedCopy hosted in all)
+            {
+                hosted.Use(static copy => copy.Log.Commit(Mutation.WriteBarrier(copy.Log.Reserve(3, Mutation.LengthMax(0, 0)))));
+                _writer.Persist(hosted);
+            }
         }
 
-        _writer.WriteGathered();
         AwaitDisk(2);
         Assert.Equal(flushes + 1, journal.Counts.Flushes);
         _writer.End();

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
 using Grid.Tests.Client;
 using Xunit;
@@ -60,19 +61,6 @@ public sealed class FrontCallTests : IDisposable
         tokens[0].Complete(Reply());
         Assert.Equal([1, 0], Places(answer, out long ticket));
         Assert.Equal(0, ticket);
-    }
-
-    [Fact]
-    public void Once_all_batches_are_executed_it_is_told_once()
-    {
-        int told = 0;
-        _calls.Executed = () => told++;
-        (_, ReplyToken[] tokens) = Open(3);
-        tokens[2].OnExecuted();
-        tokens[0].OnExecuted();
-        Assert.Equal(0, told);
-        tokens[1].OnExecuted();
-        Assert.Equal(1, told);
     }
 
     /// <summary>A stopping host waits for its calls, and their timers no longer fire.</summary>
@@ -175,7 +163,7 @@ public sealed class FrontCallTests : IDisposable
     private (Task<BatchBundle> Answer, ReplyToken[] Tokens) Open(int count)
     {
         FrontCall call = _calls.TryOpen(count)!;
-        return (call.Task.AsTask(), [.. Enumerable.Range(0, count).Select(call.At)]);
+        return (call.Task.AsTask(), [.. Enumerable.Range(0, count).Select(place => call.At(place, canExecuteInline: true))]);
     }
 
     private Task<BatchBundle> Collect(long ticket) => _calls.Collect(ticket).AsTask();

@@ -9,6 +9,7 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
+using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
@@ -57,8 +58,8 @@ public sealed class PairConnectionTests : IDisposable
         LocalShards farShards = new();
         PairListener listener = new(
             new PairReceiver(_host),
-            new SiloFront(farShards, _host, _calls, reads: null!, Options.Create(new GridOptions()), NullLogger<SiloFront>.Instance),
-            new SiloTransport(farShards, _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions()), TimeProvider.System),
+            new SiloFront(farShards, _calls, reads: null!, Options.Create(new GridOptions()), NullLogger<SiloFront>.Instance),
+            new SiloTransport(new InProcessShards(farShards, reads: null!, ThreadPoolWorkQueue.Instance), _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions()), TimeProvider.System),
             _farConnections,
             new SiloMembership(_members, There),
             NullLogger<PairListener>.Instance)

@@ -7,7 +7,7 @@ using Grid.Formats.Buffers;
 using Grid.Replication.Pairs;
 using Grid.Silo.Contracts;
 using Grid.Silo.Pairs;
-using Grid.Silo.Requests;
+using Grid.Silo.Primaries;
 using Grid.Silo.Services;
 using Grid.Silo.Shards;
 using Grid.Silo.Telemetry;
@@ -56,9 +56,8 @@ public sealed class PairSenderTests : IDisposable
     [Fact]
     public async Task Replies_reach_the_primaries_under_the_name_of_the_other_silo()
     {
-        ShardInbox inbox = new(static _ => { }, static _ => false, static (_, _) => false);
-        inbox.Open();
-        _shards.Add(3, inbox);
+        using HostRig primary = new(shard: 3);
+        _shards.Add(primary.Host);
         PooledBuffer item = QueueBench.Item(1);
         CommandLink link = _sender.Open(Other, 3, static reason => Assert.Fail(reason));
         await Send(link, item);
@@ -71,9 +70,7 @@ public sealed class PairSenderTests : IDisposable
         // A second call shows that the first one has completed.
         _ = Send(link, QueueBench.Item(2));
         (_, answer) = await _silo.NextAsync();
-        List<ShardWork> taken = [];
-        inbox.Take(taken, 10);
-        Assert.Equal(told with { Silo = Other }, Assert.Single(taken).Acknowledgement!.Value);
+        Assert.Equal((told with { Silo = Other }).ToAcknowledgement(), primary.LastAcknowledgement);
         Assert.True(QueueBench.IsReturned(item));
         answer.SetResult(new PairAnswer([], []));
     }

@@ -6,14 +6,11 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
-using Grid.Silo;
-using Grid.Silo.Copies;
-using Grid.Silo.Requests;
+using Grid.Silo.Primaries;
 using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -28,21 +25,26 @@ public sealed class ReadExecutorTests : IDisposable
 
     private readonly FakeTimeProvider _time = new();
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly HostRig[] _rigs = [.. Enumerable.Range(0, Shards).Select(static shard => new HostRig(shard, starts: false))];
     private readonly ReadExecutor _executor;
     private long _offset;
 
     public ReadExecutorTests()
     {
-        GridSettings settings = new(Options.Create(new GridOptions { ShardCount = Shards }));
-        _executor = new ReadExecutor(_host, settings, new OperationMeter(_services.GetRequiredService<IMeterFactory>()), _time);
-        for (int shard = 0; shard < Shards; shard++)
-            _host.GetOrCreate(shard).Copy.VouchedUntilMs = _time.NowMs + LeaseMs;
+        LocalShards shards = new();
+        OperationMeter meter = new(_services.GetRequiredService<IMeterFactory>());
+        _executor = new ReadExecutor(shards, static () => (Shards, KeyspaceRouting.Initial), meter, () => _time.Now);
+        foreach (HostRig rig in _rigs)
+        {
+            rig.Copy.VouchedUntilMs = _time.NowMs + LeaseMs;
+            shards.Add(rig.Host);
+        }
     }
 
     public void Dispose()
     {
-        _host.Dispose();
+        foreach (HostRig rig in _rigs)
+            rig.Dispose();
         _services.Dispose();
     }
 
@@ -56,7 +58,7 @@ public sealed class ReadExecutorTests : IDisposable
         foreach (string key in keys)
             Put(key, $"value of {key}");
         Assert.Equal([.. keys.Select(static key => $"value of {key}"), "NotFound"], Read([.. keys, "missing"]));
-        Assert.Equal(count, _host.All.Sum(static hosted => hosted.Copy.Store.Find("k")?.Statistics.Hits ?? 0));
+        Assert.Equal(count, _rigs.Sum(static rig => rig.Copy.Store.Find("k")?.Statistics.Hits ?? 0));
     }
 
     [Fact]
@@ -123,10 +125,35 @@ public sealed class ReadExecutorTests : IDisposable
     public void A_corrupt_request_is_rejected(string request) =>
         Assert.Throws<MalformedException>(() => _executor.Execute(Convert.FromHexString(request), static _ => true, 0).Length);
 
+    [Fact]
+    public void A_read_in_this_process_is_answered_and_declined_like_one_from_a_connection()
+    {
+        ShardCopy copy = Put("{t}a", "1");
+        Put("{t}b", "2", commits: false);
+        Assert.Equal(["1", Declined, "NotFound"], [ReadOne("{t}a"), ReadOne("{t}b"), ReadOne("{t}c")]);
+        Assert.Equal((1, 1), (copy.Store.Find("k")!.Statistics.Hits, copy.Store.Find("k")!.Statistics.Misses));
+        Assert.Equal(Declined, ReadOne("{t}a", KeyspaceRouting.InitialVersion + 1));
+        _time.Advance(TimeSpan.FromMilliseconds(LeaseMs));
+        Assert.Equal(Declined, ReadOne("{t}a"));
+    }
+
+    private string ReadOne(string key, long routingVersion = KeyspaceRouting.InitialVersion)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(key);
+        PooledBuffer reply = PooledBuffer.Rent(64);
+        bool isAnswered = _executor.TryRead(ShardHash.Shard(bytes, Shards), "k", bytes, OperationKind.Get, routingVersion, reply);
+        Assert.Equal(isAnswered, reply.Length > 0);
+        if (!isAnswered)
+            return Declined;
+        SpanReader reader = new(reply.Span);
+        OperationResult result = OperationResult.Read(ref reader);
+        return result.HasValue ? Encoding.UTF8.GetString(result.Value) : $"{result.Status}";
+    }
+
     private ShardCopy Put(string key, string value, long expiryMs = 0, bool commits = true)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(key);
-        ShardCopy copy = _host.GetOrCreate(ShardHash.Shard(bytes, Shards)).Copy;
+        ShardCopy copy = _rigs[ShardHash.Shard(bytes, Shards)].Copy;
         copy.Store.GetOrCreate(0, "k").Set(bytes, KeyHash.Compute(bytes), Encoding.UTF8.GetBytes(value), expiryMs, EntryVersion.Pack(1, ++_offset));
         if (commits)
             copy.CommittedSeen = _offset;

@@ -1,6 +1,6 @@
 using Grid.Formats.Links;
 using Grid.Replication.Primary;
-using Grid.Silo.Shards;
+using Grid.Silo.Primaries;
 using Grid.Tests.Replication.Rigs;
 using Xunit;
 

@@ -1,12 +1,13 @@
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
+using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
 using Grid.Transport;
 
 namespace Grid.Silo.Resp.Data;
 
 /// <summary>Executes the batches of local shards on the thread of a <see cref="ReaderWorkQueue"/>, and routes the others as usual.</summary>
-internal sealed class ReaderTransport(SiloTransport silo, LocalShards shards, FrontCalls calls, ReaderWorkQueue work) : IShardTransport, IFlushable
+internal sealed class ReaderTransport(SiloTransport silo, LocalShards shards, ReaderWorkQueue work) : IShardTransport
 {
     public IShardTransport ForWaiting => silo.ForWaiting;
 
@@ -14,21 +15,16 @@ internal sealed class ReaderTransport(SiloTransport silo, LocalShards shards, Fr
 
     public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
     {
-        if (ReaderWorkQueue.IsRunning && shards.Find(shard) is { } inbox && FlushScope.TryDefer(this))
-            inbox.Submit(new ShardWork(new ReaderReply(receiver, work), request));
+        if (ReaderWorkQueue.IsRunning && shards.Find(shard) is { } host && FlushScope.IsActive)
+            host.Submit(new ReaderReply(receiver, work), request);
         else
             silo.Send(shard, request, receiver, inline);
     }
-
-    /// <summary>Starts the disk flush that the executed batches share.</summary>
-    void IFlushable.Flush() => calls.TellExecuted();
 
     /// <summary>Delivers a reply as queued work, because the primary replies under its lock.</summary>
     private sealed class ReaderReply(IReplyReceiver receiver, ReaderWorkQueue work) : ReplyToken, IThreadPoolWorkItem
     {
         private PooledBuffer? _reply;
-
-        public override bool CanExecuteInline => true;
 
         void IThreadPoolWorkItem.Execute()
         {

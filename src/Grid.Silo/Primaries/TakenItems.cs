@@ -1,11 +1,11 @@
-namespace Grid.Silo.Shards;
+namespace Grid.Silo.Primaries;
 
 /// <summary>
 /// Queues synchronously sent items until they are reported to the state machine. Each report may send the link's next item, so a link that
 /// is catching up could otherwise pack megabytes in one turn and block all requests. A turn therefore sends a limited number of items and
 /// leaves the rest to the next turn.
 /// </summary>
-/// <remarks>Not thread-safe; used on the grain's turns.</remarks>
+/// <remarks>Guarded by the copy's lock.</remarks>
 internal sealed class TakenItems
 {
     /// <summary>The items sent per turn, about 2 to 3 ms of work. Each holds 256 KiB of mutations or one larger mutation.</summary>
@@ -29,7 +29,4 @@ internal sealed class TakenItems
 
         return _items.Count > 0;
     }
-
-    /// <summary>Discards the items at the end of a term.</summary>
-    public void Clear() => _items.Clear();
 }

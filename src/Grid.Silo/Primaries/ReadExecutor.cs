@@ -1,19 +1,22 @@
+using System.Diagnostics;
 using System.Text;
 using Grid.Client.Routing;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Replication.Copies;
 using Grid.Replication.Time;
-using Grid.Silo.Copies;
 using Grid.Silo.Telemetry;
-using Grid.Silo.Time;
 using Grid.Storage;
 
-namespace Grid.Silo.Requests;
+namespace Grid.Silo.Primaries;
 
 /// <summary>Executes the direct reads of a request across shards, without locks. A read that would have to wait is declined.</summary>
 /// <remarks>Thread-safe. It looks up several keys at a time, so that their cache misses overlap.</remarks>
-internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, OperationMeter meter, TimeProvider time)
+/// <param name="shards">The silo's primaries.</param>
+/// <param name="layout">Returns the current number of shards and the routing of keyspaces.</param>
+/// <param name="meter">Counts the reads.</param>
+/// <param name="clock">Returns the current time.</param>
+internal sealed class ReadExecutor(
+    LocalShards shards, Func<(int ShardCount, KeyspaceRouting Routing)> layout, OperationMeter meter, Func<Instant> clock)
 {
     /// <summary>The reply size from which the remaining reads are declined.</summary>
     private const int MaxReplyBytes = 4 << 20;
@@ -38,8 +41,8 @@ internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, Opera
         Scratch scratch = _scratch ??= new Scratch();
         PooledBuffer reply = scratch.ClearReply();
         DirectReadReader reader = new(request);
-        GridOptions options = settings.Current;
-        Instant now = time.Now;
+        (int shardCount, KeyspaceRouting routing) = layout();
+        Instant now = clock();
         BatchTally tally = new(arrivedAt);
         string? keyspace = null;
         for (int count = WindowReads; count == WindowReads;)
@@ -47,8 +50,8 @@ internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, Opera
             for (count = 0; count < WindowReads && reader.MoveNext(); count++)
             {
                 if (reader.StartsKeyspace)
-                    keyspace = Admit(scratch.NameOf(reader.Keyspace), reader, options.Routing, mayRead);
-                Locate(ref scratch.Window[count], reader, keyspace, options, now);
+                    keyspace = Admit(scratch.NameOf(reader.Keyspace), reader, routing, mayRead);
+                Locate(ref scratch.Window[count], reader, keyspace, routing, shardCount, now);
             }
 
             Execute(scratch.Window.AsSpan(0, count), request, now, reply, ref tally);
@@ -59,18 +62,40 @@ internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, Opera
         return reply.Span;
     }
 
+    /// <summary>Executes one read for a caller in this process. Returns false if it is declined, and then appends no result.</summary>
+    public bool TryRead(int shard, string name, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result)
+    {
+        if (shards.Find(shard) is not { } host)
+            return false;
+        BatchTally tally = new(Stopwatch.GetTimestamp());
+        Instant now = clock();
+        if (!IsCurrent(layout().Routing, routingVersion, name) || !host.TryBeginRead(name, now, out Keyspace? keyspace))
+            return false;
+        ulong hash = KeyHash.Compute(key);
+        OperationStatus status = host.Read(keyspace, kind, key, hash, now, result);
+        if (status == DirectReadReader.Declined)
+            return false;
+        keyspace?.CountSharedRead(hash, status == OperationStatus.Ok);
+        tally.Add(new BatchTally.Group(meter.TallyOf(keyspace?.Name ?? ""), kind, status, 1));
+        meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
+        return true;
+    }
+
+    private static bool IsCurrent(KeyspaceRouting routing, long version, string keyspace) =>
+        version == routing.Version && !routing.IsFrozen(keyspace);
+
     /// <summary>Returns the name of the keyspace, or null if its reads are declined. The batch that follows then reports the cause.</summary>
     private static string? Admit(string name, in DirectReadReader reader, KeyspaceRouting routing, MayRead mayRead) =>
-        reader.RoutingVersion == routing.Version && !routing.IsFrozen(name) && mayRead(reader.Keyspace) ? name : null;
+        IsCurrent(routing, reader.RoutingVersion, name) && mayRead(reader.Keyspace) ? name : null;
 
-    private void Locate(ref Read read, in DirectReadReader reader, string? keyspace, GridOptions options, Instant now)
+    private void Locate(ref Read read, in DirectReadReader reader, string? keyspace, KeyspaceRouting routing, int shardCount, Instant now)
     {
         read.Kind = reader.Kind;
         read.KeyStart = reader.KeyStart;
         read.KeyLength = reader.Key.Length;
         read.Hash = KeyHash.Compute(reader.Key);
-        ShardCopy? copy = keyspace is null ? null : copies.Find(options.Routing.ShardOf(keyspace, reader.Key, options.ShardCount))?.Copy;
-        read.Copy = copy is not null && LeasedRead.TryBegin(copy, keyspace!, now, out read.Keyspace) ? copy : null;
+        ShardHost? host = keyspace is null ? null : shards.Find(routing.ShardOf(keyspace, reader.Key, shardCount));
+        read.Host = host is not null && host.TryBeginRead(keyspace!, now, out read.Keyspace) ? host : null;
     }
 
     private void Execute(Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)
@@ -81,9 +106,9 @@ internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, Opera
         int runLength = 0;
         foreach (ref readonly Read read in reads)
         {
-            OperationStatus status = read.Copy is null || reply.Length >= MaxReplyBytes
+            OperationStatus status = read.Host is null || reply.Length >= MaxReplyBytes
                 ? DirectReadReader.Declined
-                : LeasedRead.Execute(read.Copy, read.Keyspace, read.Kind, request.Slice(read.KeyStart, read.KeyLength), read.Hash, now, reply);
+                : read.Host.Read(read.Keyspace, read.Kind, request.Slice(read.KeyStart, read.KeyLength), read.Hash, now, reply);
             if (status == DirectReadReader.Declined)
             {
                 new OperationResult { Status = status }.Write(reply);
@@ -120,8 +145,8 @@ internal sealed class ReadExecutor(CopyHost copies, GridSettings settings, Opera
 
     private struct Read
     {
-        /// <summary>This silo's copy of the key's shard, or null if the read is declined.</summary>
-        public ShardCopy? Copy;
+        /// <summary>The host of the key's shard, or null if the read is declined.</summary>
+        public ShardHost? Host;
         public Keyspace? Keyspace;
         public ulong Hash;
         public int KeyStart;

@@ -3,18 +3,17 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
-using Grid.Silo.Copies;
 using Grid.Storage;
 using Grid.Transport.Frames;
 
-namespace Grid.Silo.Requests;
+namespace Grid.Silo.Primaries;
 
 /// <summary>Runs ahead of the batches of one read and prefetches their entries across shards, so that the cache misses overlap.</summary>
 /// <remarks>
 /// The batches are divided into windows. While one window executes, the records of the next and the index slots of the one after it are
 /// being loaded. One instance for each connection. It takes no locks and changes nothing.
 /// </remarks>
-internal sealed class BatchPrefetcher(CopyHost copies)
+internal sealed class BatchPrefetcher(LocalShards shards)
 {
     /// <summary>The largest batch that is covered. The primary prefetches within larger ones.</summary>
     public const int MaxOperations = 48;
@@ -99,7 +98,7 @@ internal sealed class BatchPrefetcher(CopyHost copies)
     private void PrefetchSlots(ReadOnlySpan<byte> batch)
     {
         int count = RequestHeader.ReadCount(batch);
-        if (count is < 1 or > MaxOperations || !RequestHeader.TryReadShard(batch, out int shard) || copies.Find(shard)?.Copy is not ShardCopy copy)
+        if (count is < 1 or > MaxOperations || !RequestHeader.TryReadShard(batch, out int shard) || shards.Find(shard)?.Copy is not ShardCopy copy)
             return;
         if (_hashes.Length == 0)
             (_hashes, _runs) = (new ulong[WindowOperations + MaxOperations], new Run[WindowOperations + MaxOperations]);

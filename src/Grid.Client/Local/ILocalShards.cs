@@ -1,0 +1,26 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Transport;
+
+namespace Grid.Client.Local;
+
+/// <summary>The primaries on the silo that hosts this client. An external client has none.</summary>
+/// <remarks>Thread-safe. No method waits for a shard.</remarks>
+internal interface ILocalShards
+{
+    /// <summary>Returns whether the shard's primary is on this silo.</summary>
+    bool Contains(int shard);
+
+    /// <summary>Executes a linearizable get or peek on the calling thread, and appends its <see cref="OperationResult"/>.</summary>
+    /// <returns>False if the read is declined and nothing was appended. The caller must then send it in a batch.</returns>
+    bool TryRead(int shard, string keyspace, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result);
+
+    /// <summary>Sends a batch to its primary.</summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="request">The batch. The caller keeps its reference until it has the reply.</param>
+    /// <param name="receiver">Receives the reply from the work queue, unless <paramref name="reply"/> is set.</param>
+    /// <param name="inline">Whether the batch may execute on the calling thread, which must then hold no lock.</param>
+    /// <param name="reply">The reply if it is already available. The caller must call <see cref="PooledBuffer.ReleaseReceived"/>.</param>
+    /// <returns>False if the primary is not on this silo and nothing was sent.</returns>
+    bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline, out PooledBuffer? reply);
+}

@@ -1,0 +1,31 @@
+using Grid.Client.Local;
+using Grid.Silo.Primaries;
+using Grid.Silo.Telemetry;
+using Grid.Silo.Time;
+using Grid.Transport;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Grid.Silo.Shards;
+
+/// <summary>Registers the services through which requests reach this silo's primaries.</summary>
+internal static class PrimaryServices
+{
+    public static void AddTo(IServiceCollection services)
+    {
+        services.AddSingleton<LocalShards>();
+        services.AddSingleton(CreateReads);
+        services.AddSingleton<ILocalShards>(static provider => new InProcessShards(
+            provider.GetRequiredService<LocalShards>(), provider.GetRequiredService<ReadExecutor>(), ThreadPoolWorkQueue.Instance));
+    }
+
+    private static ReadExecutor CreateReads(IServiceProvider services)
+    {
+        GridSettings settings = services.GetRequiredService<GridSettings>();
+        SiloClock clock = SiloClock.Of(services.GetRequiredService<TimeProvider>());
+        return new ReadExecutor(
+            services.GetRequiredService<LocalShards>(),
+            () => (settings.Current.ShardCount, settings.Current.Routing),
+            services.GetRequiredService<OperationMeter>(),
+            () => clock.Now);
+    }
+}

@@ -1,0 +1,153 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Silo.Primaries;
+using Grid.Tests.Replication.Rigs;
+using Grid.Tests.Transport;
+using Grid.Transport;
+using Xunit;
+
+namespace Grid.Tests.Silo;
+
+/// <summary>Tests on which thread a shard host runs its work, and that every request receives a reply.</summary>
+public sealed class ShardHostTests
+{
+    [Fact]
+    public void A_batch_executes_inline_unless_the_shard_is_busy_or_work_is_queued_before_it()
+    {
+        using HostRig rig = new();
+        Assert.Equal(OperationStatus.Ok, rig.Submit(Op.Set("a", "1")).Done.Only.Status);
+
+        rig.WhileBusy(() => rig.Submit(Op.Set("a", "2")));
+        HostCall read = rig.Submit(Op.Get("a"));
+        Assert.Null(read.Reply);
+        rig.Turns.RunAll();
+        Assert.Equal("2", read.Done.Only.Value);
+        Assert.Equal("2", rig.Submit(Op.Get("a")).Done.Only.Value);
+    }
+
+    [Theory]
+    [InlineData(64, 1)]
+    [InlineData(65, 2)]
+    public void Queued_batches_share_turns(int count, int turns)
+    {
+        using HostRig rig = new();
+        int before = rig.Turns.Queued;
+        HostCall[] calls = QueueBatches(rig, count);
+        rig.Turns.RunAll();
+        Assert.Equal(turns, rig.Turns.Queued - before);
+        Assert.Equal(Enumerable.Range(1, count), calls.Select(static call => (int)call.Done.Only.Number));
+    }
+
+    [Fact]
+    public void A_full_inbox_rejects_batches_as_overload()
+    {
+        using HostRig rig = new();
+        HostCall[] calls = QueueBatches(rig, ShardInbox.MaxCount + 1);
+        Assert.Null(calls[^2].Reply);
+        Assert.Equal(BatchStatus.Overloaded, calls[^1].Done.Status);
+    }
+
+    [Fact]
+    public void The_end_of_the_term_rejects_queued_and_later_batches_as_not_applied()
+    {
+        using HostRig rig = new();
+        HostCall queued = QueueBatches(rig, 1)[0];
+        rig.Host.Run(static (primary, _, _) => primary.StepDown("it is over"), 0);
+        Assert.Equal("it is over", rig.EndReason);
+        Assert.Equal(BatchStatus.NotPrimary, queued.Done.Status);
+        Assert.Equal(BatchStatus.NotPrimary, rig.Submit(Op.Get("a")).Done.Status);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_step_that_throws_ends_the_term_and_leaves_its_batch_indeterminate(bool isQueued)
+    {
+        using HostRig rig = new();
+        rig.Executing = static () => throw new InvalidOperationException("a bug");
+        HostCall call = isQueued ? QueueBatches(rig, 1)[0] : rig.Submit(Op.Set("a"));
+        rig.Turns.RunAll();
+        Assert.Equal(BatchStatus.Indeterminate, call.Done.Status);
+        Assert.Equal("a bug", rig.Defect?.Message);
+        Assert.Contains("a bug", rig.EndReason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_replicated_write_and_its_acknowledgement_need_no_turn()
+    {
+        using HostRig rig = new(replicas: 1);
+        int before = rig.Turns.Queued;
+        HostCall call = rig.Submit(Op.Set("a"));
+        Assert.Null(call.Reply);
+        rig.Respond();
+        Assert.Equal(OperationStatus.Ok, call.Done.Only.Status);
+        Assert.Equal(before, rig.Turns.Queued);
+    }
+
+    [Fact]
+    public void An_effect_that_needs_a_turn_is_not_overtaken_by_later_steps()
+    {
+        using HostRig rig = new(replicas: 1) { SendsInline = false };
+        int before = rig.ItemsSent;
+        rig.Submit(Op.Set("a"));
+        rig.SendsInline = true;
+        rig.Submit(Op.Set("b"));
+        Assert.Equal(before, rig.ItemsSent);
+        rig.Turns.RunAll();
+        Assert.Equal(before + 2, rig.ItemsSent);
+    }
+
+    [Fact]
+    public void A_caller_in_the_process_gets_a_ready_reply_directly_and_a_later_one_from_the_work_queue()
+    {
+        using HostRig rig = new(replicas: 1);
+        LocalShards shards = new();
+        shards.Add(rig.Host);
+        StepQueue work = new();
+        InProcessShards local = new(shards, reads: null!, work);
+        Receiver receiver = new();
+
+        Assert.True(local.TrySend(0, Requests.Build([Op.Get("a")]), receiver, inline: true, out PooledBuffer? ready));
+        Assert.Equal(OperationStatus.NotFound, Answer.Read(ready!.Span).Only.Status);
+        Assert.True(local.TrySend(0, Requests.Build([Op.Set("a")]), receiver, inline: true, out ready));
+        Assert.Null(ready);
+        rig.Respond();
+        Assert.Empty(receiver.Replies);
+        work.RunAll();
+        Assert.Equal(OperationStatus.Ok, Assert.Single(receiver.Replies).Only.Status);
+        Assert.False(local.TrySend(1, Requests.Build([Op.Get("a")]), receiver, inline: true, out _));
+    }
+
+    [Fact]
+    public void A_host_is_found_until_it_is_removed_or_replaced()
+    {
+        using HostRig first = new(700, starts: false), second = new(700, starts: false), other = new(3, starts: false);
+        LocalShards shards = new();
+        Assert.Null(shards.Find(700));
+        shards.Add(first.Host);
+        shards.Add(other.Host);
+        shards.Add(second.Host);
+        Assert.Equal([3, 700], shards.Shards());
+        shards.Remove(first.Host);
+        Assert.Same(second.Host, shards.Find(700));
+        shards.Remove(second.Host);
+        Assert.Null(shards.Find(700));
+        Assert.Null(shards.Find(-1));
+    }
+
+    private static HostCall[] QueueBatches(HostRig rig, int count)
+    {
+        HostCall[] calls = [];
+        rig.WhileBusy(() => calls = [.. Enumerable.Range(0, count).Select(_ => rig.Submit(Op.Add("n", 1)))]);
+        return calls;
+    }
+
+    private sealed class Receiver : IReplyReceiver
+    {
+        public List<Answer> Replies { get; } = [];
+
+        public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => Replies.Add(Answer.Read(reply));
+
+        public void OnFault(Exception fault, bool wasSent) => Assert.Fail(fault.Message);
+    }
+}
