@@ -219,7 +219,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
                 { Shard = shard });
                 return true;
             case BatchStatus.ShardCountChanged:
-                dispatcher.ScheduleClusterCheck(isSure: true);
+                dispatcher.Cluster.ScheduleCheck(isSure: true);
                 Fail(asking, new GridUnavailableException(
                     "The cluster was re-created with a different shard count, so the change feed cannot continue. " +
                     "Start a new watch and reload any cached data.")
@@ -238,7 +238,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             if (result.Status == OperationStatus.RoutingChanged)
             {
                 isRoutingCurrent = false;
-                dispatcher.ScheduleRoutingRefresh();
+                dispatcher.Rerouting.ScheduleRefresh();
                 continue;
             }
 

@@ -56,7 +56,7 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     {
         KeyspaceSettings settings = (await change.ConfigureAwait(false)).Settings;
         if (dispatcher.Routing.IsSingleShard(name) != (settings.SingleShard ?? false))
-            await dispatcher.RefreshRoutingAsync(cancellation).ConfigureAwait(false);
+            await dispatcher.Rerouting.RefreshAsync(cancellation).ConfigureAwait(false);
         return settings;
     }
 }

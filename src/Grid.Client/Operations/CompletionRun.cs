@@ -50,6 +50,14 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         return run;
     }
 
+    /// <summary>Completes one finished call on a pool thread.</summary>
+    public static void Queue(IWorkQueue queue, PendingOperation operation)
+    {
+        CompletionRun run = Rent(queue);
+        run.Add(operation);
+        run.StartElsewhere();
+    }
+
     /// <summary>Adds a finished call.</summary>
     public void Add(PendingOperation operation)
     {

@@ -127,9 +127,7 @@ internal abstract class PendingOperation
         SetCancelled(new OperationCanceledException(
             $"{Kind} on keyspace '{Keyspace}' was cancelled.{(IsWrite ? " If it was already sent, it may have taken effect." : "")}", token));
         _calls!.NoteAbandoned();
-        CompletionRun over = CompletionRun.Rent(_calls.Work);
-        over.Add(this);
-        over.StartElsewhere();
+        CompletionRun.Queue(_calls.Work, this);
     }
 }
 

@@ -111,6 +111,9 @@ internal sealed class Batch
     /// <summary>Whether any call in the batch has a <see cref="PendingOperation.Recipient"/>.</summary>
     public bool HasRecipients { get; private set; }
 
+    /// <summary>Whether any operation in the batch writes.</summary>
+    public bool HasWrites { get; private set; }
+
     /// <summary>Initializes an empty batch with a new buffer.</summary>
     public void Open(in BatchAddress address, in CallSettings settings, int capacity, int abandonedStamp)
     {
@@ -141,6 +144,7 @@ internal sealed class Batch
         Bytes += SizeOf(data);
         LargestCall = Math.Max(LargestCall, operation.OperationCount);
         IsTraced |= operation.Span is not null;
+        HasWrites |= operation.IsWrite;
         HasRecipients |= data.IsCommand && operation.Recipient is not null;
         EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
         LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
@@ -278,7 +282,7 @@ internal sealed class Batch
         _writer = new OperationWriter(Request);
         Count = LargestCall = 0;
         Bytes = 0;
-        IsTraced = HasRecipients = false;
+        IsTraced = HasRecipients = HasWrites = false;
         EarliestDeadlineMs = long.MaxValue;
         LatestDeadlineMs = 0;
     }

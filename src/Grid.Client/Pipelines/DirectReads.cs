@@ -12,36 +12,21 @@ namespace Grid.Client.Pipelines;
 /// Thread-safe. A read uses its shard's pipeline instead if that has other operations (<see cref="ReadGates"/>), if there is no direct
 /// connection, or if it is traced, because spans belong to batches.
 /// </remarks>
-internal sealed class DirectReads
+internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates)
 {
     private readonly Lock _lock = new();
-    private readonly OperationDispatcher _dispatcher;
     private ReadLane[] _lanes = [];
     private int _lastLane;
-
-    public DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines)
-    {
-        _dispatcher = dispatcher;
-        Pipelines = pipelines;
-        Gates = new ReadGates(pipelines.Length);
-        foreach (ShardPipeline pipeline in pipelines)
-            pipeline.Gates = Gates;
-    }
-
-    /// <summary>The pipeline of each shard.</summary>
-    public ShardPipeline[] Pipelines { get; }
-
-    public ReadGates Gates { get; }
 
     /// <summary>Starts an operation whose capacity is reserved. Returns false if it must use the shard's pipeline.</summary>
     public bool TryStart(int shard, PendingOperation operation, int index, in Operation data)
     {
-        if (data.Kind is not (OperationKind.Get or OperationKind.Peek) || operation.Span is not null || Gates.IsClosed(shard))
+        if (data.Kind is not (OperationKind.Get or OperationKind.Peek) || operation.Span is not null || gates.IsClosed(shard))
             return false;
-        if (_dispatcher.Transport.FindConnection(shard) is not { } connection)
+        if (dispatcher.Transport.FindConnection(shard) is not { } connection)
             return false;
         ReadLane lane = LaneOf(connection);
-        if (!Gates.TryEnter(shard, lane.Id))
+        if (!gates.TryEnter(shard, lane.Id))
             return false;
         lane.Add(new DirectRead(operation, index, shard), data);
         return true;
@@ -80,7 +65,7 @@ internal sealed class DirectReads
         lock (_lock)
         {
             if (Find(connection) is not { } lane)
-                Volatile.Write(ref _lanes, [.. _lanes, lane = new ReadLane(_dispatcher, this, connection, ++_lastLane)]);
+                Volatile.Write(ref _lanes, [.. _lanes, lane = new ReadLane(dispatcher, pipelines, gates, connection, ++_lastLane)]);
             return lane;
         }
     }

@@ -7,25 +7,13 @@ using Grid.Transport;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Routes operations to shard pipelines, enforces the client's limits and drives the pipelines' timers. Thread-safe.</summary>
-internal sealed partial class OperationDispatcher : IAsyncDisposable
+/// <summary>The entry to a client's request path: starts each call on its shards, or queues it for admission. Thread-safe.</summary>
+/// <remarks>It also creates the parts that the client's pipelines share, each of which owns its state.</remarks>
+internal sealed class OperationDispatcher : IAsyncDisposable
 {
-    private const int TicksIdleMax = 64;
-
-    /// <summary>2025-01-01T00:00:00Z.</summary>
-    private const long ClientIdsBeginUnixSeconds = 1_735_689_600;
-
-    private readonly Func<OperationDispatcher, PipelineSettings, int, ShardPipeline> _makePipeline;
-    private readonly PipelineSettings _settings;
-    private readonly IClusterInfoSource _source;
-    private readonly ITimer _timer;
+    private readonly TickTimer _timer;
     private readonly Random _random;
-    private ShardPipeline[]? _pipelines;
-    private DirectReads? _reads;
-    private int _ticking;
-    private bool _armed;
-    private int _ticksIdle;
-    private bool _closed;
+    private volatile bool _isClosed;
 
     public OperationDispatcher(
         GridClientOptions options,
@@ -34,33 +22,42 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
         TimeProvider time,
         IWorkQueue work,
         Random random,
-        Func<OperationDispatcher, PipelineSettings, int, ShardPipeline>? makePipeline = null,
         ILocalCopies? localCopies = null,
         ClientMeter? meter = null)
     {
-        Calls = new ClientCalls(work, meter ?? ClientMeter.Off);
-        Calls.Meter.Observe(() => Outstanding);
-        LocalCopies = localCopies;
-        Options = options;
-        Transport = transport;
+        (Options, Transport, LocalCopies, _random) = (options, transport, localCopies, random);
+        Settings = PipelineSettings.From(options);
         Clock = new MonotonicClock(time);
-        _source = source;
-        _random = random;
-        _settings = PipelineSettings.From(options);
-        _operationsMax = options.OperationsOutstandingMax;
-        _bytesMax = options.BytesOutstandingMax;
-        _makePipeline = makePipeline ?? ((dispatcher, settings, shard) => new ShardPipeline(dispatcher, settings, shard));
-        _timer = time.CreateTimer(static dispatcher => ((OperationDispatcher)dispatcher!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        Calls = new ClientCalls(work, meter ?? ClientMeter.Off);
+        Capacity = new OutstandingCapacity(options.OperationsOutstandingMax, options.BytesOutstandingMax);
+        Admission = new AdmissionQueue(this, Capacity, options.OperationsWaitingMax);
+        Cluster = new ClusterTracker(this, source, random);
+        Rerouting = new RoutingTracker(this, Admission);
+        FormatLevel = new FormatLevelGate(source, Clock, work, Admission.Admit);
+        _timer = new TickTimer(time, Tick, () => Capacity.IsUnused && Admission.IsEmpty);
+        Calls.Meter.Observe(() => Capacity.Used);
     }
 
     public GridClientOptions Options { get; }
 
+    public PipelineSettings Settings { get; }
+
     /// <summary>The state shared by all calls of this client.</summary>
     public ClientCalls Calls { get; }
 
-    public StartOrder Order { get; } = new();
-
     public IShardTransport Transport { get; }
+
+    public OutstandingCapacity Capacity { get; }
+
+    public AdmissionQueue Admission { get; }
+
+    public ClusterTracker Cluster { get; }
+
+    public RoutingTracker Rerouting { get; }
+
+    public FormatLevelGate FormatLevel { get; }
+
+    public StartOrder Order { get; } = new();
 
     /// <summary>The get-or-add factory calls in progress.</summary>
     public ValueMakings Makings { get; } = new();
@@ -68,11 +65,11 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
     /// <summary>The copies on this silo, or null in an external client.</summary>
     public ILocalCopies? LocalCopies { get; }
 
+    public MonotonicClock Clock { get; }
+
     public ClientMeter Meter => Calls.Meter;
 
     public IWorkQueue Work => Calls.Work;
-
-    public MonotonicClock Clock { get; }
 
     /// <summary>The clock for the timeouts of waits for elements.</summary>
     public TimeProvider WaitTime
@@ -84,13 +81,30 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
     /// <summary>Receives the keyspace and the reason when elements that were popped without a caller may be lost.</summary>
     public Action<string, string>? OnElementsLost { get; init; }
 
-    /// <summary>
-    /// Whether disposal has begun. Check this after enqueuing an operation, and fail the operation if disposal missed it.
-    /// </summary>
-    public bool IsClosed => Volatile.Read(ref _closed);
+    /// <summary>Whether disposal has begun. Check this after enqueuing an operation, and fail the operation if disposal missed it.</summary>
+    public bool IsClosed => _isClosed;
 
     /// <summary>The number of shards, or 0 until it is known.</summary>
-    public int ShardCount => Volatile.Read(ref _pipelines)?.Length ?? 0;
+    public int ShardCount => Cluster.Shards?.Count ?? 0;
+
+    /// <summary>The pipeline of each shard. Valid only after the cluster is known, and replaced when the shard count changes.</summary>
+    public ShardPipeline[] Shards => Cluster.Shards!.Pipelines;
+
+    /// <inheritdoc cref="RoutingTracker.Current"/>
+    public KeyspaceRouting Routing => Rerouting.Current;
+
+    /// <summary>Whether calls wait for admission or for another routing, so that a call that bypasses the pipelines could overtake them.</summary>
+    public bool HasWaitingCalls => !Admission.IsEmpty || Admission.IsActive;
+
+    /// <summary>Whether the operation that is being started is the only one, and no other is about to follow on this thread.</summary>
+    public bool IsOnlyOperation => Capacity.Used.Operations == 1 && !CompletionRun.IsResumingSeveral && !Admission.IsActive;
+
+    /// <summary>Waits until the shard count is known.</summary>
+    /// <exception cref="GridUnavailableException">The cluster did not respond within <paramref name="timeoutMs"/>.</exception>
+    public ValueTask OpenAsync(int timeoutMs, CancellationToken token) => Cluster.OpenAsync(timeoutMs, token);
+
+    /// <inheritdoc cref="FormatLevelGate.HasSilosBelowAsync"/>
+    public ValueTask<bool> HasSilosBelowAsync(int level, CancellationToken token) => FormatLevel.HasSilosBelowAsync(level, token);
 
     /// <summary>Returns a random number from 0 to 1.</summary>
     public double NextJitter()
@@ -99,46 +113,62 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
             return _random.NextDouble();
     }
 
+    public ShardPipeline PipelineOf(ShardPipeline[] pipelines, PendingOperation operation, ReadOnlySpan<byte> key) =>
+        pipelines[Routing.ShardOf(operation.Keyspace, key, pipelines.Length)];
+
+    /// <summary>
+    /// Returns whether to send a new operation inline. If it is the only outstanding one, there is nothing to batch and a thread switch
+    /// only adds latency. Traced calls are excluded so that their span is not current during the send, and queued calls because they are
+    /// admitted under a lock.
+    /// </summary>
+    public bool SendsInline(PendingOperation operation, int shard) => IsOnlyOperation && operation.Span is null && Transport.CanSendInline(shard);
+
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
-        if (NeedsFormatLevel(operation) || !TryReserve(1, Batch.SizeOf(data)))
-        {
-            Wait(operation, data);
-            return;
-        }
-
+        bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
-        Route(operation, 0, data);
+        if (isAdmitted)
+            Cluster.Shards!.Start(operation, 0, data);
+        else
+            Enqueue(QueuedCall.Of(operation, data));
+    }
+
+    /// <summary>Starts a multi-key call. Operations on the same key keep their order.</summary>
+    public void StartMany(PendingOperation operation, in KeyOperations keys)
+    {
+        bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(keys.Count, keys.Bytes);
+        BeginCall(operation, OperationScope.Key);
+        if (isAdmitted)
+            Cluster.Shards!.Start(operation, keys);
+        else
+            Enqueue(QueuedCall.Of(operation, keys));
     }
 
     /// <summary>Starts an operation on a specific shard, regardless of its key.</summary>
     public void StartOn(ShardPipeline shard, PendingOperation operation, in Operation data)
     {
-        operation.IsShardBound = true;
-        if (!TryReserveMore(operation, 1, Batch.SizeOf(data)))
-        {
-            Wait(operation, data, shard: shard);
-            return;
-        }
-
+        bool isAdmitted = TryAdmitShardBound(operation, 1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
-        shard.Enqueue(operation, 0, data);
+        if (isAdmitted)
+            shard.Enqueue(operation, 0, data);
+        else
+            Enqueue(QueuedCall.Of(operation, data) with { Shard = shard });
     }
 
     /// <summary>Starts an operation on every shard, and resizes the call to their number. That number need not be known yet.</summary>
     public void StartOnAll<T>(ManyOperation<T> operation, in Operation data)
     {
-        operation.IsShardBound = true;
-        if (Volatile.Read(ref _pipelines) is not { } pipelines
-            || !TryReserveMore(operation, pipelines.Length, pipelines.Length * (long)Batch.SizeOf(data)))
+        ShardPipeline[] pipelines = Cluster.Shards?.Pipelines ?? [];
+        bool isAdmitted = TryAdmitShardBound(operation, pipelines.Length, pipelines.Length * (long)Batch.SizeOf(data));
+        BeginCall(operation, data.Scope);
+        if (!isAdmitted || pipelines.Length == 0)
         {
-            Wait(operation, data, operation.Resize);
+            Enqueue(QueuedCall.Of(operation, data) with { SetShardCount = operation.Resize });
             return;
         }
 
         operation.Resize(pipelines.Length);
-        BeginCall(operation, data.Scope);
         for (int shard = 0; shard < pipelines.Length; shard++)
             pipelines[shard].Enqueue(operation, shard, data);
     }
@@ -150,93 +180,62 @@ internal sealed partial class OperationDispatcher : IAsyncDisposable
         lookup.DeadlineMs = Clock.NowMs + lookup.Settings.TimeoutMs;
         if (IsClosed || !shard.TryEnqueueLookup(lookup, data))
             return false;
-        if (!Volatile.Read(ref _armed))
-            Arm();
+        _timer.EnsureRunning();
         return true;
     }
 
     /// <summary>Shuts down the client. Pending calls fail with their known outcome, and new calls are rejected.</summary>
     public async ValueTask DisposeAsync()
     {
-        Volatile.Write(ref _closed, true);
+        _isClosed = true;
         await _timer.DisposeAsync().ConfigureAwait(false);
-        CloseWaiting();
-        Volatile.Read(ref _reads)?.Tick(long.MaxValue);
-        foreach (ShardPipeline pipeline in Volatile.Read(ref _pipelines) ?? [])
-            pipeline.Close();
+        Admission.ExpireAll();
+        Rerouting.Expire(long.MaxValue);
+        Cluster.Close();
     }
 
-    /// <summary>
-    /// Creates a client id that increases with creation time, as far as clocks agree. The upper 25 bits count units of 128 s (enough for a
-    /// century) and the rest are random. A shard that has evicted sessions treats an id above all evicted ids as a new client.
-    /// </summary>
-    private static ulong NewClientId(DateTimeOffset now, Random random)
+    /// <summary>Reserves capacity regardless of the limits, unless the call must follow queued ones. Statistics are not ordered.</summary>
+    private bool TryAdmitShardBound(PendingOperation operation, int operations, long bytes)
     {
-        long units = Math.Clamp((now.ToUnixTimeSeconds() - ClientIdsBeginUnixSeconds) >> 7, 0, (1 << 25) - 1);
-        return ((ulong)units << 39) | (ulong)random.NextInt64(1, 1L << 39);
-    }
-
-    /// <summary>Starts an admitted operation on the shard of its key.</summary>
-    private void Route(PendingOperation operation, int index, in Operation data)
-    {
-        DirectReads reads = Volatile.Read(ref _reads)!;
-        int shard = _routing.ShardOf(operation.Keyspace, data.Key, reads.Pipelines.Length);
-        if (!reads.TryStart(shard, operation, index, data))
-            reads.Pipelines[shard].Enqueue(operation, index, data);
+        operation.IsShardBound = true;
+        Capacity.Add(operations, bytes);
+        if (!FormatLevel.Blocks(operation) && !(operation.Kind == OperationKind.Statistics ? Rerouting.IsSwitching : Admission.IsActive))
+            return true;
+        Capacity.Remove(operations, bytes);
+        return false;
     }
 
     private void BeginCall(PendingOperation operation, OperationScope scope)
     {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _closed), typeof(IGrid));
-        if (!Volatile.Read(ref _armed))
-            Arm();
+        ObjectDisposedException.ThrowIf(IsClosed, typeof(IGrid));
+        _timer.EnsureRunning();
         operation.DeadlineMs = Clock.NowMs + operation.Settings.TimeoutMs;
         Order.Stamp(operation, scope);
     }
 
-    private void Arm()
+    private void Enqueue(in QueuedCall call)
     {
-        Volatile.Write(ref _armed, true);
-        TimeSpan tick = TimeSpan.FromMilliseconds(PipelineSettings.TickMs);
-        _timer.Change(tick, tick);
+        // The client was disposed concurrently, so nothing else would fail this call.
+        if (Admission.TryEnqueue(call) && IsClosed)
+        {
+            Admission.ExpireAll();
+            return;
+        }
+
+        // The timer may have stopped since the call began. Even a rejected call may have kept the head of the queue from being admitted.
+        _timer.EnsureRunning();
+        if (ShardCount == 0)
+            Cluster.BeginOpening();
+        else
+            Admission.Admit();
     }
 
     private void Tick()
     {
-        if (Interlocked.Exchange(ref _ticking, 1) != 0)
-            return;
         long now = Clock.NowMs;
-        TickWaiting(now);
-        TickMisrouted(now);
-        if (Volatile.Read(ref _reads) is { } reads)
-            TickShards(reads, now);
-        MoveWhenSettled(now);
-        _ticksIdle = IsIdle ? _ticksIdle + 1 : 0;
-        if (_ticksIdle >= TicksIdleMax)
-            Disarm();
-        Volatile.Write(ref _ticking, 0);
-    }
-
-    private static void TickShards(DirectReads reads, long now)
-    {
-        reads.Tick(now);
-        for (int shard = 0; shard < reads.Pipelines.Length; shard++)
-        {
-            // A pipeline whose gate is open has no operations.
-            if (reads.Gates.IsClosed(shard))
-                reads.Pipelines[shard].Tick(now);
-        }
-    }
-
-    private void Disarm()
-    {
-        _ticksIdle = 0;
-        _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        Volatile.Write(ref _armed, false);
-        Interlocked.MemoryBarrier();
-
-        // An operation reserves capacity before it checks the timer, so at least one side sees the other.
-        if (!IsIdle)
-            Arm();
+        Admission.Expire(now);
+        Rerouting.Expire(now);
+        Cluster.Shards?.Tick(now);
+        Cluster.SwitchWhenSettled(now);
     }
 }

@@ -17,6 +17,9 @@ internal sealed record PipelineSettings(
     /// <summary>How long to wait for replies from a superseded epoch.</summary>
     public const int SettleMs = 45;
 
+    /// <summary>Returns the backoff delay after the given number of earlier retries.</summary>
+    public long RetryDelayMs(int retries) => Math.Min((long)RetryDelayMinMs << Math.Min(retries, 20), RetryDelayMaxMs);
+
     public static PipelineSettings From(GridClientOptions options) => new(
         options.BatchesInFlightMax,
         options.BatchOperationsMin,

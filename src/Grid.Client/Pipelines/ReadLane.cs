@@ -12,7 +12,8 @@ namespace Grid.Client.Pipelines;
 /// Thread-safe. The silo answers every request immediately and in order. A read that it declines, or whose request is lost, goes back to
 /// its shard's pipeline, which has the retries. Reads always end in the order in which they started.
 /// </remarks>
-internal sealed class ReadLane(OperationDispatcher dispatcher, DirectReads reads, RequestConnection connection, int id) : IThreadPoolWorkItem
+internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates, RequestConnection connection, int id)
+    : IThreadPoolWorkItem
 {
     private const int MaxPooledFrames = 16;
 
@@ -183,7 +184,7 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, DirectReads reads
         {
             (PendingOperation? operation, int index, int shard) = all[i];
             OperationResult result = ReadResult(ref results);
-            if (result.Status != DirectReadReader.Declined && !reads.Gates.HasReturned(shard))
+            if (result.Status != DirectReadReader.Declined && !gates.HasReturned(shard))
             {
                 if (operation is not null && operation.Accept(index, shard, result))
                     completed!.Add(operation);
@@ -193,15 +194,15 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, DirectReads reads
                 for (; decoded <= i; decoded++)
                     request.MoveNext();
                 Operation data = new() { Kind = request.Kind, Key = request.Key };
-                reads.Pipelines[shard].TakeBack(operation, index, data);
+                pipelines[shard].TakeBack(operation, index, data);
                 (operations, bytes) = (operations - 1, bytes - Batch.SizeOf(data));
             }
 
-            if (reads.Gates.Exit(shard))
-                reads.Pipelines[shard].OnDirectReadsEnded();
+            if (gates.Exit(shard))
+                pipelines[shard].OnDirectReadsEnded();
         }
 
-        dispatcher.ReleaseLater(operations, bytes);
+        dispatcher.Admission.ReleaseLater(operations, bytes);
     }
 
     /// <summary>Reads the next result. A missing or corrupt result counts as declined, and so do all later ones.</summary>

@@ -1,6 +1,7 @@
-using System.Runtime.CompilerServices;
 using Grid.Client.Operations;
+using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
+using Grid.Transport;
 
 namespace Grid.Client.Pipelines;
 
@@ -10,16 +11,10 @@ namespace Grid.Client.Pipelines;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Operations are appended to the open batch at the tail of the queue. While the window holds fewer than
-/// <see cref="PipelineSettings.BatchesInFlightMax"/> batches, the pump numbers the head of the queue and sends it. There is no batching
-/// timer: operations that arrive while batches are in flight form the next batch.
-/// </para>
-/// <para>
-/// The window holds batches <c>_low</c> to <c>_next - 1</c> of epoch <c>_epoch</c>. A number always identifies the same content, and the
-/// shard applies batches in number order, each at most once, however they are reordered or duplicated. A rejected or unanswered batch is
-/// therefore resent under the same number. When the epoch changes or the shard has passed a number, all unanswered batches are renumbered
-/// in their original order. Every batch below <c>_low</c> was answered or abandoned. Each request carries <c>_low</c>, and the shard
-/// applies nothing below it.
+/// Operations join the <see cref="SendQueue"/>, and the <see cref="BatchSender"/> moves its batches to the <see cref="SendWindow"/>, which
+/// numbers them. The shard applies batches in number order, each at most once, however they are reordered or duplicated. A rejected or
+/// unanswered batch is therefore resent under the same number (<see cref="ReplyHandler"/>, <see cref="BatchTimeouts"/>). When the epoch
+/// changes or the shard has passed a number, all unanswered batches get new numbers in their original order (<see cref="Renumbering"/>).
 /// </para>
 /// <para>
 /// Operations also have numbers, which they keep across batches. The shard and its later primaries remember the operations that took
@@ -28,367 +23,343 @@ namespace Grid.Client.Pipelines;
 /// and the client requests only a lookup if a later one that conflicts with it (<see cref="KeyOrderTracker"/>) was answered.
 /// </para>
 /// <para>
-/// After a rejection or fault, the pipeline backs off and then sends only the oldest batch. A reply reopens the window. Until the first
-/// reply the epoch is unknown (0) and only one batch is sent. The shard does not apply that batch and returns its epoch.
+/// This class owns the lock that guards all those parts, and everything that must happen outside it: sending, and running the caller's
+/// code. <see cref="Tick"/> drives all timeouts.
 /// </para>
-/// <para>
-/// The epoch and numbers are valid for one cluster only. A cluster re-created at the same address has a new lineage with its own epochs. If
-/// it also has a different shard count, the pipeline is retired; see <see cref="Leave"/>.
-/// </para>
-/// <para>One lock guards all state, and caller code never runs under it. <see cref="Tick"/> drives all timeouts.</para>
 /// </remarks>
-internal partial class ShardPipeline : IThreadPoolWorkItem
+internal sealed class ShardPipeline : IThreadPoolWorkItem
 {
-    private const int BatchesPooledMax = 8;
-    private const int BlobCapacityMin = 256;
+    /// <summary>The number of ticks after which a small batch is sent without waiting for the previous reply.</summary>
+    private const int MaxTicksQueued = 2;
 
-    private readonly Lock _gate = new();
-    private readonly int _shard;
+    private readonly Lock _lock = new();
     private readonly OperationDispatcher _dispatcher;
-    private readonly PipelineSettings _settings;
-    private readonly Batch?[] _window;
-    private readonly Stack<Batch> _freeBatches = new();
-    private readonly Stack<Attempt> _freeAttempts = new();
+    private readonly PipelineState _state;
+    private readonly BatchSender _sender;
+    private readonly ReplyHandler _replies;
+    private readonly UnresolvedCommands _unresolved;
+    private readonly WriteParking _parking;
+    private readonly BatchTimeouts _timeouts;
+    private PipelineGate _gate;
+    private Phase _phase;
+    private bool _isPumping;
 
-    private Batch? _head;
-    private Batch? _tail;
-    private long _low = 1;
-    private long _next = 1;
-    private long _nextOperation = 1;
-    private int _unanswered;
-    private long _epoch;
-    private long _epochToCome;
-    private long _epochHeardAtMs;
-    private long _resumeAtMs;
-    private int _refusals;
-    private bool _probing = true;
-    private bool _pumping;
-    private bool _resending;
-    private int _blobCapacity = BlobCapacityMin;
-    private Trouble? _trouble;
-
-    public ShardPipeline(OperationDispatcher dispatcher, PipelineSettings settings, int shard)
+    public ShardPipeline(OperationDispatcher dispatcher, BatchAddress address, ReadGates gates)
     {
         _dispatcher = dispatcher;
-        _settings = settings;
-        _shard = shard;
-        _window = new Batch?[settings.BatchesInFlightMax];
+        _gate = new PipelineGate(gates, address.Shard);
+        _state = new PipelineState(dispatcher, address);
+        _unresolved = new UnresolvedCommands(this, _state);
+        _sender = new BatchSender(this, _state, _unresolved);
+        _parking = new WriteParking(_state, _unresolved);
+        _replies = new ReplyHandler(_state, _parking, _unresolved);
+        _timeouts = new BatchTimeouts(_state, _unresolved);
     }
 
-    /// <summary>The address written to each batch. Must be set before the first operation.</summary>
-    public BatchAddress Address { get; set; }
+    private enum Phase : byte
+    {
+        Active,
+
+        /// <summary>The shard count has changed. The pipeline accepts operations, but sends nothing.</summary>
+        Retiring,
+
+        /// <summary>The operations have moved to other pipelines.</summary>
+        Retired,
+    }
+
+    public int Shard => _state.Shard;
+
+    /// <summary>Whether a write that was enqueued so far can still take effect. A read that bypasses the pipeline could overtake it.</summary>
+    public bool HasUnsettledWrites
+    {
+        get
+        {
+            lock (_lock)
+            {
+                bool hasWrites = _phase != Phase.Active || !_parking.IsEmpty || _state.Window.HasUnsettledWrites;
+                for (Batch? queued = _state.Queue.Head; queued is not null && !hasWrites; queued = queued.Next)
+                    hasWrites = queued.HasWrites;
+                return hasWrites;
+            }
+        }
+    }
+
+    private bool MaySend => _phase == Phase.Active && !_gate.AwaitsReads;
 
     /// <summary>Appends an operation to the pipeline.</summary>
     public void Enqueue(PendingOperation operation, int index, in Operation data)
     {
-        int size = Batch.SizeOf(data);
-        Batch? alone = size >= _settings.LargeOperationBytes ? BatchOfOne(operation, index, data, size) : null;
-        bool pump;
-        bool hasLeft;
-        CompletionRun? over = null;
-        lock (_gate)
+        bool isLarge = Batch.SizeOf(data) >= _dispatcher.Settings.LargeOperationBytes;
+        Batch? single = isLarge ? _state.Pool.CreateSingle(operation, index, data) : null;
+        bool pump, isRetired;
+        lock (_lock)
         {
-            hasLeft = _hasLeft;
-            CloseGate();
-            if (hasLeft || (!_parked.IsEmpty && JoinsParked(operation, index, data, ref over)))
-                alone?.Close();
-            else if (alone is null)
-                AddToOpenBatch(operation, index, data, size);
+            isRetired = _phase == Phase.Retired;
+            _gate.Close(_state.Queue);
+            if (isRetired || (!_parking.IsEmpty && _parking.TryPark(operation, index, data)))
+                single?.Close();
+            else if (single is null)
+                _state.Queue.Add(operation, index, data);
             else
-                AppendAlone(alone);
-            pump = WantsPump();
+                _state.Queue.AddSingle(single);
+            pump = EndStep();
         }
 
-        if (hasLeft)
-            _dispatcher.RerouteOperation(operation, index, data);
+        if (isRetired)
+            _dispatcher.Cluster.Redirect(operation, index, data);
         AfterEnqueue(operation, pump);
-        over?.StartElsewhere();
     }
 
     /// <summary>Appends some operations of a call, none of which is large, in the order of <paramref name="indexes"/>.</summary>
     public void Enqueue(PendingOperation operation, in KeyOperations keys, scoped ReadOnlySpan<int> indexes)
     {
         Operation data = keys.Template;
-        int added = 0;
-        bool pump;
-        lock (_gate)
+        bool pump, isAdded;
+        lock (_lock)
         {
-            CloseGate();
-            for (; added < indexes.Length && !_hasLeft && _parked.IsEmpty; added++)
+            SendQueue queue = _state.Queue;
+            _gate.Close(queue);
+            isAdded = _phase != Phase.Retired && _parking.IsEmpty;
+            foreach (int index in isAdded ? indexes : [])
             {
-                data.Key = keys.KeyAt(indexes[added]);
-                data.Value = keys.ValueAt(indexes[added]);
-                AddToOpenBatch(operation, indexes[added], data, Batch.SizeOf(data));
+                data.Key = keys.KeyAt(index);
+                data.Value = keys.ValueAt(index);
+                queue.Add(operation, index, data);
             }
 
-            pump = WantsPump();
+            pump = EndStep();
         }
 
         AfterEnqueue(operation, pump);
 
         // The pipeline has parked operations or is retired, so each operation needs its own decision.
-        foreach (int index in indexes[added..])
+        foreach (int index in isAdded ? [] : indexes)
             Enqueue(operation, index, data with { Key = keys.KeyAt(index), Value = keys.ValueAt(index) });
     }
 
-    void IThreadPoolWorkItem.Execute() => Pump(inline: false);
+    /// <summary>Queues a lookup under the number of its command. Returns false if the pipeline is retired.</summary>
+    public bool TryEnqueueLookup(PendingOperation lookup, in Operation data)
+    {
+        bool pump;
+        lock (_lock)
+        {
+            if (_phase == Phase.Retired)
+                return false;
+            _gate.Close(_state.Queue);
+            Batch? batch = null;
+            _state.CopyTo(ref batch, lookup, 0, data);
+            _state.Requeue(batch, repeats: true, mayBeApplied: true);
+            pump = EndStep();
+        }
+
+        AfterEnqueue(lookup, pump);
+        return true;
+    }
+
+    /// <inheritdoc cref="UnresolvedCommands.Settle"/>
+    public void Settle(long operation)
+    {
+        lock (_lock)
+            _unresolved.Settle(operation);
+    }
+
+    /// <summary>Queues a direct read that got no result ahead of the operations that started after it. It keeps its reserved capacity.</summary>
+    public void TakeBack(PendingOperation operation, int index, in Operation data)
+    {
+        lock (_lock)
+        {
+            _gate.Close(_state.Queue);
+            _state.Queue.Insert(operation, index, data, _gate.TakeBack());
+        }
+
+        if (_dispatcher.IsClosed)
+            Close();
+    }
+
+    /// <summary>Starts sending, because the direct reads that were in flight when the gate closed have ended.</summary>
+    public void OnDirectReadsEnded()
+    {
+        bool pump;
+        lock (_lock)
+        {
+            _gate.OnReadsEnded();
+            pump = EndStep();
+        }
+
+        QueuePumpIf(pump);
+    }
+
+    /// <summary>Handles the reply to an attempt, and adds the calls that it completes to <paramref name="continuations"/>.</summary>
+    public void OnReply(Attempt attempt, ReadOnlySpan<byte> reply, ref IContinuations? continuations)
+    {
+        Batch batch = attempt.Batch;
+        bool pump, hasResults;
+        lock (_lock)
+        {
+            hasResults = _sender.EndAttempt(attempt, isBufferFree: true, ErrorOf(attempt, reply)) && _replies.OnReply(batch, reply);
+
+            // The attempt's reference keeps an answered batch alive until its results are delivered.
+            if (hasResults)
+                OpenGateIfIdle();
+            else
+                _state.Pool.Release(batch);
+            pump = EndAttemptStep();
+        }
+
+        QueuePumpIf(pump);
+        if (!hasResults)
+            return;
+        ResultDelivery.Deliver(_dispatcher, this, batch, reply, (CompletionRun)(continuations ??= CompletionRun.Rent(_dispatcher.Work)));
+        lock (_lock)
+            _state.Pool.Release(batch);
+    }
+
+    /// <summary>Handles an attempt that failed without a reply; see <see cref="IReplyReceiver.OnFault"/>.</summary>
+    public void OnFault(Attempt attempt, Exception fault, bool wasSent)
+    {
+        Batch batch = attempt.Batch;
+        bool pump;
+        lock (_lock)
+        {
+            if (_sender.EndAttempt(attempt, isBufferFree: !wasSent, "not_answered"))
+                _replies.OnFault(batch, fault, wasSent);
+            _state.Pool.Release(batch);
+            pump = EndAttemptStep();
+        }
+
+        QueuePumpIf(pump);
+    }
+
+    /// <summary>Runs the timed work. Called every <see cref="PipelineSettings.TickMs"/>.</summary>
+    public void Tick(long now)
+    {
+        bool pump;
+        lock (_lock)
+        {
+            OpenGateIfIdle();
+            if (!_state.HasBatches && _parking.IsEmpty)
+                return;
+            if (!_parking.IsEmpty)
+                _parking.Tick(now);
+            _timeouts.Expire(now);
+            if (_state.Epoch.IsRenumbering)
+                Renumbering.TryComplete(_state, now);
+            _state.Retry.Tick(now);
+            if (_state.Queue.Head is { } head && ++head.TicksWaited >= MaxTicksQueued && !_state.Retry.IsProbing)
+                head.IsSealed = true;
+            pump = EndStep();
+        }
+
+        QueuePumpIf(pump);
+    }
+
+    /// <summary>Sets the routing version of later operations.</summary>
+    public void UseRouting(long version)
+    {
+        lock (_lock)
+        {
+            _state.Pool.Address = _state.Pool.Address with { RoutingVersion = version };
+            _state.Queue.Seal();
+        }
+    }
+
+    /// <summary>Stops sending, because the shard count has changed. The pipeline still accepts operations.</summary>
+    public void BeginRetiring()
+    {
+        lock (_lock)
+        {
+            if (_phase == Phase.Active)
+                _phase = Phase.Retiring;
+            _gate.Close(_state.Queue);
+        }
+    }
+
+    /// <summary>Returns whether every attempt and direct read in flight has completed or timed out.</summary>
+    public bool IsSettled(long now)
+    {
+        lock (_lock)
+            return !_gate.AwaitsReads && !_state.Window.HasAttemptAfter(now - _dispatcher.Settings.ResendAfterMs);
+    }
+
+    /// <summary>Moves the pending operations to the new pipelines. Returns the calls that failed, which the caller must complete.</summary>
+    public CompletionRun? Retire(ShardPipeline[] next)
+    {
+        lock (_lock)
+        {
+            _phase = Phase.Retired;
+            Retirement.MoveAll(_state, _parking, next);
+            return _state.TakeFailed();
+        }
+    }
+
+    /// <summary>Fails all pending operations at client shutdown.</summary>
+    public void Close()
+    {
+        lock (_lock)
+        {
+            _state.Retry.Trouble ??= Trouble.ShuttingDown;
+            _parking.Tick(BatchTimeouts.Closing);
+            _timeouts.Expire(BatchTimeouts.Closing);
+            _state.TakeFailed()?.StartElsewhere();
+        }
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        for (bool hasMore = true; hasMore;)
+            TakeAttempt(out hasMore)?.Start(_dispatcher.Transport, _dispatcher.Meter, Shard, inline: false);
+    }
+
+    /// <summary>Returns the error type for the attempt's span, or null if there is no span or no error.</summary>
+    private static string? ErrorOf(Attempt attempt, ReadOnlySpan<byte> reply) =>
+        attempt.Span is not null && ReplyHeader.ReadStatus(reply) is not BatchStatus.Ok and var status ? GridAttributes.NameOf(status) : null;
 
     private void AfterEnqueue(PendingOperation operation, bool pump)
     {
-        if (pump && _dispatcher.SendsInline(operation, _shard))
-            Pump(inline: true);
-        else if (pump)
-            _dispatcher.Work.QueueShort(this);
+        if (pump && _dispatcher.SendsInline(operation, Shard))
+            TakeAttempt(out pump)?.Start(_dispatcher.Transport, _dispatcher.Meter, Shard, inline: true);
+        QueuePumpIf(pump);
 
         // The client may have been disposed since the call began, and nothing else would fail the call.
         if (_dispatcher.IsClosed)
             Close();
     }
 
-    /// <summary>Sends every batch that is ready.</summary>
-    private void Pump(bool inline)
+    /// <summary>Takes the next attempt for the thread that pumps. That thread must continue if <paramref name="hasMore"/> is true.</summary>
+    private Attempt? TakeAttempt(out bool hasMore)
     {
-        for (bool hasMore = true; hasMore; inline = false)
+        lock (_lock)
         {
-            Attempt? attempt;
-            lock (_gate)
-            {
-                attempt = NextAttempt();
-                hasMore = _pumping = attempt is not null && (_resending || MaySendNew());
-            }
-
-            attempt?.Start(_dispatcher.Transport, _dispatcher.Meter, _shard, inline);
+            Attempt? attempt = MaySend ? _sender.NextAttempt() : null;
+            _isPumping = false;
+            hasMore = EndStep();
+            return attempt;
         }
     }
 
-    /// <summary>Copies a large operation to a batch of its own. This runs outside the lock.</summary>
-    private Batch BatchOfOne(PendingOperation operation, int index, in Operation data, int size)
+    private void QueuePumpIf(bool pump)
     {
-        Batch alone = new();
-        alone.Open(Address, operation.Settings, RequestHeader.Length + size + 256, _dispatcher.Calls.AbandonedStamp);
-        alone.Add(operation, index, data);
-        alone.IsSealed = true;
-        return alone;
+        if (pump)
+            _dispatcher.Work.QueueShort(this);
     }
 
-    private void AppendAlone(Batch alone)
+    private bool EndAttemptStep()
     {
-        alone.NumberOnly(_nextOperation++);
-        Append(alone);
+        if (_state.Epoch.IsRenumbering)
+            Renumbering.TryComplete(_state, _dispatcher.Clock.NowMs);
+        return EndStep();
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private void AddToOpenBatch(PendingOperation operation, int index, in Operation data, int size)
+    /// <summary>Queues the completion of the calls that have failed. Returns true if the caller must pump after releasing the lock.</summary>
+    private bool EndStep()
     {
-        Batch batch = OpenBatch(operation.Settings, size);
-        batch.Add(operation, index, data, _nextOperation++);
-        if (batch.Count >= _settings.BatchOperationsMax)
-            batch.IsSealed = true;
+        _state.TakeFailed()?.StartElsewhere();
+        return !_isPumping && (_isPumping = MaySend && _sender.HasWork);
     }
 
-    private Batch OpenBatch(in CallSettings settings, int size)
+    private void OpenGateIfIdle()
     {
-        Batch? batch = _tail;
-        if (batch is not null && !batch.IsSealed && batch.Settings.SharesBatchWith(settings)
-            && batch.Request.Length + size <= _settings.BatchBytesMax)
-        {
-            return batch;
-        }
-
-        batch = NewBatch(settings, _blobCapacity);
-        Append(batch);
-        return batch;
-    }
-
-    private Batch NewBatch(in CallSettings settings, int capacity)
-    {
-        if (!_freeBatches.TryPop(out Batch? batch))
-            batch = new();
-        batch.Open(Address, settings, capacity, _dispatcher.Calls.AbandonedStamp);
-        return batch;
-    }
-
-    private void Append(Batch batch)
-    {
-        if (_tail is null)
-        {
-            _head = batch;
-        }
-        else
-        {
-            _tail.IsSealed = true;
-            _tail.Next = batch;
-        }
-
-        _tail = batch;
-    }
-
-    private Batch TakeHead()
-    {
-        Batch batch = _head!;
-        _head = batch.Next;
-        if (_head is null)
-            _tail = null;
-        batch.Next = null;
-        batch.IsSealed = true;
-        return batch;
-    }
-
-    /// <summary>Returns true if the caller must queue the pump after releasing the lock.</summary>
-    private bool WantsPump()
-    {
-        if (_pumping || _isLeaving || _awaitsDirectReads || _resumeAtMs != 0 || _epochToCome != 0 || (!_resending && !MaySendNew()))
-            return false;
-        _pumping = true;
-        return true;
-    }
-
-    private bool MaySendNew()
-    {
-        if (_head is null || _next - _low >= _window.Length)
-            return false;
-        if (_probing)
-            return _next == _low;
-
-        // A large call waits for all its shards, so holding back its share of one would delay all its operations by a round trip.
-        return _unanswered == 0
-            || _head.IsSealed
-            || _head.Count >= _settings.BatchOperationsMin
-            || (_unanswered == 1 && _head.LargestCall >= _settings.BatchOperationsMin);
-    }
-
-    private Attempt? NextAttempt()
-    {
-        if (_isLeaving || _awaitsDirectReads || _resumeAtMs != 0 || _epochToCome != 0)
-            return null;
-        if (_resending && NextResend() is { } again)
-            return MakeAttempt(again);
-        while (MaySendNew())
-        {
-            Batch batch = TakeHead();
-            RemoveUnwanted(batch, batch.MayBeApplied);
-            if (!Clean(batch))
-            {
-                Drop(batch);
-                continue;
-            }
-
-            batch.Number = _next++;
-            _isLatestAnswered = false;
-            batch.NeedsSend = true;
-            _window[batch.Number % _window.Length] = batch;
-            _unanswered++;
-            return MakeAttempt(batch);
-        }
-
-        return null;
-    }
-
-    private Batch? NextResend()
-    {
-        for (long n = _low; n < _next; n++)
-        {
-            if (_window[n % _window.Length] is not { IsDone: false } batch)
-                continue;
-            if (batch.NeedsSend)
-                RemoveUnwanted(batch, IsOutcomeUnknown(batch));
-            if (batch.NeedsSend && (IsOutcomeUnknown(batch) || Clean(batch)))
-                return batch;
-            if (batch.NeedsSend)
-                GiveUp(batch);
-            else if (_probing)
-                break;
-        }
-
-        _resending = false;
-        return null;
-    }
-
-    /// <summary>Removes abandoned operations from a batch that was not applied. Returns false if the batch is then empty.</summary>
-    private bool Clean(Batch batch)
-    {
-        int stamp = _dispatcher.Calls.AbandonedStamp;
-        if (batch.CleanOfAbandoned == stamp)
-            return true;
-        batch.CleanOfAbandoned = stamp;
-        bool abandoned = false;
-        foreach (ref readonly BatchEntry entry in batch.Entries.AsSpan(0, batch.Count))
-            abandoned |= entry.Operation is not { IsOver: false };
-        if (!abandoned)
-            return true;
-        (int operations, long bytes) = batch.DropAbandoned();
-        _dispatcher.ReleaseLater(operations, bytes);
-        return batch.Count > 0;
-    }
-
-    private Attempt MakeAttempt(Batch batch)
-    {
-        long now = _dispatcher.Clock.NowMs;
-        batch.Repeats = IsRepetition(batch);
-        batch.Address(_epoch, _low, SettledBelow(), (int)Math.Clamp(batch.LatestDeadlineMs - now, 1, int.MaxValue));
-        batch.NeedsSend = false;
-        batch.AttemptsOut++;
-        batch.Lent++;
-        batch.Users++;
-        batch.Sends++;
-        batch.LastSentMs = now;
-        if (!_freeAttempts.TryPop(out Attempt? attempt))
-            attempt = new(this);
-        attempt.Prepare(batch, _shard, _epoch);
-        return attempt;
-    }
-
-    /// <summary>Returns the number below which every operation was answered or abandoned.</summary>
-    private long SettledBelow()
-    {
-        long settled = _head?.FirstOperation ?? _nextOperation;
-        for (long n = _low; n < _next; n++)
-        {
-            if (_window[n % _window.Length] is { IsDone: false } batch)
-                settled = Math.Min(settled, batch.FirstOperation);
-        }
-
-        return _unresolved.Count == 0 ? settled : Math.Min(settled, _unresolved.Min);
-    }
-
-    /// <summary>Releases one reference to a batch. The last release returns it to the pool.</summary>
-    private void EndUse(Batch batch)
-    {
-        if (--batch.Users > 0)
-            return;
-        _blobCapacity = Math.Clamp(batch.Request.Length + (batch.Request.Length / 4), BlobCapacityMin, _settings.BatchBytesMax);
-        batch.Close();
-        if (_freeBatches.Count < BatchesPooledMax)
-            _freeBatches.Push(batch);
-    }
-
-    /// <summary>Discards a dequeued batch that was never numbered or whose operations were moved.</summary>
-    private void Drop(Batch batch)
-    {
-        _dispatcher.ReleaseLater(batch.Count, batch.Bytes);
-        EndUse(batch);
-    }
-
-    /// <summary>Abandons a batch in the window whose calls have all completed.</summary>
-    private void GiveUp(Batch batch)
-    {
-        _dispatcher.ReleaseLater(batch.Count, batch.Bytes);
-        MarkDone(batch);
-
-        // Later batches may have been waiting for this batch's reply before being resent.
-        _resending = true;
-    }
-
-    private void MarkDone(Batch batch)
-    {
-        batch.IsDone = true;
-        batch.NeedsSend = false;
-        _unanswered--;
-        while (_low < _next && _window[_low % _window.Length] is { IsDone: true } oldest)
-        {
-            _window[_low % _window.Length] = null;
-            _low++;
-            EndUse(oldest);
-        }
+        if (!_state.HasBatches && _state.Window.IsLatestAnswered && _phase == Phase.Active && _parking.IsEmpty)
+            _gate.TryOpen();
     }
 }

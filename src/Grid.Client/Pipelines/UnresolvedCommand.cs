@@ -41,7 +41,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
 
     private bool IsPop { get; }
 
-    private int Shard => _pipeline.Address.Shard;
+    private int Shard => _pipeline.Shard;
 
     /// <summary>Starts the next lookup.</summary>
     public void Execute()
@@ -101,7 +101,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
         {
             _caller = null;
             if (caller.Accept(0, Shard, result))
-                Signal(caller);
+                CompletionRun.Queue(_dispatcher.Work, caller);
         }
         else
         {
@@ -126,14 +126,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     {
         (PendingOperation caller, _caller) = (_caller!, null);
         if (caller.Fail(0, error))
-            Signal(caller);
-    }
-
-    private void Signal(PendingOperation caller)
-    {
-        CompletionRun over = CompletionRun.Rent(_dispatcher.Work);
-        over.Add(caller);
-        over.StartElsewhere();
+            CompletionRun.Queue(_dispatcher.Work, caller);
     }
 
     /// <summary>Retries through outages and while the store is full. Those errors change nothing, so no element is duplicated.</summary>

@@ -41,7 +41,7 @@ internal sealed partial class KeyspaceSharding(
             if (refusal is not { IsTransient: true })
             {
                 if (names.Count > 0 && services.GetRequiredService<IGrid>().GetKeyspace(names.First()) is Client.Keyspaces.Keyspace own)
-                    await own.Calls.Dispatcher.RefreshRoutingAsync(cancellation);
+                    await own.Calls.Dispatcher.Rerouting.RefreshAsync(cancellation);
                 return refusal?.Reason;
             }
 

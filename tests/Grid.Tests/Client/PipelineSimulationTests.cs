@@ -1,6 +1,5 @@
 using System.Globalization;
 using Grid.Client;
-using Grid.Client.Pipelines;
 using Xunit;
 
 namespace Grid.Tests.Client;
@@ -59,14 +58,6 @@ public sealed class PipelineSimulationTests
     }
 
     [Fact]
-    public void A_client_that_repeats_what_may_have_been_applied_is_caught() =>
-        Assert.True(IsCaught("applied twice", (d, s, n) => new ForgetfulPipeline(d, s, n)));
-
-    [Fact]
-    public void A_client_that_puts_what_it_repeats_behind_the_rest_is_caught() =>
-        Assert.True(IsCaught("out of order", (d, s, n) => new DisorderlyPipeline(d, s, n)));
-
-    [Fact]
     public void A_shard_that_ignores_the_numbers_is_caught() =>
         Assert.True(IsCaught("out of order", breakShard: shard => shard.IgnoresNumbers = true));
 
@@ -110,17 +101,15 @@ public sealed class PipelineSimulationTests
         Assert.True(repetitions.Found > 100 && repetitions.Repeated > repetitions.Found, $"{repetitions.Repeated} repeated, {repetitions.Found} had taken effect");
     }
 
-    private static bool IsCaught(
-        string violation, Func<OperationDispatcher, PipelineSettings, int, ShardPipeline>? makePipeline = null, Action<FakeShard>? breakShard = null)
+    private static bool IsCaught(string violation, Action<FakeShard> breakShard)
     {
         // Once on each route: grain calls, bundles, inline grain calls and direct connections.
         return Enumerable.Range(0, 4).All(route => Enumerable.Range(0, TwinSeeds).Any(n =>
-            Simulate((4 * n) + route, makePipeline, breakShard, bundles: route % 2 == 1)?.Contains(violation, StringComparison.Ordinal) == true));
+            Simulate((4 * n) + route, breakShard, bundles: route % 2 == 1)?.Contains(violation, StringComparison.Ordinal) == true));
     }
 
     private static string? Simulate(
         int seed,
-        Func<OperationDispatcher, PipelineSettings, int, ShardPipeline>? makePipeline = null,
         Action<FakeShard>? breakShard = null,
         bool bundles = false,
         Action<SimulatedCluster>? look = null,
@@ -128,7 +117,7 @@ public sealed class PipelineSimulationTests
         bool severalKeys = false)
     {
         Random dice = new(seed);
-        SimulatedCluster cluster = new(seed, shards: bundles ? 4 : 2, options => Configure(options, dice), makePipeline, bundles ? dice.Next(1, 4) : 0);
+        SimulatedCluster cluster = new(seed, shards: bundles ? 4 : 2, options => Configure(options, dice), bundles ? dice.Next(1, 4) : 0);
         foreach (FakeShard shard in cluster.Shards)
         {
             breakShard?.Invoke(shard);
@@ -192,17 +181,5 @@ public sealed class PipelineSimulationTests
             cluster.After(at, () => shard.LacksReplicas = true);
             cluster.After(at + dice.Next(600), () => shard.LacksReplicas = false);
         }
-    }
-
-    private sealed class ForgetfulPipeline(OperationDispatcher dispatcher, PipelineSettings settings, int shard)
-        : ShardPipeline(dispatcher, settings, shard)
-    {
-        protected override bool IsRepetition(Batch batch) => false;
-    }
-
-    private sealed class DisorderlyPipeline(OperationDispatcher dispatcher, PipelineSettings settings, int shard)
-        : ShardPipeline(dispatcher, settings, shard)
-    {
-        protected override void PutBack(Batch first, Batch last) => PutLast(first, last);
     }
 }

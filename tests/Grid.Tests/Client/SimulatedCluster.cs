@@ -39,7 +39,6 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
         int seed,
         int shards = 3,
         Action<GridClientOptions>? configure = null,
-        Func<OperationDispatcher, PipelineSettings, int, ShardPipeline>? makePipeline = null,
         int bundlesUnderWayMax = 0,
         ILocalCopies? localCopies = null,
         ClientMeter? meter = null)
@@ -51,7 +50,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
         if (bundlesUnderWayMax > 0)
             Fronts = new SimulatedFronts(this, bundlesUnderWayMax);
         IShardTransport transport = Fronts is null ? this : Fronts.Transport;
-        Dispatcher = new OperationDispatcher(Options, transport, this, Time, this, new Random(seed + 1), makePipeline, localCopies, meter);
+        Dispatcher = new OperationDispatcher(Options, transport, this, Time, this, new Random(seed + 1), localCopies, meter);
         Grid = new GridClient(Dispatcher, new FailingSerializer());
     }
 

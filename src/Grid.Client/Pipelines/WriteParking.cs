@@ -11,15 +11,21 @@ namespace Grid.Client.Pipelines;
 /// <remarks>
 /// A later operation that conflicts with a parked one is parked too, and all others continue. Two kinds of write cannot be held back: one
 /// that has been sent, and one that needs no replicas. Unless the shard rejects it as well, the parked operations before it fail.
+/// The pipeline's lock guards all state.
 /// </remarks>
-internal partial class ShardPipeline
+internal sealed class WriteParking(PipelineState state, UnresolvedCommands unresolved)
 {
     private readonly ParkedOperations _parked = new();
-    private long _parkedUntilMs;
-    private int _parkedRetries;
+    private long _retryAtMs;
+    private int _retries;
+
+    public bool IsEmpty => _parked.IsEmpty;
+
+    /// <summary>Shortens the next delay again, because a write that needs replicas was accepted.</summary>
+    public void ResetBackoff() => _retries = 0;
 
     /// <summary>Parks the rejected writes of an answered batch, and the operations that they block. The batch is still in the window.</summary>
-    private void ParkRejected(Batch batch, ReadOnlySpan<byte> reply, ref CompletionRun? over)
+    public void ParkRejected(Batch batch, ReadOnlySpan<byte> reply)
     {
         KeyOrderTracker effects = FindLaterEffects(batch);
         SpanReader results = new(reply[ReplyHeader.Length..]);
@@ -35,7 +41,7 @@ internal partial class ShardPipeline
             _parked.RemoveOvertaker(data.Number);
             if (batch.Entries[i] is ({ IsOver: false } operation, int index) && effects.HasLater(Footprint.Of(data)))
             {
-                Fail(operation, index, PipelineErrors.TooFewReplicas(operation, _shard, isOvertaken: true), ref over);
+                state.Fail(operation, index, PipelineErrors.TooFewReplicas(operation, state.Shard, isOvertaken: true));
                 batch.Withdraw(i);
             }
             else
@@ -44,30 +50,73 @@ internal partial class ShardPipeline
             }
         }
 
-        for (long n = batch.Number + 1; n < _next; n++)
-            ParkBlocked(_window[n % _window.Length]!, isSent: true);
-        for (Batch? queued = _head; queued is not null; queued = queued.Next)
+        foreach (Batch sent in state.Window.After(batch))
+            ParkBlocked(sent, isSent: true);
+        for (Batch? queued = state.Queue.Head; queued is not null; queued = queued.Next)
             ParkBlocked(queued, isSent: queued.MayBeApplied);
 
-        if (_parked.IsEmpty || _parkedUntilMs != 0)
-            return;
-        long pause = Math.Min((long)_settings.RetryDelayMinMs << Math.Min(_parkedRetries++, 20), _settings.RetryDelayMaxMs);
-        _parkedUntilMs = _dispatcher.Clock.NowMs + Math.Max(pause, 1);
+        if (!_parked.IsEmpty && _retryAtMs == 0)
+            _retryAtMs = state.Dispatcher.Clock.NowMs + Math.Max(state.Settings.RetryDelayMs(_retries++), 1);
+    }
+
+    /// <summary>Orders a new operation after the parked ones. Returns true if it was parked.</summary>
+    public bool TryPark(PendingOperation operation, int index, in Operation data)
+    {
+        Footprint footprint = Footprint.Of(data, operation.Keyspace, state.Queue.NextOperation);
+        if (!_parked.Blocks(footprint))
+            return false;
+        if (footprint.IsWrite && operation.Settings.Durability == Durability.Primary)
+        {
+            MakeWayFor(footprint);
+            return false;
+        }
+
+        state.Queue.ReserveNumbers(1);
+        _parked.Add(operation, index, data, footprint);
+        return true;
+    }
+
+    /// <summary>Fails the parked operations that have timed out, and retries the rest after the backoff delay.</summary>
+    public void Tick(long now)
+    {
+        if (now >= _parked.EarliestDeadlineMs)
+        {
+            foreach (ParkedOperation late in _parked.Take(parked => parked.Operation.DeadlineMs <= now))
+            {
+                GridException error = late.Footprint.IsWrite
+                    ? PipelineErrors.TooFewReplicas(late.Operation, state.Shard, isOvertaken: false)
+                    : PipelineErrors.WaitedForWrite(late.Operation, state.Shard);
+                FailParked(late, error);
+            }
+        }
+
+        // An overtaker that is still in flight is likely to be rejected too.
+        if (now >= _retryAtMs && _parked.LastOvertaker < unresolved.SettledBelow())
+            RetryAll();
+    }
+
+    /// <summary>Requeues the parked operations with new numbers, and fails those that were overtaken.</summary>
+    public void RetryAll()
+    {
+        _retryAtMs = 0;
+        KeyOrderTracker overtakers = _parked.Overtakers();
+        foreach (ParkedOperation parked in _parked.Take(static _ => true))
+            Unpark(parked, !overtakers.HasLater(parked.Footprint));
     }
 
     /// <summary>Finds the operations after a batch that were answered already, or that do not wait for replicas.</summary>
     private KeyOrderTracker FindLaterEffects(Batch batch)
     {
         KeyOrderTracker effects = new();
-        for (long n = batch.Number + 1; n < _next; n++)
+        foreach (Batch sent in state.Window.After(batch))
         {
-            if (_window[n % _window.Length] is { IsAnswered: true } answered)
-                effects.Add(answered);
+            if (sent.IsAnswered)
+                effects.Add(sent);
             else
-                AddUnreplicatedWrites(effects, _window[n % _window.Length]!);
+                AddUnreplicatedWrites(effects, sent);
         }
 
-        for (Batch? queued = _head; queued is not null; queued = queued.Next)
+        for (Batch? queued = state.Queue.Head; queued is not null; queued = queued.Next)
             AddUnreplicatedWrites(effects, queued);
         return effects;
     }
@@ -110,85 +159,40 @@ internal partial class ShardPipeline
         if (batch.Entries[position] is ({ IsOver: false } operation, int index))
         {
             _parked.Add(operation, index, data, Footprint.Of(data));
-            _dispatcher.ReserveMore(1, Batch.SizeOf(data));
+            state.Dispatcher.Capacity.Add(1, Batch.SizeOf(data));
         }
 
         batch.Withdraw(position);
     }
 
-    /// <summary>Orders a new operation after the parked ones. Returns true if it was parked.</summary>
-    private bool JoinsParked(PendingOperation operation, int index, in Operation data, ref CompletionRun? over)
-    {
-        Footprint footprint = Footprint.Of(data, operation.Keyspace, _nextOperation);
-        if (!_parked.Blocks(footprint))
-            return false;
-        if (footprint.IsWrite && operation.Settings.Durability == Durability.Primary)
-        {
-            MakeWayFor(footprint, ref over);
-            return false;
-        }
-
-        _nextOperation++;
-        _parked.Add(operation, index, data, footprint);
-        return true;
-    }
-
     /// <summary>Fails the parked operations that a new write overtakes. A read of one key then waits for nothing, and runs first.</summary>
-    private void MakeWayFor(in Footprint write, ref CompletionRun? over)
+    private void MakeWayFor(in Footprint write)
     {
         KeyOrderTracker later = new(), overtakers = _parked.Overtakers();
         later.Add(write);
         foreach (ParkedOperation parked in _parked.Take(parked => later.HasLater(parked.Footprint)))
-            Unpark(parked, parked.Footprint is { IsWrite: false, Scope: OperationScope.Key } && !overtakers.HasLater(parked.Footprint), ref over);
+            Unpark(parked, parked.Footprint is { IsWrite: false, Scope: OperationScope.Key } && !overtakers.HasLater(parked.Footprint));
     }
 
-    /// <summary>Fails the parked operations that have timed out, and retries the rest after the backoff delay.</summary>
-    private void TickParked(long now, ref CompletionRun? over)
-    {
-        if (now >= _parked.EarliestDeadlineMs)
-        {
-            foreach (ParkedOperation late in _parked.Take(parked => parked.Operation.DeadlineMs <= now))
-            {
-                GridException error = late.Footprint.IsWrite
-                    ? PipelineErrors.TooFewReplicas(late.Operation, _shard, isOvertaken: false)
-                    : PipelineErrors.WaitedForWrite(late.Operation, _shard);
-                FailParked(late, error, ref over);
-            }
-        }
-
-        // An overtaker that is still in flight is likely to be rejected too.
-        if (now >= _parkedUntilMs && _parked.LastOvertaker < SettledBelow())
-            RetryParked(ref over);
-    }
-
-    /// <summary>Requeues the parked operations with new numbers, and fails those that were overtaken.</summary>
-    private void RetryParked(ref CompletionRun? over)
-    {
-        _parkedUntilMs = 0;
-        KeyOrderTracker overtakers = _parked.Overtakers();
-        foreach (ParkedOperation parked in _parked.Take(static _ => true))
-            Unpark(parked, !overtakers.HasLater(parked.Footprint), ref over);
-    }
-
-    private void Unpark(in ParkedOperation parked, bool isInOrder, ref CompletionRun? over)
+    private void Unpark(in ParkedOperation parked, bool isInOrder)
     {
         if (isInOrder && !parked.Operation.IsOver)
         {
-            AddToOpenBatch(parked.Operation, parked.Index, parked.Data, Batch.SizeOf(parked.Data));
+            state.Queue.Add(parked.Operation, parked.Index, parked.Data);
             parked.Request.Release();
             return;
         }
 
         GridException error = parked.Footprint.IsWrite
-            ? PipelineErrors.TooFewReplicas(parked.Operation, _shard, isOvertaken: true)
-            : PipelineErrors.OvertakenWhileWaiting(parked.Operation, _shard);
-        FailParked(parked, error, ref over);
+            ? PipelineErrors.TooFewReplicas(parked.Operation, state.Shard, isOvertaken: true)
+            : PipelineErrors.OvertakenWhileWaiting(parked.Operation, state.Shard);
+        FailParked(parked, error);
     }
 
-    private void FailParked(in ParkedOperation parked, GridException error, ref CompletionRun? over)
+    private void FailParked(in ParkedOperation parked, GridException error)
     {
-        Fail(parked.Operation, parked.Index, error, ref over);
-        _dispatcher.ReleaseLater(1, Batch.SizeOf(parked.Data));
+        state.Fail(parked.Operation, parked.Index, error);
+        state.Dispatcher.Admission.ReleaseLater(1, Batch.SizeOf(parked.Data));
         parked.Request.Release();
     }
 }

@@ -5,64 +5,44 @@ namespace Grid.Client.Pipelines;
 
 /// <summary>
 /// Keeps a command from running after its <see cref="IRecipient"/> has lost interest, and hands one that may have run to an
-/// <see cref="UnresolvedCommand"/>.
+/// <see cref="UnresolvedCommand"/>. The pipeline's lock guards all state.
 /// </summary>
-internal partial class ShardPipeline
+internal sealed class UnresolvedCommands(ShardPipeline pipeline, PipelineState state)
 {
     /// <summary>The numbers of the unresolved commands. The shard must keep their results.</summary>
-    private readonly SortedSet<long> _unresolved = [];
+    private SortedSet<long>? _numbers;
 
-    /// <summary>Queues a lookup under the number of its command.</summary>
-    /// <returns>False if the pipeline is retired.</returns>
-    public bool TryEnqueueLookup(PendingOperation lookup, in Operation data)
+    /// <summary>Returns the number below which every operation of the pipeline was answered or abandoned.</summary>
+    public long SettledBelow()
     {
-        bool pump;
-        lock (_gate)
-        {
-            if (_hasLeft)
-                return false;
-            CloseGate();
-            _dispatcher.ReserveMore(1, Batch.SizeOf(data));
-            Batch batch = NewBatch(lookup.Settings, BlobCapacityMin);
-            batch.Add(lookup, 0, data);
-            batch.IsSealed = batch.Repeats = batch.MayBeApplied = true;
-            PutBack(batch, batch);
-            pump = WantsPump();
-        }
-
-        AfterEnqueue(lookup, pump);
-        return true;
+        long settled = state.Queue.Head?.FirstOperation ?? state.Queue.NextOperation;
+        foreach (Batch batch in state.Window.Pending)
+            settled = Math.Min(settled, batch.FirstOperation);
+        return _numbers is { Count: > 0 } ? Math.Min(settled, _numbers.Min) : settled;
     }
 
     /// <summary>Lets the shard forget an unresolved command.</summary>
-    public void Settle(long operation)
-    {
-        lock (_gate)
-            _unresolved.Remove(operation);
-    }
+    public void Settle(long operation) => _numbers?.Remove(operation);
 
     /// <summary>Takes the commands out of a batch whose recipients have lost interest.</summary>
     /// <param name="batch">A batch that is not done.</param>
     /// <param name="unknown">Whether the batch may have been applied.</param>
     /// <param name="least">The least loss of interest that counts.</param>
-    private void RemoveUnwanted(Batch batch, bool unknown, Interest least = Interest.Withdrawn)
+    public void RemoveUnwanted(Batch batch, bool unknown, Interest least = Interest.Withdrawn)
     {
-        CompletionRun? over = null;
         for (int i = 0; batch.HasRecipients && i < batch.Count; i++)
         {
             if (batch.Entries[i] is not ({ IsOver: false, Recipient: { } recipient } operation, int index) || recipient.Interest < least)
                 continue;
             if (!(unknown && TryResolveLater(batch, i)))
-                Fail(operation, index, PipelineErrors.NotExecuted(operation, _shard), ref over);
+                state.Fail(operation, index, PipelineErrors.NotExecuted(operation, state.Shard));
             batch.Entries[i] = default;
-            _dispatcher.Calls.NoteAbandoned();
+            state.Dispatcher.Calls.NoteAbandoned();
         }
-
-        over?.StartElsewhere();
     }
 
     /// <summary>Hands over a write with a recipient. The caller of this method clears its entry.</summary>
-    private bool TryResolveLater(Batch batch, int position)
+    public bool TryResolveLater(Batch batch, int position)
     {
         if (batch.Entries[position].Operation is not { IsWrite: true, Recipient: not null } operation)
             return false;
@@ -70,8 +50,8 @@ internal partial class ShardPipeline
         Operation data = default;
         for (int i = 0; i <= position; i++)
             reader.TryRead(out data);
-        _unresolved.Add(data.Number);
-        _dispatcher.Work.Queue(new UnresolvedCommand(_dispatcher, this, operation, data));
+        (_numbers ??= []).Add(data.Number);
+        state.Dispatcher.Work.Queue(new UnresolvedCommand(state.Dispatcher, pipeline, operation, data));
         return true;
     }
 }

@@ -1,0 +1,209 @@
+using Grid.Client.Contracts;
+using Grid.Client.Operations;
+using Grid.Formats.Operations;
+
+namespace Grid.Client.Pipelines;
+
+/// <summary>Creates the pipelines from the cluster description, and replaces them when the cluster has been re-created. Thread-safe.</summary>
+/// <remarks>
+/// <para>A client can outlive its cluster. It keeps the following state between calls:</para>
+/// <list type="bullet">
+/// <item>The shard count, which determines each key's shard. Every batch carries it, and a shard with a different count rejects the batch
+/// without applying it. The client also polls the count while a shard is failing.</item>
+/// <item>Each shard's epoch and batch numbers. A rejection carries the shard's lineage; see <see cref="ShardEpoch"/>.</item>
+/// <item>The client id, by which shards deduplicate operations. The client takes a new id when the shard count changes.</item>
+/// <item>The routing of keyspaces and the format level. Shards reject operations that rely on outdated ones.</item>
+/// <item>The locations of the primaries. This hint only saves a hop and is refreshed every second while in use.</item>
+/// </list>
+/// </remarks>
+internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInfoSource source, Random random)
+{
+    /// <summary>The minimum interval between queries of the cluster description while shards are failing.</summary>
+    private const int MinCheckIntervalMs = 1000;
+
+    /// <summary>2025-01-01T00:00:00Z.</summary>
+    private const long ClientIdsBeginUnixSeconds = 1_735_689_600;
+
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ShardSet? _shards;
+    private volatile ClusterInfo? _recreated;
+    private volatile Exception? _lastFault;
+    private int _isOpening;
+    private int _isChecking;
+    private long _checkedAtMs;
+
+    /// <summary>The shards, or null until the cluster is known.</summary>
+    public ShardSet? Shards => _shards;
+
+    /// <summary>Starts querying the cluster description, unless that has begun already.</summary>
+    public void BeginOpening()
+    {
+        if (Interlocked.Exchange(ref _isOpening, 1) == 0)
+            dispatcher.Work.Queue(new BackgroundWork(KeepOpeningAsync));
+    }
+
+    /// <inheritdoc cref="OperationDispatcher.OpenAsync"/>
+    public async ValueTask OpenAsync(int timeoutMs, CancellationToken token)
+    {
+        if (_shards is not null)
+            return;
+        BeginOpening();
+        try
+        {
+            await _opened.Task.WaitAsync(TimeSpan.FromMilliseconds(timeoutMs), dispatcher.Clock.Time, token).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw NotResponding(timeoutMs);
+        }
+    }
+
+    /// <summary>Schedules a check of whether the cluster has been re-created.</summary>
+    /// <param name="isSure">True if a shard indicated a change. Otherwise the check is rate limited.</param>
+    public void ScheduleCheck(bool isSure)
+    {
+        long now = dispatcher.Clock.NowMs;
+        if (!isSure && now - Volatile.Read(ref _checkedAtMs) < MinCheckIntervalMs)
+            return;
+        if (_recreated is not null || Interlocked.Exchange(ref _isChecking, 1) != 0)
+            return;
+        Volatile.Write(ref _checkedAtMs, now);
+        dispatcher.Work.Queue(new BackgroundWork(CheckAsync));
+    }
+
+    /// <summary>Returns null after a failure. Callers see the errors of their own shards, and the next one triggers another query.</summary>
+    public async Task<ClusterInfo?> TryQueryAsync()
+    {
+        try
+        {
+            return Validate(await source.GetAsync().AsTask().WaitAsync(QueryTimeout, dispatcher.Clock.Time).ConfigureAwait(false));
+        }
+        catch (Exception fault)
+        {
+            _lastFault = fault;
+            return null;
+        }
+    }
+
+    /// <summary>Restarts an operation that reached a pipeline just after it was retired.</summary>
+    public void Redirect(PendingOperation operation, int index, in Operation data)
+    {
+        ShardPipeline[] pipelines;
+        lock (dispatcher.Admission.Lock)
+            pipelines = _shards!.Pipelines;
+        if (ClusterErrors.HasKey(operation.Kind))
+        {
+            dispatcher.PipelineOf(pipelines, operation, data.Key).Enqueue(operation, index, data);
+            return;
+        }
+
+        dispatcher.Admission.Release(1, Batch.SizeOf(data));
+        if (operation.Fail(index, ClusterErrors.OtherShards(operation, index, pipelines.Length)))
+            CompletionRun.Queue(dispatcher.Work, operation);
+    }
+
+    /// <summary>Switches to the shards of a re-created cluster once the attempts to the old ones have completed.</summary>
+    public void SwitchWhenSettled(long now)
+    {
+        if (_recreated is null || !Array.TrueForAll(_shards!.Pipelines, pipeline => pipeline.IsSettled(now)))
+            return;
+        CompletionRun?[] failed;
+        lock (dispatcher.Admission.Lock)
+        {
+            if (_recreated is not { } info || dispatcher.IsClosed)
+                return;
+
+            // New calls queue behind the operations that are being moved.
+            dispatcher.Admission.Activate();
+            ShardSet next = CreateShards(info);
+            failed = Array.ConvertAll(_shards.Pipelines, pipeline => pipeline.Retire(next.Pipelines));
+            (_shards, _recreated) = (next, null);
+        }
+
+        // A caller that retries must find the new shards.
+        dispatcher.Admission.Admit();
+        Array.ForEach(failed, static calls => calls?.StartElsewhere());
+    }
+
+    /// <summary>Creates the error for a call that timed out before the cluster was known.</summary>
+    public GridUnavailableException NotResponding(int timeoutMs)
+    {
+        Exception? fault = _lastFault;
+        return new GridUnavailableException(
+            $"The cluster did not respond within {timeoutMs} ms, so nothing was sent. Check that a silo with AddGrid() is running and " +
+            $"reachable from this host. {fault?.Message}", fault);
+    }
+
+    /// <summary>Fails the waits for the cluster and all operations of its shards, at shutdown.</summary>
+    public void Close()
+    {
+        _opened.TrySetException(new ObjectDisposedException(nameof(IGrid)));
+        _ = _opened.Task.Exception;
+        _shards?.Close();
+    }
+
+    private static ClusterInfo Validate(ClusterInfo info) => info.ShardCount is >= 1 and <= ClusterInfo.ShardCountMax
+        ? info
+        : throw new GridException(
+            $"The cluster (version {info.Version}) reports {info.ShardCount} shards; the valid range is 1 to {ClusterInfo.ShardCountMax}.");
+
+    /// <summary>Queries the cluster, with backoff, until it responds or the client is disposed.</summary>
+    private async Task KeepOpeningAsync()
+    {
+        for (int attempt = 0; !dispatcher.IsClosed; attempt++)
+        {
+            try
+            {
+                _shards = CreateShards(Validate(await source.GetAsync().ConfigureAwait(false)));
+                dispatcher.Admission.Admit();
+                _opened.TrySetResult();
+                return;
+            }
+            catch (Exception fault)
+            {
+                // Retry. Calls that time out in the meantime report this fault.
+                _lastFault = fault;
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(dispatcher.Settings.RetryDelayMs(attempt)), dispatcher.Clock.Time).ConfigureAwait(false);
+        }
+    }
+
+    private async Task CheckAsync()
+    {
+        try
+        {
+            if (await TryQueryAsync().ConfigureAwait(false) is not { } info || _shards is not { } shards || info.ShardCount == shards.Count)
+                return;
+            foreach (ShardPipeline pipeline in shards.Pipelines)
+                pipeline.BeginRetiring();
+            _recreated = info;
+            SwitchWhenSettled(dispatcher.Clock.NowMs);
+        }
+        finally
+        {
+            Volatile.Write(ref _isChecking, 0);
+        }
+    }
+
+    /// <summary>Creates pipelines with a new client id and fresh numbers, since a new cluster has no session for this client.</summary>
+    private ShardSet CreateShards(ClusterInfo info)
+    {
+        dispatcher.Rerouting.Reset(info);
+        dispatcher.FormatLevel.Reset(info.FormatLevel);
+        return new ShardSet(dispatcher, new BatchAddress(0, info.ShardCount, NewClientId(), dispatcher.Routing.Version));
+    }
+
+    /// <summary>
+    /// Creates a client id that increases with creation time, as far as clocks agree. The upper 25 bits count units of 128 s (enough for a
+    /// century) and the rest are random. A shard that has evicted sessions treats an id above all evicted ids as a new client.
+    /// </summary>
+    private ulong NewClientId()
+    {
+        long seconds = dispatcher.Clock.Time.GetUtcNow().ToUnixTimeSeconds() - ClientIdsBeginUnixSeconds;
+        lock (random)
+            return ((ulong)Math.Clamp(seconds >> 7, 0, (1 << 25) - 1) << 39) | (ulong)random.NextInt64(1, 1L << 39);
+    }
+}

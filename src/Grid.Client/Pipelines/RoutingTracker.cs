@@ -1,0 +1,196 @@
+using Grid.Client.Contracts;
+using Grid.Client.Operations;
+using Grid.Client.Routing;
+using Grid.Formats.Operations;
+
+namespace Grid.Client.Pipelines;
+
+/// <summary>Tracks which keyspaces are kept in one shard, and reroutes the operations that were sent with an outdated routing.</summary>
+/// <remarks>
+/// <para>
+/// Every batch states the routing version. A shard that rejects an operation for its routing also rejects the later ones on that
+/// keyspace, so all of them collect here. To switch, the client queues new calls, waits until nothing is outstanding, and then admits the
+/// rejected operations ahead of the queue, in their <see cref="StartOrder"/>. No operation with an unknown outcome changes its shard.
+/// </para>
+/// <para>Thread-safe. The lock of the admission queue guards all state.</para>
+/// </remarks>
+internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQueue admission)
+{
+    /// <summary>After this long without a new version, rejected operations are resent, because their shard may have been behind.</summary>
+    private const int ResendMisroutedMs = 1000;
+    private const int MaxPollMs = 200;
+
+    private readonly List<(QueuedCall Call, OperationScope Scope, long Number)> _misrouted = [];
+    private volatile KeyspaceRouting _current = KeyspaceRouting.Initial;
+    private volatile RoutingSwitch? _switch;
+    private bool _isRefreshing;
+
+    /// <summary>The routing that new operations use.</summary>
+    public KeyspaceRouting Current => _current;
+
+    /// <summary>Whether a switch waits for the outstanding operations.</summary>
+    public bool IsSwitching => _switch is not null;
+
+    public static GridUnavailableException RoutingIsChanging(PendingOperation operation) => new(
+        $"{operation.Kind} on keyspace '{operation.Keyspace}' was not executed, because a keyspace is being moved into or out of a single " +
+        "shard. Retry the operation.")
+    {
+        Keyspace = operation.Keyspace,
+    };
+
+    /// <summary>Adopts the routing of a cluster for which no pipelines exist yet.</summary>
+    public void Reset(ClusterInfo info) => _current = RoutingOf(info);
+
+    /// <summary>Loads the cluster's routing and waits until it is in use. After a failure, the client learns it from the shards.</summary>
+    public Task RefreshAsync(CancellationToken token) =>
+        dispatcher.ShardCount == 0 ? Task.CompletedTask : TrySwitchAsync(resends: false).WaitAsync(token);
+
+    /// <summary>Refreshes the routing in the background.</summary>
+    public void ScheduleRefresh()
+    {
+        lock (admission.Lock)
+        {
+            if (_isRefreshing)
+                return;
+            _isRefreshing = true;
+        }
+
+        dispatcher.Work.Queue(new BackgroundWork(KeepRefreshingAsync));
+    }
+
+    /// <summary>Keeps a rejected operation until the next switch. Call this before its capacity is released.</summary>
+    public void Reroute(PendingOperation operation, int index, in Operation data, ShardPipeline from)
+    {
+        QueuedCall call = QueuedCall.Of(operation, data) with { FirstIndex = index, Shard = operation.IsShardBound ? from : null };
+        bool isKept;
+        lock (admission.Lock)
+        {
+            isKept = !dispatcher.IsClosed && admission.TryHold(call, _misrouted.Count);
+            if (isKept)
+                _misrouted.Add((call, data.Scope, data.Number));
+        }
+
+        if (isKept)
+            ScheduleRefresh();
+        else
+            call.Fail(RoutingIsChanging(operation), dispatcher.Work);
+    }
+
+    /// <summary>Completes a pending switch. Returns false while operations are outstanding. Hold the lock.</summary>
+    public bool TryCompleteSwitch(ShardPipeline[] pipelines)
+    {
+        if (_switch is not { } pending)
+            return true;
+        if (!dispatcher.Capacity.IsUnused)
+            return false;
+        if (pending.ShardCount == pipelines.Length)
+        {
+            _current = pending.Routing;
+            foreach (ShardPipeline pipeline in pipelines)
+                pipeline.UseRouting(pending.Routing.Version);
+        }
+
+        admission.PutFirst(OrderMisrouted(pipelines));
+        _misrouted.Clear();
+        _switch = null;
+        pending.Done.TrySetResult();
+        return true;
+    }
+
+    /// <summary>Fails the rejected operations that have timed out.</summary>
+    public void Expire(long now)
+    {
+        lock (admission.Lock)
+        {
+            if (dispatcher.IsClosed)
+                _switch?.Done.TrySetResult();
+            if (_misrouted.Count > 0)
+                RemoveExpired(now);
+        }
+    }
+
+    private static KeyspaceRouting RoutingOf(ClusterInfo info) => info.SingleShardKeyspaces is not { } names
+        ? KeyspaceRouting.Initial
+        : new(info.RoutingVersion, names.ToDictionary(name => name, name => new KeyspaceRoute(RoutingExtensions.HomeShard(name, info.ShardCount), 0)));
+
+    private async Task KeepRefreshingAsync()
+    {
+        long sentAtMs = dispatcher.Clock.NowMs;
+        for (int attempt = 0; ; attempt++)
+        {
+            if (await TrySwitchAsync(resends: dispatcher.Clock.NowMs - sentAtMs >= ResendMisroutedMs).ConfigureAwait(false))
+                sentAtMs = dispatcher.Clock.NowMs;
+            lock (admission.Lock)
+            {
+                _isRefreshing = _misrouted.Count > 0;
+                if (!_isRefreshing)
+                    return;
+            }
+
+            TimeSpan pause = TimeSpan.FromMilliseconds(Math.Min(5 << Math.Min(attempt, 10), MaxPollMs));
+            await Task.Delay(pause, dispatcher.Clock.Time).ConfigureAwait(false);
+        }
+    }
+
+    /// <param name="resends">Whether to switch even if the version is unchanged.</param>
+    /// <returns>Whether the client switched.</returns>
+    private async Task<bool> TrySwitchAsync(bool resends)
+    {
+        if (await dispatcher.Cluster.TryQueryAsync().ConfigureAwait(false) is not { } info)
+            return false;
+        if (info.ShardCount != dispatcher.ShardCount)
+        {
+            dispatcher.Cluster.ScheduleCheck(isSure: true);
+            return false;
+        }
+
+        KeyspaceRouting routing = RoutingOf(info);
+        TaskCompletionSource done;
+        lock (admission.Lock)
+        {
+            if (dispatcher.IsClosed || (routing.Version == _current.Version && !resends))
+                return false;
+            done = _switch?.Done ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _switch = new RoutingSwitch(routing, info.ShardCount, done);
+            admission.Activate();
+        }
+
+        admission.Admit();
+        await done.Task.ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Returns the rejected operations in the order in which they were started, and fails those that may have been overtaken.</summary>
+    private List<QueuedCall> OrderMisrouted(ShardPipeline[] pipelines)
+    {
+        ILookup<int, long> rejectedClears = _misrouted
+            .Where(static one => one.Call.Operation.Kind == OperationKind.Clear)
+            .ToLookup(static one => one.Call.Shard!.Shard, static one => one.Call.Operation.Position);
+        (int queuedClears, StartOrder order) = (admission.ClearCount, dispatcher.Order);
+        List<QueuedCall> calls = [];
+        foreach ((QueuedCall call, OperationScope scope, _) in _misrouted
+            .OrderBy(static one => (one.Call.Operation.Position, one.Scope == OperationScope.Key, one.Number)))
+        {
+            // A shard that had not loaded the change has executed its part of a later clear. Calls on other keyspaces were never held up.
+            new OperationReader(call.Request.Span, 1).TryRead(out Operation data);
+            int shard = (call.Shard ?? dispatcher.PipelineOf(pipelines, call.Operation, data.Key)).Shard;
+            int clearsToCome = queuedClears + rejectedClears[shard].Count(position => position > call.Operation.Position);
+            if (order.ClearsAfter(call.Operation) > clearsToCome || (scope == OperationScope.Shard && order.HasOtherKeyspaceAfter(call.Operation)))
+                admission.Fail(call, RoutingIsChanging(call.Operation));
+            else
+                calls.Add(call);
+        }
+
+        return calls;
+    }
+
+    private void RemoveExpired(long now) => _misrouted.RemoveAll(one =>
+    {
+        if (one.Call.Operation.DeadlineMs > now && !one.Call.Operation.IsOver)
+            return false;
+        admission.Fail(one.Call, RoutingIsChanging(one.Call.Operation));
+        return true;
+    });
+
+    private sealed record RoutingSwitch(KeyspaceRouting Routing, int ShardCount, TaskCompletionSource Done);
+}

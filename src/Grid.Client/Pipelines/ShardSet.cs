@@ -1,0 +1,122 @@
+using System.Runtime.CompilerServices;
+using Grid.Client.Operations;
+using Grid.Client.Routing;
+using Grid.Formats.Operations;
+
+namespace Grid.Client.Pipelines;
+
+/// <summary>The pipelines and direct reads for the shards of one cluster. Passes admitted operations to them. Thread-safe.</summary>
+internal sealed class ShardSet
+{
+    /// <summary>The number of consecutive writes that are grouped by shard.</summary>
+    private const int GroupedWrites = 256;
+
+    private readonly OperationDispatcher _dispatcher;
+    private readonly DirectReads _reads;
+
+    /// <param name="dispatcher">The client's dispatcher.</param>
+    /// <param name="address">The address of every batch, except for its shard.</param>
+    public ShardSet(OperationDispatcher dispatcher, BatchAddress address)
+    {
+        _dispatcher = dispatcher;
+        Gates = new ReadGates(address.ShardCount);
+        Pipelines = new ShardPipeline[address.ShardCount];
+        for (int shard = 0; shard < Pipelines.Length; shard++)
+            Pipelines[shard] = new ShardPipeline(dispatcher, address with { Shard = shard }, Gates);
+        _reads = new DirectReads(dispatcher, Pipelines, Gates);
+    }
+
+    public ShardPipeline[] Pipelines { get; }
+
+    public ReadGates Gates { get; }
+
+    public int Count => Pipelines.Length;
+
+    /// <summary>Starts an operation on the shard of its key.</summary>
+    public void Start(PendingOperation operation, int index, in Operation data)
+    {
+        int shard = _dispatcher.Routing.ShardOf(operation.Keyspace, data.Key, Count);
+        if (!_reads.TryStart(shard, operation, index, data))
+            Pipelines[shard].Enqueue(operation, index, data);
+    }
+
+    /// <summary>Starts the operations of a multi-key call. Operations on the same key keep their order.</summary>
+    public void Start(PendingOperation operation, in KeyOperations keys)
+    {
+        if (operation.IsWrite && keys.LargestBytes < _dispatcher.Settings.LargeOperationBytes)
+        {
+            for (int first = 0; first < keys.Count; first += GroupedWrites)
+                EnqueueGrouped(operation, keys, first, Math.Min(GroupedWrites, keys.Count - first));
+            return;
+        }
+
+        Operation data = keys.Template;
+        for (int i = 0; i < keys.Count; i++)
+        {
+            data.Key = keys.KeyAt(i);
+            data.Value = keys.ValueAt(i);
+            Start(operation, i, data);
+        }
+    }
+
+    public void Tick(long now)
+    {
+        _reads.Tick(now);
+        for (int shard = 0; shard < Count; shard++)
+        {
+            // A pipeline whose gate is open has no operations.
+            if (Gates.IsClosed(shard))
+                Pipelines[shard].Tick(now);
+        }
+    }
+
+    /// <summary>Fails all pending operations at client shutdown.</summary>
+    public void Close()
+    {
+        _reads.Tick(long.MaxValue);
+        foreach (ShardPipeline pipeline in Pipelines)
+            pipeline.Close();
+    }
+
+    /// <summary>Passes each pipeline all its operations at once, because taking its lock costs as much as appending an operation.</summary>
+    private void EnqueueGrouped(PendingOperation operation, in KeyOperations keys, int first, int count)
+    {
+        KeyspaceRouting routing = _dispatcher.Routing;
+
+        // A stable counting sort by the low bits of the shard.
+        Group shards = default, order = default;
+        Buckets starts = default;
+        for (int i = 0; i < count; i++)
+        {
+            shards[i] = routing.ShardOf(operation.Keyspace, keys.KeyAt(first + i), Count);
+            starts[shards[i] & Buckets.Mask]++;
+        }
+
+        for (int bucket = 1; bucket <= Buckets.Mask; bucket++)
+            starts[bucket] += starts[bucket - 1];
+        for (int i = count - 1; i >= 0; i--)
+            order[--starts[shards[i] & Buckets.Mask]] = first + i;
+
+        for (int from = 0, to = 1; from < count; from = to++)
+        {
+            int shard = shards[order[from] - first];
+            while (to < count && shards[order[to] - first] == shard)
+                to++;
+            Pipelines[shard].Enqueue(operation, keys, order[from..to]);
+        }
+    }
+
+    [InlineArray(GroupedWrites)]
+    private struct Group
+    {
+        private int _first;
+    }
+
+    [InlineArray(Mask + 1)]
+    private struct Buckets
+    {
+        public const int Mask = 63;
+
+        private int _first;
+    }
+}

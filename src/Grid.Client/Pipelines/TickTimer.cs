@@ -1,0 +1,57 @@
+namespace Grid.Client.Pipelines;
+
+/// <summary>Ticks every <see cref="PipelineSettings.TickMs"/> while a client has work, and stops when it has been idle for a second.</summary>
+/// <remarks>Thread-safe. Ticks never overlap.</remarks>
+internal sealed class TickTimer : IAsyncDisposable
+{
+    private const int MaxIdleTicks = 64;
+
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(PipelineSettings.TickMs);
+
+    private readonly Action _tick;
+    private readonly Func<bool> _isIdle;
+    private readonly ITimer _timer;
+    private volatile bool _isRunning;
+    private int _isTicking;
+    private int _idleTicks;
+
+    public TickTimer(TimeProvider time, Action tick, Func<bool> isIdle)
+    {
+        (_tick, _isIdle) = (tick, isIdle);
+        _timer = time.CreateTimer(static timer => ((TickTimer)timer!).OnTimer(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Starts the timer if it has stopped. Call this after the client has ceased to be idle.</summary>
+    public void EnsureRunning()
+    {
+        if (_isRunning)
+            return;
+        _isRunning = true;
+        _timer.Change(Period, Period);
+    }
+
+    public ValueTask DisposeAsync() => _timer.DisposeAsync();
+
+    private void OnTimer()
+    {
+        if (Interlocked.Exchange(ref _isTicking, 1) != 0)
+            return;
+        _tick();
+        _idleTicks = _isIdle() ? _idleTicks + 1 : 0;
+        if (_idleTicks >= MaxIdleTicks)
+            Stop();
+        Volatile.Write(ref _isTicking, 0);
+    }
+
+    private void Stop()
+    {
+        _idleTicks = 0;
+        _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _isRunning = false;
+        Interlocked.MemoryBarrier();
+
+        // An operation reserves capacity before it checks the timer, so at least one side sees the other.
+        if (!_isIdle())
+            EnsureRunning();
+    }
+}
