@@ -6,25 +6,28 @@ run_tests() {
     { timeout --kill-after=30s 60m dotnet test "${@:2}" -c Release --no-build 2>&1 || touch "$logs/failed"; } | tee "$logs/$1.log"
 }
 
-# Runs all tests except the cluster tests. The caller starts this in a new session.
-run_background_tests() {
-    local computing=(Simulation Replication Storage Formats Client Histories Harness) only except
+# The namespaces of Grid.Tests whose tests use no sockets or timeouts.
+computing=(Simulation Replication Storage Formats Client Histories Harness)
+
+# Runs the CPU-bound tests, only on an idle CPU. The caller starts this in a new session.
+run_idle_tests() {
+    local only
     only=$(printf '|FullyQualifiedName~Grid.Tests.%s.' "${computing[@]}")
-    except=$(printf '&FullyQualifiedName!~Grid.Tests.%s.' "${computing[@]}")
 
-    # CPU-bound tests run only on an idle CPU. With autogroups, Linux divides the CPU among sessions first, so lower the session too.
+    # With autogroups, Linux divides the CPU among sessions first, so lower the session too.
     echo 19 2>/dev/null >/proc/self/autogroup
-    (
-        chrt --idle --pid 0 "$BASHPID"
-        run_tests mutants tests/Grid.Mistakes.Tests -p:VSTestBlameHangTimeout=40m
-        run_tests computing tests/Grid.Tests -p:VSTestBlameHangTimeout=40m --filter "${only:1}"
-    )
+    chrt --idle --pid 0 "$BASHPID"
+    run_tests mutants tests/Grid.Mistakes.Tests -p:VSTestBlameHangTimeout=40m
+    run_tests computing tests/Grid.Tests -p:VSTestBlameHangTimeout=40m --filter "${only:1}"
+}
 
-    # The remaining tests use sockets and timeouts, so they need a guaranteed share of the CPU.
-    echo 10 2>/dev/null >/proc/self/autogroup
+# Runs the examples and the rest of Grid.Tests.
+run_socket_tests() {
+    local except
+    except=$(printf '&FullyQualifiedName!~Grid.Tests.%s.' "${computing[@]}")
     run_tests examples tests/Grid.Examples >/dev/null &
     run_tests remaining tests/Grid.Tests --filter "${except:1}"
-    wait
+    wait $!
     cat "$logs/examples.log"
 }
 

@@ -66,6 +66,10 @@ public sealed class ShopTests
             Assert.Equal("ada", await GetAsync(0, "me"));
             await AddAsync(0, products);
         }
+        catch (Exception failure) when (failure is TaskCanceledException or HttpRequestException && !Token.IsCancellationRequested)
+        {
+            Assert.Fail($"{failure}\n{string.Join('\n', servers.Select(static (server, i) => $"Server {i}:\n{server.Output}{server.Errors}"))}");
+        }
         finally
         {
             foreach (ChildProcess server in servers)

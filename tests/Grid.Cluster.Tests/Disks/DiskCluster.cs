@@ -49,7 +49,13 @@ internal static class DiskCluster
     public static void ExpectNoFullSync(GridProcesses cluster, int processes, string[] before)
     {
         string[] more = [.. FullSyncs(cluster, processes).Except(before)];
-        Assert.True(more.Length == 0, $"Full syncs were needed:\n{string.Join('\n', more)}");
+        if (more.Length == 0)
+            return;
+        IEnumerable<string> log = Enumerable.Range(0, processes)
+            .SelectMany(process => cluster.Silo(process).Output.Split('\n').Select(line => $"{line} (process {process})"))
+            .Where(static line => line.Contains(": Grid.", StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal);
+        Assert.Fail($"Full syncs were needed:\n{string.Join('\n', more)}\n\nThe silos logged:\n{string.Join('\n', log)}");
     }
 
     /// <summary>Returns the full syncs so far, with their reasons from the log.</summary>

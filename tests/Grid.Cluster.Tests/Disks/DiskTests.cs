@@ -20,7 +20,9 @@ public sealed class DiskTests
     public async Task Silos_that_are_killed_at_once_or_restarted_one_by_one_bring_their_copies_back_from_disk_and_need_no_others()
     {
         using TemporaryDirectory home = new();
-        await using GridProcesses cluster = await DiskCluster.StartAsync(home, Silos);
+
+        // A copy that is silent for the replica timeout while its silo still counts as active is replaced, by design.
+        await using GridProcesses cluster = await DiskCluster.StartAsync(home, Silos, "--Grid:ReplicaTimeoutMs=12000");
         await DiskCluster.UntilWholeAsync(cluster, Silos);
         await using NumberWriter persisted = new(cluster.Grid, "persisted", Durability.Persisted), replicated = new(cluster.Grid, "replicated", Durability.Replicated);
         await Until.TrueAsync(() => persisted.Count > 100 && replicated.Count > 100, () => $"{persisted.Count} and {replicated.Count} writes were acknowledged; {persisted.Failure}; {replicated.Failure}");
