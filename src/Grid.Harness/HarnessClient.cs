@@ -12,10 +12,12 @@ namespace Grid.Harness;
 /// <summary>A Grid client with its own host and connections, as an application has, for a cluster that the run started.</summary>
 internal sealed class HarnessClient : IAsyncDisposable
 {
+    /// <summary>The call timeout of benchmarks, which is long enough for a saturated machine.</summary>
+    public static readonly TimeSpan BenchCallTimeout = TimeSpan.FromSeconds(30);
+
     private const string BenchCluster = "grid-bench";
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan BenchCallTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan BenchResponseTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>The delay between connection attempts. It is short because the restart benchmark measures the time to connect.</summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Grid.Harness.Bench;
+using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Streams;
 using Grid.Harness.Bench.Sync;
 using Grid.Harness.Chaos;
@@ -32,6 +33,8 @@ internal static class HarnessCommands
         [StreamsBench.SiloVerb, .. string[] ports] => StreamsBench.RunSiloAsync(ports),
         [SyncBenchSilo.SiloVerb, .. string[] settings] =>
             SyncBenchSilo.RunAsync(SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, []))))),
+        [BenchApplication.EmbeddedCommand, .. string[] settings] => BenchApplication.RunEmbeddedAsync(settings),
+        [BenchApplication.ExternalCommand, .. string[] gateways] => BenchApplication.RunExternalAsync(gateways),
         _ => null,
     };
 }

@@ -16,6 +16,10 @@ public sealed class LoadBench
     private const int LanesPerProcessor = 4;
     private const int PreloadChunkBytes = 64 * 1024;
     private const int CallersMax = 100_003;
+
+    /// <summary>A caller whose calls complete synchronously yields after this many, so that it does not starve the thread pool.</summary>
+    private const int MaxSynchronousCalls = 64;
+
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(1);
 
     private readonly LoadBenchOptions _options;
@@ -154,6 +158,7 @@ public sealed class LoadBench
     {
         CallSchedule schedule = new(CallsPerSecond, _options.Outstanding);
         long calls = 0;
+        int synchronous = 0;
         do
         {
             token.ThrowIfCancellationRequested();
@@ -162,12 +167,20 @@ public sealed class LoadBench
             long start = Stopwatch.GetTimestamp();
             try
             {
-                LoadOutcome outcome = await caller.CallOnceAsync(_store);
+                ValueTask<LoadOutcome> call = caller.CallOnceAsync(_store);
+                synchronous = call.IsCompleted ? synchronous + 1 : 0;
+                LoadOutcome outcome = await call;
                 lane.Record(Stopwatch.GetElapsedTime(start).Ticks * 100, outcome);
             }
             catch (Exception e) when (e is GridException or RedisException or TimeoutException)
             {
                 _errors.AddOrUpdate(e.GetType().Name, 1, static (_, count) => count + 1);
+            }
+
+            if (synchronous == MaxSynchronousCalls)
+            {
+                synchronous = 0;
+                await Task.Yield();
             }
         }
         while (!_stopping);

@@ -18,7 +18,7 @@ namespace Grid.Harness.Bench;
 internal sealed class ServedSilos(int count, string folder, params (string Key, object Value)[] settings) : IAsyncDisposable
 {
     private const string ClusterName = "grid-bench";
-    private const int PortsOfSilo = 3;
+    private const int PortsOfSilo = 4;
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan StopLimit = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -29,6 +29,9 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
 
     /// <summary>The number of silos that are metadata voters. Default: 1.</summary>
     public int Keepers { get; init; } = 1;
+
+    /// <summary>Whether the silos accept Redis clients.</summary>
+    public bool HasRespPorts { get; init; }
 
     /// <summary>The IDs of the running processes.</summary>
     public IReadOnlyList<int> Processes => [.. _silos.OfType<LoggedProcess>().Select(static silo => silo.Id)];
@@ -112,7 +115,14 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
             await silo.DisposeAsync();
     }
 
-    private IPEndPoint GatewayOf(int silo) => new(IPAddress.Loopback, _ports[(PortsOfSilo * silo) + 1]);
+    public IPEndPoint GatewayOf(int silo) => new(IPAddress.Loopback, _ports[(PortsOfSilo * silo) + 1]);
+
+    /// <summary>Returns a silo's Redis port, which is open if <see cref="HasRespPorts"/> is set.</summary>
+    public IPEndPoint RespPortOf(int silo) => new(IPAddress.Loopback, _ports[(PortsOfSilo * silo) + 3]);
+
+    /// <summary>Returns the arguments with which an application hosts a silo itself. It starts without waiting for the others.</summary>
+    public string[] EmbeddedSettings(int silo) =>
+        [.. Settings(silo), $"--ConnectionStrings:grid={new IPEndPoint(IPAddress.Loopback, _ports[0])}", "--Silo:StartWaitSeconds=0"];
 
     private IEnumerable<string> Settings(int silo)
     {
@@ -127,6 +137,7 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
             ("Silo:SiloPort", _ports[PortsOfSilo * silo]),
             ("Silo:GatewayPort", _ports[(PortsOfSilo * silo) + 1]),
             ("Silo:HttpPort", _ports[(PortsOfSilo * silo) + 2]),
+            ("Grid:RespPort", HasRespPorts ? RespPortOf(silo).Port : 0),
             ("Grid:BootstrapSilos", count),
         ];
         return own.Concat(settings).Select(static setting => string.Create(CultureInfo.InvariantCulture, $"--{setting.Key}={setting.Value}"));

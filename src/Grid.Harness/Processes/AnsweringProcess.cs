@@ -22,6 +22,9 @@ internal sealed class AnsweringProcess : IAsyncDisposable
         _name = name;
     }
 
+    /// <summary>The process ID.</summary>
+    public int Id => _process.Id;
+
     /// <summary>Starts the process and waits until it is ready.</summary>
     /// <param name="name">The name to use in messages.</param>
     /// <param name="arguments">The hidden command and its arguments.</param>
@@ -55,7 +58,10 @@ internal sealed class AnsweringProcess : IAsyncDisposable
 
     /// <summary>Sends a request and returns the response. Not thread-safe.</summary>
     /// <exception cref="InvalidOperationException">The process exited or did not respond in time.</exception>
-    public async Task<string> AskAsync(string question, CancellationToken cancellationToken)
+    public Task<string> AskAsync(string question, CancellationToken cancellationToken) => AskAsync(question, AnswerLimit, cancellationToken);
+
+    /// <inheritdoc cref="AskAsync(string, CancellationToken)"/>
+    public async Task<string> AskAsync(string question, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
         {
@@ -68,7 +74,7 @@ internal sealed class AnsweringProcess : IAsyncDisposable
             throw Ended();
         }
 
-        return await ReadLineAsync($"did not respond to '{question}'", AnswerLimit, cancellationToken) ?? throw Ended();
+        return await ReadLineAsync($"did not respond to '{question}'", timeout, cancellationToken) ?? throw Ended();
     }
 
     /// <summary>Asks the process to exit, and kills it if it does not.</summary>

@@ -24,6 +24,22 @@ internal static partial class ProcessorTime
             : throw new CommandException(ExitCode.Failed, $"process {process} exited during the measurement.");
     }
 
+    /// <summary>Returns the CPU time of all child processes that have exited. It is zero on systems other than Linux.</summary>
+    public static TimeSpan OfExitedChildren()
+    {
+        const int Children = -1, UsageFields = 18;
+
+        // The structure begins with the user time and the system time, each in seconds and microseconds.
+        Span<long> usage = stackalloc long[UsageFields];
+        return OperatingSystem.IsLinux() && ReadUsage(Children, usage) == 0
+            ? TimeSpan.FromSeconds(usage[0] + usage[2], microseconds: usage[1] + usage[3])
+            : TimeSpan.Zero;
+    }
+
+    // https://man7.org/linux/man-pages/man2/getrusage.2.html
+    [LibraryImport("libc", EntryPoint = "getrusage")]
+    private static partial int ReadUsage(int who, Span<long> usage);
+
     // https://man7.org/linux/man-pages/man3/clock_getcpuclockid.3.html
     [LibraryImport("libc", EntryPoint = "clock_getcpuclockid")]
     private static partial int FindClock(int process, out int clock);

@@ -40,4 +40,24 @@ public sealed class PeersBenchTests
         Assert.Equal(values[0] / values[1], row.GetProperty("ratio").GetDouble(), tolerance: 0.001);
         Assert.Empty(Directory.EnumerateDirectories(temporary, "grid-bench-*"));
     }
+
+    [Fact]
+    public async Task Bench_peers_measures_the_Redis_port_and_an_embedded_silo()
+    {
+        Tool.Need("redis-server");
+        using TemporaryDirectory home = new();
+        string[] arguments = "bench peers --rows resp-get,embedded-get --peers grid --rounds 1 --seconds 0.2 --warm-up 0 --keys 1000 --json".Split(' ');
+        await using ChildProcess bench = ChildProcess.Start(
+            GridBinary.Path, arguments, home.Sub("bench"), new Dictionary<string, string> { ["TMPDIR"] = home.Sub("tmp") });
+        int exitCode = await bench.ExitAsync(Patience);
+        JsonElement[] rows = [.. new CommandOutcome(exitCode, bench.Output, bench.Errors).Expect(0).Json.GetProperty("rows").EnumerateArray()];
+
+        Assert.Equal(["resp-get", "embedded-get"], rows.Select(static row => row.GetProperty("row").GetString()));
+        JsonElement[] servers = [.. rows.Select(static row => row.GetProperty("servers")[0])];
+        Assert.All(servers, static server => Assert.True(server.GetProperty("value").GetDouble() > 0, $"{server}"));
+        Assert.All(servers, static server => Assert.True(server.GetProperty("clientUs").GetDouble() > 0, $"{server}"));
+
+        // An embedded silo has no process of its own.
+        Assert.Equal([true, false], servers.Select(static server => server.GetProperty("serversUs").GetDouble() > 0));
+    }
 }

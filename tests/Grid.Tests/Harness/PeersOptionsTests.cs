@@ -9,7 +9,7 @@ namespace Grid.Tests.Harness;
 public sealed class PeersOptionsTests
 {
     [Theory]
-    [InlineData(null, "grid,grid-in-memory,redis,valkey,garnet")]
+    [InlineData(null, "grid,grid-in-memory,grid-external,redis,valkey,garnet")]
     [InlineData("redis, grid", "grid,redis")]
     [InlineData("garnet", "garnet")]
     public void Names_choose_and_the_order_stays_that_of_the_table(string? names, string chosen) =>
@@ -42,6 +42,31 @@ public sealed class PeersOptionsTests
     {
         Assert.DoesNotContain(PeersRow.Choose(null), static row => row.Setup.HasCollections);
         Assert.Equal(PeersRow.All.Where(static row => row.Name == "get" || row.Setup.HasCollections), PeersRow.Choose("collections, get"));
+    }
+
+    [Theory]
+    [InlineData("resp", 12, 0.6)]
+    [InlineData("embedded,resp-get", 7, 0.6)]
+    [InlineData("embedded,get", 7, 3)]
+    public void Resp_and_embedded_rows_are_optional_and_shorter(string names, int rows, double seconds)
+    {
+        PeersOptions options = PeersOptions.For(PeersRow.Choose(names));
+        Assert.Equal((rows, seconds), (options.Rows.Count, options.Duration.TotalSeconds));
+        Assert.All(PeersRow.Choose(null), static row => Assert.Equal(PeersLoad.InProcess, row.Setup.Load));
+    }
+
+    [Fact]
+    public void The_output_of_the_benchmark_tool_has_a_result_only_if_it_finished()
+    {
+        const string Header = """
+            WARNING: Could not fetch server CONFIG
+            "test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"
+            """;
+        const string Result = """
+            "GET","80000.50","0.4","0.1","0.250","0.7","1.500","3.0"
+            """;
+        Assert.Equal((80_000.5, 250, 1500), RespBenchmarkDriver.Parse($"{Header}\n{Result}"));
+        Assert.Null(RespBenchmarkDriver.Parse($"{Header}\nError from server: OOM"));
     }
 
     [Fact]

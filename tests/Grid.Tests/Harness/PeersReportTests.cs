@@ -70,8 +70,8 @@ public sealed class PeersReportTests
             ]);
         Assert.Equal(
             [
-                ["set, 1 x 256", "grid", "300,000 operations/s", "200,000-400,000", "1,234 us", "2.0 us", "4.0 us", "2.00 (redis)", "1.00-4.00"],
-                ["", "redis", "150,000 operations/s", "100,000-200,000", "800.0 us", "6.0 us", "5.6 us", "", ""],
+                ["set, 1 x 256", "grid", "300,000 operations/s", "200,000-400,000", "1,234 us", "2.0 us", "4.0 us", "6.0 us", "2.00 (redis)", "1.00-4.00"],
+                ["", "redis", "150,000 operations/s", "100,000-200,000", "800.0 us", "6.0 us", "5.6 us", "11.6 us", "", ""],
             ],
             PeersTable.Lines(report));
     }
@@ -80,7 +80,7 @@ public sealed class PeersReportTests
     public void An_idle_server_has_no_calls_to_tell_of()
     {
         PeersRowReport report = PeersRowReport.Of(PeersRow.All.Single(static row => row.Name == "idle"), [new("idle", "grid", 4.96, null, null, null, 0)]);
-        Assert.Equal([["idle CPU, one server", "grid", "5.0 ms/s", "", "", "", "", "", ""]], PeersTable.Lines(report));
+        Assert.Equal([["idle CPU, one server", "grid", "5.0 ms/s", "", "", "", "", "", "", ""]], PeersTable.Lines(report));
     }
 
     [Fact]

@@ -4,54 +4,38 @@ using Grid.Silo.Operators;
 
 namespace Grid.Harness.Bench.Peers;
 
-/// <summary>A cluster of <c>grid serve</c> processes on loopback, and its clients in this process.</summary>
-internal sealed class GridPeer(ServedSilos silos, Durability durability) : IPeerServer
+/// <summary>A Grid cluster on loopback, and its clients.</summary>
+internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServer
 {
     private const string Keyspace = "bench";
 
     private readonly List<HarnessClient> _clients = [];
+    private readonly ApplicationDriver _applications = new();
 
     public string Version => SiloExaminer.Version;
 
     public IReadOnlyList<int> Processes => silos.Processes;
 
-    /// <summary>Starts the silos and waits until every shard has all its copies.</summary>
-    public static async Task<IPeerServer> StartAsync(PeersSetup setup, string folder, CancellationToken cancellation)
+    public ILoadDriver? Driver => setup.Load switch
     {
-        ServedSilos silos = new(
-            setup.Servers,
-            folder,
-            ("Grid:Replicas", 1),
+        PeersLoad.RespBenchmark => field ??= new RespBenchmarkDriver(silos.RespPortOf(0)),
+        PeersLoad.Applications => _applications,
+        _ => null,
+    };
 
-            // Reject writes that no replica has, which is the equivalent of checking the result of WAIT.
-            ("Grid:MinInSync", setup.Servers > 1 ? 1 : 0),
-            ("Grid:DataDirectory", setup.OnDisk ? Path.Combine(folder, "data") : ""),
-            ("Grid:ProcedureAssemblies", setup.HasCollections ? typeof(TransferProcedure).Assembly.Location : ""));
-        GridPeer peer = new(silos, setup.Durability);
-        try
-        {
-            for (int silo = 0; silo < setup.Servers; silo++)
-            {
-                silos.Begin(silo);
-                await silos.UntilUpAsync(silo, cancellation);
-            }
+    /// <summary>Starts the silos and waits until every shard has all its copies. If the setup has applications, they host the silos.</summary>
+    public static Task<IPeerServer> StartAsync(PeersSetup setup, string folder, CancellationToken cancellation) =>
+        StartAsync(setup, folder, isEmbedded: setup.Load == PeersLoad.Applications, cancellation);
 
-            await peer.ConnectAsync(1, cancellation);
-            await silos.UntilWholeAsync(peer._clients[0].Operator, cancellation);
-            return peer;
-        }
-        catch
-        {
-            await peer.DisposeAsync();
-            throw;
-        }
-    }
+    /// <summary>Like <see cref="StartAsync(PeersSetup, string, CancellationToken)"/>, but the setup's applications are external clients.</summary>
+    public static Task<IPeerServer> StartStandaloneAsync(PeersSetup setup, string folder, CancellationToken cancellation) =>
+        StartAsync(setup, folder, isEmbedded: false, cancellation);
 
     public async Task<ILoadStore> ConnectAsync(int clients, CancellationToken cancellation)
     {
         while (_clients.Count < clients)
             _clients.Add(await silos.ConnectAsync(cancellation));
-        KeyspaceOptions options = new() { Durability = durability };
+        KeyspaceOptions options = new() { Durability = setup.Durability };
         return new ClientGroup([.. _clients.Take(clients).Select(client => new GridLoadStore(client.Grid.GetKeyspace(Keyspace, options)))]);
     }
 
@@ -64,6 +48,54 @@ internal sealed class GridPeer(ServedSilos silos, Durability durability) : IPeer
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_clients.Select(static client => client.DisposeAsync().AsTask()));
+        await _applications.DisposeAsync();
         await silos.DisposeAsync();
+    }
+
+    private static async Task<IPeerServer> StartAsync(PeersSetup setup, string folder, bool isEmbedded, CancellationToken cancellation)
+    {
+        (string, object)[] settings =
+        [
+            ("Grid:Replicas", 1),
+
+            // Reject writes that no replica has, which is the equivalent of checking the result of WAIT.
+            ("Grid:MinInSync", setup.Servers > 1 ? 1 : 0),
+            ("Grid:DataDirectory", setup.OnDisk ? Path.Combine(folder, "data") : ""),
+            ("Grid:ProcedureAssemblies", setup.HasCollections ? typeof(TransferProcedure).Assembly.Location : ""),
+        ];
+        GridPeer peer = new(new ServedSilos(setup.Servers, folder, settings) { HasRespPorts = setup.Load == PeersLoad.RespBenchmark }, setup);
+        try
+        {
+            await peer.StartProcessesAsync(isEmbedded, cancellation);
+            return peer;
+        }
+        catch
+        {
+            await peer.DisposeAsync();
+            throw;
+        }
+    }
+
+    private async Task StartProcessesAsync(bool isEmbedded, CancellationToken cancellation)
+    {
+        for (int silo = 0; silo < setup.Servers; silo++)
+        {
+            if (isEmbedded)
+            {
+                await _applications.AddAsync([BenchApplication.EmbeddedCommand, .. silos.EmbeddedSettings(silo)], cancellation);
+                continue;
+            }
+
+            silos.Begin(silo);
+            await silos.UntilUpAsync(silo, cancellation);
+        }
+
+        await ConnectAsync(1, cancellation);
+        await silos.UntilWholeAsync(_clients[0].Operator, cancellation);
+        if (isEmbedded || setup.Load != PeersLoad.Applications)
+            return;
+        string[] gateways = [.. Enumerable.Range(0, setup.Servers).Select(silo => silos.GatewayOf(silo).ToString())];
+        for (int i = 0; i < setup.Servers; i++)
+            await _applications.AddAsync([BenchApplication.ExternalCommand, .. gateways], cancellation);
     }
 }

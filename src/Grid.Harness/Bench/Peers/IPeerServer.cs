@@ -11,6 +11,9 @@ internal interface IPeerServer : IAsyncDisposable
     /// <summary>The IDs of the server's processes.</summary>
     IReadOnlyList<int> Processes { get; }
 
+    /// <summary>The load generator of the server's setup, or null if the clients are in this process.</summary>
+    ILoadDriver? Driver => null;
+
     /// <summary>
     /// Returns a load target that spreads its callers over separate client instances, each with its own connections. Clients stay
     /// connected and are reused by later calls. Writes have the durability of the server's setup.

@@ -25,17 +25,23 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     public static IReadOnlyList<Peer> All { get; } =
     [
         new(Ours, null,
-            [PeersSetup.One, PeersSetup.Three, PeersSetup.Replicated, PeersSetup.ReplicatedOnDisk, PeersSetup.Persisted, PeersSetup.Collections],
+            [
+                PeersSetup.One, PeersSetup.Three, PeersSetup.Replicated, PeersSetup.ReplicatedOnDisk, PeersSetup.Persisted,
+                PeersSetup.Collections, PeersSetup.Resp, PeersSetup.RespThree, PeersSetup.Embedded, PeersSetup.EmbeddedThree,
+            ],
             GridPeer.StartAsync),
 
         // The baseline that shows the cost of a data directory.
         new("grid-in-memory", null, [PeersSetup.ReplicatedOnDisk],
             static (_, folder, cancellation) => GridPeer.StartAsync(PeersSetup.Replicated, folder, cancellation)),
+
+        // The baseline for embedded silos: the same application as a client of standalone silos.
+        new("grid-external", null, [PeersSetup.Embedded, PeersSetup.EmbeddedThree], GridPeer.StartStandaloneAsync),
         Redis("redis", "redis-server"),
         Redis("valkey", "valkey-server"),
 
         // Garnet has no WAIT command, so a client cannot learn that a replica has a write.
-        new("garnet", "garnet-server", [PeersSetup.One, PeersSetup.Persisted, PeersSetup.Collections],
+        new("garnet", "garnet-server", [PeersSetup.One, PeersSetup.Persisted, PeersSetup.Collections, PeersSetup.Resp],
             static (setup, folder, cancellation) => RedisPeer.StartAsync(
                 "garnet-server", setup.HasCollections ? GarnetArgumentsWithLua : GarnetArguments, setup, folder, cancellation)),
     ];
@@ -43,7 +49,7 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     private static Peer Redis(string name, string program) => new(
         name,
         program,
-        [PeersSetup.One, PeersSetup.Replicated, PeersSetup.Persisted, PeersSetup.Collections],
+        [PeersSetup.One, PeersSetup.Replicated, PeersSetup.Persisted, PeersSetup.Collections, PeersSetup.Resp],
         (setup, folder, cancellation) => RedisPeer.StartAsync(program, RedisArguments, setup, folder, cancellation),
         UsesJit: false);
 

@@ -22,17 +22,22 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
 
     public IPeerServer Server => _server ?? throw new InvalidOperationException("The server has not been started.");
 
+    private ILoadDriver Driver => field ??= Server.Driver ?? new InProcessDriver(Server);
+
     /// <summary>Starts the server and writes all keys. A .NET server then runs every row's operations, so that they get compiled.</summary>
     public Task StartAsync(PeersSetup setup, IReadOnlyList<PeersRow> rows, CancellationToken cancellation) => GuardAsync(async () =>
     {
         _server = await peer.StartAsync(setup, _folder, cancellation);
-        LoadBenchOptions data = new() { Keys = setup.HasCollections ? CollectionData.Count : options.Keys };
-        await new LoadBench(await ConnectAsync(rows[0] with { Clients = 1 }, cancellation), data).PreloadAsync(cancellation);
-        TimeSpan perRow = options.WarmUp * Math.Max(JitWarmUpsPerRow, (double)MinJitWarmUps / rows.Count);
+        await Driver.PreloadAsync(rows[0], setup.HasCollections ? CollectionData.Count : options.Keys, cancellation);
 
-        // One client makes all the calls, so that the other clients stay disconnected until a row needs them.
+        // Applications and their silos share the CPUs while each of them compiles.
+        bool isInProcess = setup.Load == PeersLoad.InProcess;
+        double warmUps = MinJitWarmUps * (isInProcess ? 1 : setup.Servers);
+        TimeSpan perRow = options.WarmUp * Math.Max(JitWarmUpsPerRow, warmUps / rows.Count);
+
+        // One client in this process makes all the calls, so that the other clients stay disconnected until a row needs them.
         foreach (PeersRow row in peer.UsesJit ? rows : [])
-            await WarmUpAsync(row with { Clients = 1, Outstanding = row.Clients * row.Outstanding }, perRow, cancellation);
+            await WarmUpAsync(isInProcess ? row with { Clients = 1, Outstanding = row.Clients * row.Outstanding } : row, perRow, cancellation);
         return _server;
     });
 
@@ -52,9 +57,6 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
         Directory.Delete(_folder, recursive: true);
     }
 
-    private Task<ILoadStore> ConnectAsync(PeersRow row, CancellationToken cancellation) =>
-        row.Workload is { } workload ? Server.ConnectAsync(row.Clients, workload, cancellation) : Server.ConnectAsync(row.Clients, cancellation);
-
     private async Task<PeersMeasurement> MeasureLoadAsync(PeersRow row, LoadMix mix, TimeSpan duration, CancellationToken cancellation)
     {
         LoadBenchOptions load = new()
@@ -68,19 +70,18 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
             Preload = false,
             Seed = ++_seed,
         };
-        LoadBench bench = new(await ConnectAsync(row, cancellation), load) { CallsPerSecond = row.CallsPerSecond };
-        (TimeSpan servers, TimeSpan client) = (ServerCpuTime(), Environment.CpuUsage.TotalTime);
-        LoadResult result = await bench.RunAsync(cancellation);
-        (servers, client) = (ServerCpuTime() - servers, Environment.CpuUsage.TotalTime - client);
+        TimeSpan servers = ServerCpuTime();
+        LoadSample result = await Driver.RunAsync(row, load, cancellation);
+        servers = ServerCpuTime() - servers;
         double operations = Math.Max(1, result.Operations);
         return new PeersMeasurement(
             row.Name,
             peer.Name,
-            row.Figure switch { PeersFigure.Rate => result.OperationsPerSecond, PeersFigure.TailLatency => result.P99Us, _ => result.P50Us },
+            row.Figure switch { PeersFigure.Rate => result.Rate, PeersFigure.TailLatency => result.P99Us, _ => result.P50Us },
             result.P99Us,
             servers.TotalMicroseconds / operations,
-            client.TotalMicroseconds / operations,
-            result.Errors.Values.Sum() + result.Misses);
+            result.ClientCpu.TotalMicroseconds / operations,
+            result.Failed);
     }
 
     private async Task<PeersMeasurement> MeasureIdleAsync(PeersRow row, TimeSpan duration, CancellationToken cancellation)

@@ -11,12 +11,22 @@ internal static class PeersBenchVerb
     public static Command Create()
     {
         PeersOptions defaults = new();
-        Option<string?> rows = new("--rows") { Description = $"The rows to measure, separated by commas: {string.Join(", ", PeersRow.All.Select(static row => row.Name))}, or collections for all rows on collections. Default: all other rows.", HelpName = "NAME,..." };
+        Option<string?> rows = new("--rows") { Description = $"The rows to measure, separated by commas: {string.Join(", ", PeersRow.All.Select(static row => row.Name))}, or the groups collections, resp and embedded. Default: all rows outside these groups.", HelpName = "NAME,..." };
         Option<string?> peers = new("--peers") { Description = $"The servers to measure: {string.Join(", ", Peer.All.Select(static peer => peer.Name))}. Default: all that are installed.", HelpName = "NAME,..." };
         Option<int> rounds = new("--rounds") { Description = "The number of rounds. The report shows their median and range.", DefaultValueFactory = _ => defaults.Rounds };
-        Option<double> seconds = new("--seconds", "-t") { Description = "The duration of each measurement, in seconds.", DefaultValueFactory = _ => defaults.Duration.TotalSeconds };
-        Option<double> warmUp = new("--warm-up") { Description = "The warm-up before each row, in seconds. Grid and Garnet also warm up at least ten times as long after they start.", DefaultValueFactory = _ => defaults.WarmUp.TotalSeconds };
-        Option<int> keys = new("--keys") { Description = "The number of keys to load into each server.", DefaultValueFactory = _ => defaults.Keys };
+        Option<double> seconds = new("--seconds", "-t")
+        {
+            Description = "The duration of each measurement, in seconds. Default: 3, or 0.6 for only resp and embedded rows.",
+        };
+        Option<double> warmUp = new("--warm-up")
+        {
+            Description = "The warm-up before each row, in seconds. Grid and Garnet also warm up at least ten times as long after they start. " +
+                "Default: 2, or 0.4 for only resp and embedded rows.",
+        };
+        Option<int> keys = new("--keys")
+        {
+            Description = "The number of keys to load into each server. Default: 1000000, or 100000 for only resp and embedded rows.",
+        };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         Command bench = new("peers", "Compare Grid with redis-server, valkey-server and garnet-server in interleaved rounds on this machine.") { rows, peers, rounds, seconds, warmUp, keys, json };
         rounds.Limit(1, 100);
@@ -27,18 +37,20 @@ internal static class PeersBenchVerb
         {
             IReadOnlyList<Peer> wanted = PeersOptions.Choose("--peers", parsed.GetValue(peers), Peer.All, static peer => peer.Name);
             string[] missing = [.. wanted.Select(static peer => peer.Program).OfType<string>().Where(static program => InstalledProgram.Find(program) is null)];
-            PeersOptions options = new()
+            PeersOptions standard = PeersOptions.For(PeersRow.Choose(parsed.GetValue(rows)));
+            PeersOptions options = standard with
             {
-                Rows = PeersRow.Choose(parsed.GetValue(rows)),
                 Peers = [.. wanted.Where(peer => peer.Program is null || !missing.Contains(peer.Program))],
                 Rounds = parsed.GetValue(rounds),
-                Duration = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
-                WarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
-                Keys = parsed.GetValue(keys),
+                Duration = parsed.GetResult(seconds) is null ? standard.Duration : TimeSpan.FromSeconds(parsed.GetValue(seconds)),
+                WarmUp = parsed.GetResult(warmUp) is null ? standard.WarmUp : TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
+                Keys = parsed.GetResult(keys) is null ? standard.Keys : parsed.GetValue(keys),
             };
             ReportMissing(missing, areNamed: parsed.GetValue(peers) is not null);
             if (!options.Peers.Any(peer => options.Rows.Any(row => peer.Setups.Contains(row.Setup))))
                 throw new CommandException(ExitCode.Usage, "none of the selected servers supports any of the selected rows. Change --peers or --rows.");
+            if (options.Rows.Any(static row => row.Command is not null))
+                _ = RespBenchmarkDriver.FindProgram();
             PeersReport report = await new PeersBench(options, Console.Error.WriteLine).RunAsync(missing, cancellation);
             if (parsed.GetValue(json))
                 Terminal.WriteJson(report);

@@ -24,11 +24,15 @@ internal sealed record PeersReport(
 /// <param name="Value">The figure that the row compares.</param>
 /// <param name="P99Us">The p99 call latency in microseconds, or null in an idle row.</param>
 /// <param name="ServersUs">The CPU time of all server processes per operation, in microseconds.</param>
-/// <param name="ClientUs">The CPU time of the client process per operation, in microseconds.</param>
+/// <param name="ClientUs">The CPU time of the clients per operation, in microseconds. It includes embedded silos.</param>
 /// <param name="Failed">The number of failed calls plus reads that missed an existing key, in all rounds.</param>
 /// <param name="Rounds">The figure of each round.</param>
 internal sealed record PeersServerReport(
-    string Server, double Value, double? P99Us, double? ServersUs, double? ClientUs, long Failed, IReadOnlyList<double> Rounds);
+    string Server, double Value, double? P99Us, double? ServersUs, double? ClientUs, long Failed, IReadOnlyList<double> Rounds)
+{
+    /// <summary>The CPU time of servers and clients together per operation, in microseconds.</summary>
+    public double? TotalUs => ServersUs + ClientUs;
+}
 
 /// <summary>The results of all servers in one row.</summary>
 /// <param name="Row">The row's name.</param>

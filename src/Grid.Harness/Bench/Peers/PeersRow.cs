@@ -49,10 +49,35 @@ internal sealed record PeersRow(
         .. OnCollections("sorted-rank", "sorted set rank", CollectionWorkload.SortedSetRank),
         .. OnCollections("sorted-range", "sorted set range of 10", CollectionWorkload.SortedSetRange),
         .. OnCollections("transfer", "transfer by procedure or Lua", CollectionWorkload.Transfer),
+        .. ((string[])["get", "set", "lpush", "hset", "zadd"]).SelectMany(static command => (PeersRow[])
+        [
+            OnRespPort($"resp-{command}", command, PeersSetup.Resp, pipeline: 1),
+            OnRespPort($"resp-{command}-50x16", command, PeersSetup.Resp, pipeline: 16),
+        ]),
+        OnRespPort("resp-get-three", "get", PeersSetup.RespThree, pipeline: 16),
+        OnRespPort("resp-set-three", "set", PeersSetup.RespThree, pipeline: 16),
+        new("embedded-get", "embedded get, 1 x 256", PeersSetup.Embedded, Gets, 1, 256),
+        new("embedded-set", "embedded set, 1 x 256", PeersSetup.Embedded, Sets, 1, 256),
+        new("embedded-get-1x1", "embedded get, 1 x 1", PeersSetup.Embedded, Gets, 1, 1),
+        new("embedded-set-1x1", "embedded set, 1 x 1", PeersSetup.Embedded, Sets, 1, 1),
+        new("embedded-get-three", "embedded get, three silos, 3 x 256", PeersSetup.EmbeddedThree, Gets, 3, 256),
+        new("embedded-set-three", "embedded replicated set, three silos, 3 x 256", PeersSetup.EmbeddedThree, Sets, 3, 256),
     ];
 
     /// <summary>The rows that run unless others are named.</summary>
-    public static IReadOnlyList<PeersRow> Default { get; } = [.. All.Where(static row => row.Workload is null)];
+    public static IReadOnlyList<PeersRow> Default { get; } = [.. All.Where(static row => row.Group is null)];
+
+    /// <summary>The name for <c>--rows</c> that selects this row and similar ones, or null for a default row.</summary>
+    public string? Group => Setup switch
+    {
+        { HasCollections: true } => "collections",
+        { Load: PeersLoad.RespBenchmark } => "resp",
+        { Load: PeersLoad.Applications } => "embedded",
+        _ => null,
+    };
+
+    /// <summary>The test of <c>valkey-benchmark</c>, which replaces <see cref="Mix"/>, or null for a row with .NET clients.</summary>
+    public string? Command { get; init; }
 
     /// <summary>The operation on collections, which replaces <see cref="Mix"/>, or null for a row on strings.</summary>
     public CollectionWorkload? Workload { get; init; }
@@ -82,15 +107,21 @@ internal sealed record PeersRow(
 
     private static LoadMix SetManys => new(0, 0, SetMany: 100);
 
-    /// <summary>Returns the rows that the value of <c>--rows</c> selects. The name <c>collections</c> stands for all rows on collections.</summary>
+    /// <summary>Returns the rows that the value of <c>--rows</c> selects. A <see cref="Group"/> stands for all its rows.</summary>
     /// <exception cref="Server.CommandException">A name is unknown, or the list is empty.</exception>
     public static IReadOnlyList<PeersRow> Choose(string? names)
     {
         if (names is null)
             return Default;
         IEnumerable<string> expanded = names.Split(',', StringSplitOptions.TrimEntries)
-            .SelectMany(static name => name == "collections" ? All.Except(Default).Select(static row => row.Name) : [name]);
+            .SelectMany(static name => All.Where(row => row.Group == name).Select(static row => row.Name).DefaultIfEmpty(name));
         return PeersOptions.Choose("--rows", string.Join(',', expanded), All, static row => row.Name);
+    }
+
+    private static PeersRow OnRespPort(string name, string command, PeersSetup setup, int pipeline)
+    {
+        string what = $"Redis port {command.ToUpperInvariant()}, {(setup.Servers > 1 ? "one of three silos, " : "")}50 x {pipeline}";
+        return new(name, what, setup, Gets, 50, pipeline) { Command = command };
     }
 
     private static PeersRow[] OnCollections(string name, string what, CollectionWorkload workload) =>

@@ -26,6 +26,34 @@ internal sealed record PeersSetup(int Servers, bool OnDisk, Durability Durabilit
     /// <summary>Three in-memory servers.</summary>
     public static PeersSetup Three { get; } = new(3, false, Durability.Replicated);
 
+    /// <summary>One in-memory server that is called through its Redis port.</summary>
+    public static PeersSetup Resp { get; } = One with { Load = PeersLoad.RespBenchmark };
+
+    /// <summary>Three in-memory servers that are called through the Redis port of the first.</summary>
+    public static PeersSetup RespThree { get; } = Three with { Load = PeersLoad.RespBenchmark };
+
+    /// <summary>One application and one silo.</summary>
+    public static PeersSetup Embedded { get; } = One with { Load = PeersLoad.Applications };
+
+    /// <summary>Three instances of an application, and three silos.</summary>
+    public static PeersSetup EmbeddedThree { get; } = Three with { Load = PeersLoad.Applications };
+
+    /// <summary>The source of the load.</summary>
+    public PeersLoad Load { get; init; }
+
     /// <summary>Whether the servers hold collections and can run the transfer procedure or script.</summary>
     public bool HasCollections { get; init; }
+}
+
+/// <summary>The source of a setup's load.</summary>
+internal enum PeersLoad
+{
+    /// <summary>.NET clients in the benchmark's process; see <see cref="InProcessDriver"/>.</summary>
+    InProcess,
+
+    /// <summary>The benchmark tool of Valkey or Redis; see <see cref="RespBenchmarkDriver"/>.</summary>
+    RespBenchmark,
+
+    /// <summary>One application process for each silo; see <see cref="ApplicationDriver"/>.</summary>
+    Applications,
 }

@@ -7,7 +7,8 @@ namespace Grid.Harness.Bench.Peers;
 /// <summary>Prints a <see cref="PeersReport"/> as a table.</summary>
 internal static class PeersTable
 {
-    private static readonly string[] Numbers = ["median", "range", "p99", "server CPU/op", "client CPU/op", "grid / best peer", "range"];
+    private static readonly string[] Numbers =
+        ["median", "range", "p99", "server CPU/op", "client CPU/op", "total CPU/op", "grid / best peer", "range"];
 
     public static void Show(PeersReport report)
     {
@@ -39,6 +40,7 @@ internal static class PeersTable
             Text(server.P99Us, "us"),
             Text(server.ServersUs, "us"),
             Text(server.ClientUs, "us"),
+            Text(server.TotalUs, "us"),
             ours && row.Ratio is { } ratio ? $"{Ratio(ratio)} ({row.BestOther})" : "",
             ours ? Range(row.RoundRatios, Ratio) : "",
         ];

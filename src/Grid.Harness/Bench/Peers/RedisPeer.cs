@@ -28,6 +28,8 @@ internal sealed class RedisPeer(IPEndPoint primary) : IPeerServer
 
     public string Version { get; private set; } = "";
 
+    public ILoadDriver? Driver { get; private init; }
+
     public IReadOnlyList<int> Processes => [.. _servers.Select(static server => server.Id)];
 
     /// <summary>Starts the server. If the setup has a replica, also starts it and waits until it is in sync.</summary>
@@ -41,7 +43,7 @@ internal sealed class RedisPeer(IPEndPoint primary) : IPeerServer
     {
         string path = InstalledProgram.Find(program) ?? throw new CommandException(ExitCode.Failed, $"{program} is not installed.");
         IPEndPoint[] endpoints = [.. FreePorts.Find(setup.Servers).Select(static port => new IPEndPoint(IPAddress.Loopback, port))];
-        RedisPeer peer = new(endpoints[0]);
+        RedisPeer peer = new(endpoints[0]) { Driver = setup.Load == PeersLoad.RespBenchmark ? new RespBenchmarkDriver(endpoints[0]) : null };
         try
         {
             foreach (IPEndPoint at in endpoints)

@@ -1,0 +1,56 @@
+using System.Text.Json;
+using Grid.Harness.Processes;
+using Grid.Server;
+
+namespace Grid.Harness.Bench.Peers;
+
+/// <summary>Generates load in <see cref="BenchApplication"/> processes, each with an equal share of the calls in flight.</summary>
+internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
+{
+    /// <summary>How long an application can take beyond the duration of its workload. It includes the preload.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMinutes(10);
+
+    private readonly List<AnsweringProcess> _applications = [];
+
+    /// <summary>Starts another application and waits until it is ready.</summary>
+    /// <param name="arguments">One of the commands of <see cref="BenchApplication"/>, and its arguments.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="CommandException">The application did not start.</exception>
+    public async Task AddAsync(IEnumerable<string> arguments, CancellationToken cancellation) =>
+        _applications.Add(await GuardAsync(AnsweringProcess.StartAsync("An application", arguments, [], log: null, cancellation)));
+
+    public Task PreloadAsync(PeersRow row, int keys, CancellationToken cancellation) => RunAsync(
+        _applications[0], new LoadBenchOptions { Keys = keys, WarmUp = TimeSpan.Zero, Duration = PeersOptions.MinDuration }, cancellation);
+
+    public async Task<LoadSample> RunAsync(PeersRow row, LoadBenchOptions load, CancellationToken cancellation)
+    {
+        TimeSpan before = CpuTime();
+        int count = _applications.Count;
+        LoadResult[] results = await Task.WhenAll(_applications.Select((application, i) =>
+            RunAsync(application, load with { Outstanding = load.Outstanding / count, Seed = (load.Seed * count) + i }, cancellation)));
+        return LoadSample.Of(results, CpuTime() - before);
+    }
+
+    public async ValueTask DisposeAsync() =>
+        await Task.WhenAll(_applications.Select(static application => application.DisposeAsync().AsTask()));
+
+    private static async Task<LoadResult> RunAsync(AnsweringProcess application, LoadBenchOptions load, CancellationToken cancellation)
+    {
+        Task<string> response = application.AskAsync(JsonSerializer.Serialize(load), load.Duration + ResponseTimeout, cancellation);
+        return JsonSerializer.Deserialize<LoadResult>(await GuardAsync(response))!;
+    }
+
+    private static async Task<T> GuardAsync<T>(Task<T> work)
+    {
+        try
+        {
+            return await work;
+        }
+        catch (InvalidOperationException failure)
+        {
+            throw new CommandException(ExitCode.Failed, failure.Message, failure);
+        }
+    }
+
+    private TimeSpan CpuTime() => _applications.Aggregate(TimeSpan.Zero, static (sum, application) => sum + ProcessorTime.Of(application.Id));
+}

@@ -1,0 +1,23 @@
+namespace Grid.Harness.Bench.Peers;
+
+/// <summary>Generates load with the server's .NET clients in this process.</summary>
+internal sealed class InProcessDriver(IPeerServer server) : ILoadDriver
+{
+    public async Task PreloadAsync(PeersRow row, int keys, CancellationToken cancellation)
+    {
+        ILoadStore store = await ConnectAsync(row with { Clients = 1 }, cancellation);
+        await new LoadBench(store, new LoadBenchOptions { Keys = keys }).PreloadAsync(cancellation);
+    }
+
+    public async Task<LoadSample> RunAsync(PeersRow row, LoadBenchOptions load, CancellationToken cancellation)
+    {
+        LoadBench bench = new(await ConnectAsync(row, cancellation), load) { CallsPerSecond = row.CallsPerSecond };
+        TimeSpan before = Environment.CpuUsage.TotalTime;
+        LoadResult result = await bench.RunAsync(cancellation);
+        return LoadSample.Of([result], Environment.CpuUsage.TotalTime - before);
+    }
+
+    private Task<ILoadStore> ConnectAsync(PeersRow row, CancellationToken cancellation) => row.Workload is { } workload
+        ? server.ConnectAsync(row.Clients, workload, cancellation)
+        : server.ConnectAsync(row.Clients, cancellation);
+}
