@@ -75,8 +75,15 @@ internal static class RegisterClustering
     }
 }
 
-/// <summary>Hands over a silo's vote at the start of shutdown, while the silo is still fully functional.</summary>
+/// <summary>Hands over a silo's vote during its drain and again after it, while the silo is still fully functional.</summary>
 internal sealed class VoterShutdownParticipant(VoterSupervisor voters) : ILifecycleParticipant<ISiloLifecycle>
 {
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(VoterShutdownParticipant), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, voters.LeaveAsync);
+    /// <summary>The stage in which the silo drains. It stops first.</summary>
+    private const int DrainStage = ServiceLifecycleStage.Active + 1;
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        lifecycle.Subscribe(nameof(VoterShutdownParticipant), DrainStage, static _ => Task.CompletedTask, voters.DrainAsync);
+        lifecycle.Subscribe(nameof(VoterShutdownParticipant), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, voters.LeaveAsync);
+    }
 }

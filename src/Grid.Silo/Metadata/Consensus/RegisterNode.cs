@@ -63,6 +63,9 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     /// <summary>The voter set as known to this silo, or null before it has joined.</summary>
     public VoterSet? Set => _client.Set;
 
+    /// <summary>Like <see cref="Set"/>, but includes a set in which another silo has just installed this silo's voter.</summary>
+    public VoterSet? NewestSet => Voter.Set is { } installed && installed.Number > Set?.Number ? installed : Set;
+
     /// <inheritdoc cref="RegisterClient.Successor"/>
     public VoterSet? Successor => _client.Successor;
 
@@ -72,7 +75,10 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     /// <summary>The voter set of another cluster with the same IDs, if one was encountered.</summary>
     public VoterSet? Foreign => _foreign;
 
-    /// <summary>Whether the silo is stopping.</summary>
+    /// <summary>Whether the silo has started its shutdown. It still serves, but must not be given a vote.</summary>
+    public bool IsDraining { get; set; }
+
+    /// <summary>Whether the silo has finished draining and is stopping, so that it waits only briefly for a quorum.</summary>
     public bool IsLeaving { get; set; }
 
     /// <summary>The reason why joining is taking long, or null.</summary>
@@ -93,7 +99,7 @@ internal sealed partial class RegisterNode : IAsyncDisposable
         IsDurable = Voter.IsDurable,
         Trouble = Voter.Trouble,
         VotesIn = Voter.Set?.Number ?? 0,
-        IsLeaving = IsLeaving,
+        IsLeaving = IsDraining || IsLeaving,
         Set = Withheld ?? _client.Set ?? Voter.Set,
     };
 

@@ -26,7 +26,7 @@ internal sealed partial class VoterLinger(RegisterNode node, ILogger<RegisterNod
         deadline.CancelAfter(MaxWait);
         try
         {
-            while (node.IsLeaving && node.Set?.Find(node.Voter.Id) is not null && await IsAnotherSiloLeavingAsync(deadline.Token).ConfigureAwait(false))
+            while (node.IsLeaving && node.NewestSet?.Find(node.Voter.Id) is not null && await IsAnotherSiloLeavingAsync(deadline.Token).ConfigureAwait(false))
                 await Task.Delay(PollInterval, deadline.Token).ConfigureAwait(false);
         }
         catch (Exception late) when (late is OperationCanceledException or TimeoutException)

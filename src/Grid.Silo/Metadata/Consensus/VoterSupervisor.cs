@@ -30,6 +30,7 @@ internal sealed partial class VoterSupervisor(
     private const int KnocksMax = 40;
     private const int KnockSeldomEvery = 20;
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Dictionary<Guid, long> _missedSince = [];
     private MembershipVersion _planned;
@@ -41,28 +42,24 @@ internal sealed partial class VoterSupervisor(
 
     protected override ILogger Logger => logger;
 
-    /// <summary>How long shutdown waits for another silo to take over the vote.</summary>
-    internal TimeSpan LeaveTime { get; init; } = TimeSpan.FromSeconds(3);
+    /// <summary>How long each step of the shutdown waits for other silos to take over the votes.</summary>
+    internal TimeSpan LeaveTime { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Hands over this silo's vote, if the remaining silos allow a voter set without it.</summary>
-    public async Task LeaveAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Hands over this silo's vote when its drain starts. Silos that stop together therefore don't pass their votes to each other, and a
+    /// silo that is killed during a long drain is no longer a voter.
+    /// </summary>
+    public Task DrainAsync(CancellationToken cancellation)
+    {
+        node.IsDraining = true;
+        return HandOverAsync(cancellation);
+    }
+
+    /// <summary>Hands over a vote that this silo still has after its drain, or that it received just as the drain started.</summary>
+    public Task LeaveAsync(CancellationToken cancellation)
     {
         node.IsLeaving = true;
-        if (node.Set is not { } set || set.Find(node.Voter.Id) is null)
-            return;
-        using CancellationTokenSource timeout = new(LeaveTime, time);
-        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
-        try
-        {
-            List<Greeting> silos = await AskAllAsync(deadline.Token);
-            Voter[] able = Able(silos);
-            if (VoterPlan.Next(set, able, [], node.Settings.Voters) is { } next)
-                await ChangeAsync(set, next, deadline.Token);
-        }
-        catch (OperationCanceledException late)
-        {
-            LogNotChanged(late);
-        }
+        return HandOverAsync(cancellation);
     }
 
     /// <summary>
@@ -91,6 +88,31 @@ internal sealed partial class VoterSupervisor(
                 continue;
             _isSettled = await PlanAsync(set, stopping);
             (_planned, _plannedFor) = (version, node.Set);
+        }
+    }
+
+    /// <summary>Changes the voters until none of them is leaving, or the remaining silos allow no better set.</summary>
+    /// <remarks>Another leaving silo can preempt a change, and a new voter can start to leave while it is being installed.</remarks>
+    private async Task HandOverAsync(CancellationToken cancellation)
+    {
+        if (node.NewestSet?.Find(node.Voter.Id) is null)
+            return;
+        using CancellationTokenSource timeout = new(LeaveTime, time);
+        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        try
+        {
+            while (await AskAllAsync(deadline.Token) is var silos
+                && node.NewestSet is { } set
+                && silos.Exists(silo => silo.IsLeaving && set.Find(silo.Voter.Id) is not null)
+                && VoterPlan.Next(set, Able(silos), [], node.Settings.Voters) is { } next)
+            {
+                if (!await ChangeAsync(set, next, deadline.Token))
+                    await Task.Delay(MaxRetryDelay * SiloEntropy.Instance.NextFraction(), time, deadline.Token);
+            }
+        }
+        catch (OperationCanceledException late)
+        {
+            LogNotChanged(late);
         }
     }
 
@@ -164,17 +186,20 @@ internal sealed partial class VoterSupervisor(
         return [node.Greeting, .. answers.OfType<Greeting>().Where(node.IsOfCluster)];
     }
 
-    private async Task ChangeAsync(VoterSet set, ImmutableArray<Voter> next, CancellationToken stopping)
+    private async Task<bool> ChangeAsync(VoterSet set, ImmutableArray<Voter> next, CancellationToken stopping)
     {
         try
         {
             string addresses = string.Join(", ", next.Select(static voter => voter.Address));
-            if (await node.ChangeVotersAsync(set, next, stopping))
+            bool isChanged = await node.ChangeVotersAsync(set, next, stopping);
+            if (isChanged)
                 LogChanged(addresses);
+            return isChanged;
         }
         catch (TimeoutException timeout)
         {
             LogNotChanged(timeout);
+            return false;
         }
     }
 
