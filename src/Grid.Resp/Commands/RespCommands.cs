@@ -35,7 +35,8 @@ internal static class RespCommands
         RespCommand command = new(spec.Name, spec.Arity) { Spec = spec };
         return spec.Name switch
         {
-            "GET" or "SET" => command with { Router = ShardCommands.ForwardString },
+            "GET" => command with { Router = ShardCommands.ForwardString, Traits = CommandTraits.DirectGet },
+            "SET" => command with { Router = ShardCommands.ForwardString },
             "MGET" => command with { Splitter = SplitCommands.Values },
             "MSET" or "DEL" or "UNLINK" or "EXISTS" or "TOUCH" => command with { Splitter = SplitCommands.Sum },
             "SUNION" or "SINTER" or "SDIFF" or "SINTERCARD" => command with { Splitter = SplitCommands.Sets },

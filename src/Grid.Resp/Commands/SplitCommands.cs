@@ -53,7 +53,7 @@ internal static class SplitCommands
 
     /// <summary>Returns whether the reply to a part of a write leaves it possible that a key has changed.</summary>
     private static bool MayHaveChanged(byte[] reply) =>
-        reply[0] == (byte)RespType.Error ? reply.AsSpan().StartsWith("-INDETERMINATE"u8) : !reply.AsSpan().SequenceEqual(":0\r\n"u8);
+        reply[0] == (byte)RespType.Error ? RespErrors.IsIndeterminate(reply) : !reply.AsSpan().SequenceEqual(":0\r\n"u8);
 
     private static async Task GetValuesAsync(RespSession session, RespRequest request, RespWriter reply)
     {

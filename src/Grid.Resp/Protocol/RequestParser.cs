@@ -49,10 +49,14 @@ internal sealed class RequestParser
                 if (ReadBulk(ref input) && --_argumentsLeft == 0)
                     return true;
             }
+            else if (_argumentsLeft > 0 && !_hasPartialLine && TryReadShortLength(ref input, out int length))
+            {
+                BeginBulk(length, isAnonymous);
+            }
             else if (TryReadLine(ref input, out ReadOnlySpan<byte> line))
             {
                 if (_argumentsLeft > 0)
-                    BeginBulk(line, isAnonymous);
+                    BeginBulk(ParseBulkLength(line), isAnonymous);
                 else if (BeginCommand(line, isAnonymous))
                     return true;
             }
@@ -77,6 +81,31 @@ internal sealed class RequestParser
     {
         length = 0;
         return line[^1] == '\r' && NumberText.TryParse(line[1..^1], out length);
+    }
+
+    /// <summary>Reads the line before an argument of 1 to 999 bytes without searching for its end. Consumes nothing otherwise.</summary>
+    private static bool TryReadShortLength(ref ReadOnlySpan<byte> input, out int length)
+    {
+        const int MaxDigits = 3;
+        length = 0;
+        if (input.Length < 1 + MaxDigits + LineBreakBytes || input[0] != '$' || input[1] == '0')
+            return false;
+        int end = 1;
+        for (; end <= MaxDigits && char.IsAsciiDigit((char)input[end]); end++)
+            length = (10 * length) + (input[end] - '0');
+        if (end == 1 || input[end] != '\r' || input[end + 1] != '\n')
+            return false;
+        input = input[(end + LineBreakBytes)..];
+        return true;
+    }
+
+    private static int ParseBulkLength(ReadOnlySpan<byte> line)
+    {
+        if (line is not [(byte)'$', ..])
+            throw new ProtocolException($"expected '$', got '{(line is [> 32 and < 127 and var first, ..] ? (char)first : ' ')}'");
+        if (!TryParseLength(line, out long length) || length is < 0 or > MaxBulkBytes)
+            throw new ProtocolException("invalid bulk length");
+        return (int)length;
     }
 
     /// <summary>Reads up to the next line feed, which is not part of <paramref name="line"/>.</summary>
@@ -116,20 +145,16 @@ internal sealed class RequestParser
         return false;
     }
 
-    private void BeginBulk(ReadOnlySpan<byte> line, bool isAnonymous)
+    private void BeginBulk(int length, bool isAnonymous)
     {
-        if (line is not [(byte)'$', ..])
-            throw new ProtocolException($"expected '$', got '{(line is [> 32 and < 127 and var first, ..] ? (char)first : ' ')}'");
-        if (!TryParseLength(line, out long length) || length is < 0 or > MaxBulkBytes)
-            throw new ProtocolException("invalid bulk length");
         if (isAnonymous && length > MaxAnonymousBulkBytes)
             throw new ProtocolException("unauthenticated bulk length");
         PooledBuffer command = _command.Buffer;
         if (command.Length + length > MaxCommandBytes)
             throw new ProtocolException($"a command can have at most {MaxBulkBytes >> 20} MiB");
-        command.Advance(BufferFields.WriteVarInt(command.GetSpan(BufferFields.VarIntBytesMax), (int)length));
-        _ranges.Add((command.Length, (int)length));
-        _bytesLeft = (int)length + LineBreakBytes;
+        command.Advance(BufferFields.WriteVarInt(command.GetSpan(BufferFields.VarIntBytesMax), length));
+        _ranges.Add((command.Length, length));
+        _bytesLeft = length + LineBreakBytes;
     }
 
     /// <returns>Whether the argument is complete.</returns>

@@ -2,19 +2,6 @@ using Grid.Formats.Buffers;
 
 namespace Grid.Resp.Sessions;
 
-/// <summary>A position in a connection's sequence of replies.</summary>
-internal class PendingReply
-{
-    /// <summary>The reply, if it is complete but an earlier one is not.</summary>
-    public PooledBuffer? Bytes { get; set; }
-
-    /// <summary>Whether the command waits for other clients, so that messages must not wait for its reply.</summary>
-    public bool IsBlocking { get; init; }
-
-    /// <summary>Whether the client does not want the reply.</summary>
-    public bool IsMuted { get; set; }
-}
-
 /// <summary>Puts a connection's replies into the order of their commands, and buffers them until they are written.</summary>
 /// <remarks>Thread-safe. It takes no lock of a session, and calls <paramref name="onOutput"/> outside its own.</remarks>
 /// <param name="onOutput">Called when output becomes available and no earlier call is still unanswered by <see cref="Take"/>.</param>
@@ -69,9 +56,9 @@ internal sealed class ReplyQueue(Action onOutput, RespBuffers.Account account)
             }
             else
             {
-                if (_last!.Bytes is null)
-                    _pending.Enqueue(_last = new PendingReply { Bytes = PooledBuffer.Rent(bytes.Length) });
-                _last.Bytes!.Write(bytes);
+                if (!_last!.IsComplete)
+                    _pending.Enqueue(_last = new PendingReply());
+                _last.Keep(bytes);
             }
 
             isDue = BeginWriting();
@@ -91,19 +78,14 @@ internal sealed class ReplyQueue(Action onOutput, RespBuffers.Account account)
             account.SetOutput(_bytes += bytes.Length);
             if (_pending.Peek() != reply)
             {
-                (reply.Bytes = PooledBuffer.Rent(bytes.Length)).Write(bytes);
+                reply.Keep(bytes);
                 return;
             }
 
             _pending.Dequeue();
             _output.Write(bytes);
-            while (_pending.TryPeek(out PendingReply? next) && next.Bytes is { } complete)
-            {
-                _pending.Dequeue();
-                _output.Write(complete.Span);
-                complete.Release();
-            }
-
+            while (_pending.TryPeek(out PendingReply? next) && next.IsComplete)
+                _pending.Dequeue().MoveTo(_output);
             if (_pending.Count == 0)
                 _last = null;
             isDue = BeginWriting();

@@ -59,6 +59,9 @@ internal enum CommandTraits
 
     /// <summary>Its reply is a message, which CLIENT REPLY does not suppress.</summary>
     NeverMuted = 64,
+
+    /// <summary>It may join the connection's <see cref="DirectGets"/>. Every other command flushes them before it starts.</summary>
+    DirectGet = 128,
 }
 
 /// <summary>A command of the RESP port. It has a <see cref="Spec"/> if a shard runs it, and otherwise a handler.</summary>

@@ -34,6 +34,9 @@ internal static class RespErrors
     public static CommandException PartlyApplied(string command, string error) =>
         new($"INDETERMINATE {command} may have taken effect on only some shards. Check the keys or repeat it. One shard replied: {error}");
 
+    /// <summary>Returns whether a reply reports a write with an unknown outcome.</summary>
+    public static bool IsIndeterminate(ReadOnlySpan<byte> reply) => reply.StartsWith("-INDETERMINATE"u8);
+
     /// <summary>Returns the message of an error reply, or null for any other reply.</summary>
     public static string? ErrorOf(byte[] reply) => reply[0] == (byte)RespType.Error ? Encoding.UTF8.GetString(reply.AsSpan()[1..^2]) : null;
 

@@ -13,7 +13,8 @@ namespace Grid.Resp.Sessions;
 /// <summary>The state that all connections of a silo's RESP port share, and the checks that precede every command.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed partial class RespServer(
-    RespCommandTable commands, IRespData data, IRespHost host, TimeProvider time, ILogger<RespServer> logger) : IDisposable
+    RespCommandTable commands, IRespData data, IDirectReader reader, IRespHost host, TimeProvider time, ILogger<RespServer> logger)
+    : IDisposable
 {
     /// <summary>The Redis version whose commands clients may use.</summary>
     public const string RedisVersion = "7.2.4";
@@ -29,6 +30,8 @@ internal sealed partial class RespServer(
     public RespCommandTable Commands => commands;
 
     public IRespData Data => data;
+
+    public IDirectReader Reader => reader;
 
     public IRespHost Host => host;
 
@@ -107,6 +110,8 @@ internal sealed partial class RespServer(
         try
         {
             RespCommand command = commands.Resolve(arguments);
+            if (!command.Has(CommandTraits.DirectGet))
+                session.Gets.Flush();
             state.LastCommand = command.FullName;
             state.IsMuted &= !command.Has(CommandTraits.NeverMuted);
             Admit(state, command);

@@ -42,6 +42,9 @@ internal sealed class RespSession : IDisposable
     private bool _isInputOver;
     private bool _isEnding;
 
+    /// <summary>Whether a write may still take effect although it was answered. Only the shard's pipeline can order a read after it.</summary>
+    private bool _hasUnknownWrite;
+
     public RespSession(RespServer server, IRespPeer peer)
     {
         (Server, Peer) = (server, peer);
@@ -49,6 +52,7 @@ internal sealed class RespSession : IDisposable
         _account = new RespBuffers.Account(server.Buffers, peer);
         _backlog = new InputBacklog(_account);
         Replies = new ReplyQueue(peer.OnOutput, _account);
+        Gets = new DirectGets(this);
         Presence = new ClientPresence(State, server.Time);
         Disconnected = _disconnected.Token;
     }
@@ -60,6 +64,8 @@ internal sealed class RespSession : IDisposable
     public ClientState State { get; }
 
     public ReplyQueue Replies { get; }
+
+    public DirectGets Gets { get; }
 
     public ClientPresence Presence { get; }
 
@@ -150,15 +156,26 @@ internal sealed class RespSession : IDisposable
     /// <summary>Runs a command at the port and queues its reply.</summary>
     public void Reply(RespHandler handler, CommandArguments arguments)
     {
+        Gets.Flush();
         _reply.Clear();
         handler(this, arguments, new RespWriter(_reply.Buffer, State.IsResp3));
         if (!State.IsMuted)
             Replies.Append(_reply.Buffer.Span);
     }
 
+    /// <summary>Adds a GET to <see cref="Gets"/>, unless it could overtake an earlier command or its primary is elsewhere.</summary>
+    public bool TryGetDirectly(ReadOnlySpan<byte> key)
+    {
+        if (!_order.IsEmpty || _hasUnknownWrite || State.IsMuted || !Server.Reader.CanRead(Server.Data.ShardOf(State.Keyspace, key)))
+            return false;
+        Gets.Add(key);
+        return true;
+    }
+
     /// <summary>Sends an operation whose reply goes to the client as it is.</summary>
     public void Forward(ShardCall call, in Operation operation)
     {
+        Gets.Flush();
         (call.StartedAt, call.IsMuted) = (State.ActiveAt, State.IsMuted);
         Replies.Reserve(call);
         Send(call, operation);
@@ -193,6 +210,7 @@ internal sealed class RespSession : IDisposable
         lock (_lock)
         {
             _order.Remove(call);
+            _hasUnknownWrite |= RespErrors.IsIndeterminate(reply);
             Presence.OnProgress();
             if (call.Result is null)
                 Replies.Complete(call, reply);
@@ -221,6 +239,7 @@ internal sealed class RespSession : IDisposable
         lock (_lock)
         {
             Replies.Complete(slot, reply.Buffer.Span);
+            _hasUnknownWrite |= RespErrors.IsIndeterminate(reply.Buffer.Span);
             _isExclusive &= !isExclusive;
             Advance();
         }
@@ -305,9 +324,11 @@ internal sealed class RespSession : IDisposable
         {
             while (StartHeld() && !input.IsEmpty && HasCapacity() && _parser.TryRead(ref input, isAnonymous: !Server.IsAuthenticated(State)))
                 Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
+            Gets.Flush();
         }
         catch (ProtocolException violation)
         {
+            Gets.Flush();
             (_isEnding, State.IsMuted) = (true, false);
             if (violation.IsHttp)
                 Peer.Close("it sent HTTP to the RESP port");

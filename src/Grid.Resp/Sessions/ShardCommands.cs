@@ -32,23 +32,20 @@ internal static class ShardCommands
             (command.Splitter ?? throw CommandException.CrossShard())(session, command, arguments, encoded);
     }
 
-    /// <summary>Sends GET, or SET without options, as the shard's own operation, which is faster but has no user to check.</summary>
+    /// <summary>Runs GET, or SET without options, as the shard's own operation, which is faster but has no user to check.</summary>
     public static void ForwardString(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
-        ClientState state = session.State;
-        bool isWrite = command.Spec!.CanWrite;
-        if (arguments.Count > 3 || session.Server.Users.PrincipalOf(state.User) != 0)
-        {
+        if (arguments.Count > 3 || session.Server.Users.PrincipalOf(session.State.User) != 0)
             Forward(session, command, arguments, encoded);
-            return;
-        }
-
-        ReadOnlySpan<byte> key = CheckKey(arguments[1]);
-        ShardCall call = new(session, state.Keyspace, session.Server.Data.ShardOf(state.Keyspace, key), key, isWrite) { Command = command.Name };
-        session.Forward(call, isWrite
-            ? new Operation { Kind = OperationKind.Set, Key = key, Value = arguments[2] }
-            : new Operation { Kind = OperationKind.Get, Key = key });
+        else if (command.Spec!.CanWrite)
+            ForwardOperation(session, "SET", new Operation { Kind = OperationKind.Set, Key = CheckKey(arguments[1]), Value = arguments[2] });
+        else if (!session.TryGetDirectly(CheckKey(arguments[1])))
+            ForwardGet(session, arguments[1]);
     }
+
+    /// <summary>Sends a GET whose key and permission have been checked.</summary>
+    public static void ForwardGet(RespSession session, ReadOnlySpan<byte> key) =>
+        ForwardOperation(session, "GET", new Operation { Kind = OperationKind.Get, Key = key });
 
     /// <summary>Sends a command for a handler.</summary>
     /// <returns>The reply, which may be an error.</returns>
@@ -98,6 +95,13 @@ internal static class ShardCommands
     public static ReadOnlySpan<byte> CheckSize(ReadOnlySpan<byte> encoded) => encoded.Length <= GridLimits.ValueBytesMax
         ? encoded
         : throw CommandException.Limit($"a command can have at most {GridLimits.ValueBytesMax >> 20} MiB");
+
+    private static void ForwardOperation(RespSession session, string name, in Operation operation)
+    {
+        string keyspace = session.State.Keyspace;
+        int shard = session.Server.Data.ShardOf(keyspace, operation.Key);
+        session.Forward(new ShardCall(session, keyspace, shard, operation.Key, operation.Kind == OperationKind.Set) { Command = name }, operation);
+    }
 
     /// <returns>Null if the keys are on several shards.</returns>
     private static ShardCall? Prepare(RespSession session, RespCommand command, CommandArguments arguments, out ReadOnlySpan<byte> key)

@@ -24,16 +24,21 @@ internal sealed class SlowLog(TimeProvider time)
         }
     }
 
-    public void Observe(RespSession session, string command, long startedAt)
+    /// <summary>Reports that a command, or <paramref name="count"/> that arrived together, has completed.</summary>
+    public void Observe(RespSession session, string command, long startedAt, int count = 1)
     {
         TimeSpan duration = time.GetElapsedTime(startedAt);
         if (ThresholdMicroseconds < 0 || duration.Ticks / TimeSpan.TicksPerMicrosecond < ThresholdMicroseconds)
             return;
+        string address = $"{session.Peer.RemoteEndPoint}";
         lock (_entries)
         {
-            if (_entries.Count == MaxLength)
-                _entries.Dequeue();
-            _entries.Enqueue(new SlowCommand(_nextId++, time.GetUtcNow(), duration, command, $"{session.Peer.RemoteEndPoint}", session.State.Name));
+            for (int i = 0; i < count; i++)
+            {
+                if (_entries.Count == MaxLength)
+                    _entries.Dequeue();
+                _entries.Enqueue(new SlowCommand(_nextId++, time.GetUtcNow(), duration, command, address, session.State.Name));
+            }
         }
     }
 

@@ -34,9 +34,10 @@ internal sealed class ReadExecutor(
     /// <param name="request">The request.</param>
     /// <param name="mayRead">The connection's permissions.</param>
     /// <param name="arrivedAt">The timestamp of the request's arrival.</param>
+    /// <param name="stopsAtDeclined">Whether the reply ends with the first read that is declined.</param>
     /// <returns>The reply, which is valid until the thread's next call.</returns>
     /// <exception cref="Formats.Binary.MalformedException">The request is corrupt.</exception>
-    public ReadOnlySpan<byte> Execute(ReadOnlySpan<byte> request, MayRead mayRead, long arrivedAt)
+    public ReadOnlySpan<byte> Execute(ReadOnlySpan<byte> request, MayRead mayRead, long arrivedAt, bool stopsAtDeclined = false)
     {
         Scratch scratch = _scratch ??= new Scratch();
         PooledBuffer reply = scratch.ClearReply();
@@ -54,7 +55,8 @@ internal sealed class ReadExecutor(
                 Locate(ref scratch.Window[count], reader, keyspace, routing, shardCount, now);
             }
 
-            Execute(scratch.Window.AsSpan(0, count), request, now, reply, ref tally);
+            if (!Execute(scratch.Window.AsSpan(0, count), request, now, reply, stopsAtDeclined, ref tally))
+                break;
         }
 
         if (tally.Count > 0 && !MergedTally.TryAdd(meter, tally, Environment.CurrentManagedThreadId))
@@ -98,12 +100,15 @@ internal sealed class ReadExecutor(
         read.Host = host is not null && host.TryBeginRead(keyspace!, now, out read.Keyspace) ? host : null;
     }
 
-    private void Execute(Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)
+    /// <returns>False if it stopped at a declined read.</returns>
+    private bool Execute(
+        Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, bool stopsAtDeclined, ref BatchTally tally)
     {
         if (reads.Length > 1)
             Prefetch(reads);
         (string Keyspace, OperationKind Kind, OperationStatus Status) run = ("", default, default);
         int runLength = 0;
+        bool hasStopped = false;
         foreach (ref readonly Read read in reads)
         {
             OperationStatus status = read.Host is null || reply.Length >= MaxReplyBytes
@@ -112,6 +117,9 @@ internal sealed class ReadExecutor(
             if (status == DirectReadReader.Declined)
             {
                 new OperationResult { Status = status }.Write(reply);
+                hasStopped = stopsAtDeclined;
+                if (hasStopped)
+                    break;
                 continue;
             }
 
@@ -132,6 +140,7 @@ internal sealed class ReadExecutor(
 
         // An idle thread must not keep a dropped copy alive.
         reads.Clear();
+        return !hasStopped;
     }
 
     /// <summary>Keep these loops short: the CPU overlaps address translations only if their prefetches are close together.</summary>

@@ -24,6 +24,7 @@ internal static class RespServices
 
         services.AddSingleton<RespData>();
         services.AddSingleton<IRespData>(static provider => provider.GetRequiredService<RespData>());
+        services.AddSingleton<IDirectReader, RespDirectReader>();
         services.AddSingleton(static provider =>
             RespCommands.Create(provider.GetRequiredService<SiloCommands>().Table, provider.GetRequiredService<ScriptCommands>()));
         services.AddSingleton<RespServer>();

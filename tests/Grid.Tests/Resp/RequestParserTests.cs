@@ -45,11 +45,25 @@ public sealed class RequestParserTests
     [InlineData("*1\r\n*1\r\n", "expected '$', got '*'")]
     [InlineData("*1\r\n$-1\r\n", "invalid bulk length")]
     [InlineData("*1\r\n$67108865\r\n", "invalid bulk length")]
+    [InlineData("*1\r\n$01\r\na\r\n", "invalid bulk length")]
+    [InlineData("*1\r\n$\r\nabc\r\n", "invalid bulk length")]
+    [InlineData("*1\r\n$1\rxa\r\n", "invalid bulk length")]
+    [InlineData("*1\r\n$1\na\r\n", "invalid bulk length")]
     [InlineData("*1\r\n$1\r\nab\r\n", "invalid CRLF in request")]
     [InlineData("ECHO \"a\r\n", "unbalanced quotes in request")]
     [InlineData("ECHO 'a'b\r\n", "unbalanced quotes in request")]
-    public void Invalid_input_is_rejected(string input, string problem) =>
-        Assert.Equal(problem, Assert.Throws<ProtocolException>(() => Parse(Encoding.Latin1.GetBytes(input), 3)).Message);
+    public void Invalid_input_is_rejected(string input, string problem)
+    {
+        foreach (int pieceBytes in (int[])[3, input.Length])
+            Assert.Equal(problem, Assert.Throws<ProtocolException>(() => Parse(Encoding.Latin1.GetBytes(input), pieceBytes)).Message);
+    }
+
+    [Fact]
+    public void Arguments_of_every_short_length_are_read()
+    {
+        foreach (string argument in Enumerable.Range(0, 1100).Select(static length => new string('1', length)))
+            Assert.Equal([argument], Parse(Encoding.Latin1.GetBytes($"*1\r\n${argument.Length}\r\n{argument}\r\n"), int.MaxValue));
+    }
 
     [Theory]
     [InlineData("", "too big inline request")]

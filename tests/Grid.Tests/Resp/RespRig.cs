@@ -28,7 +28,7 @@ namespace Grid.Tests.Resp;
 /// A RESP port without sockets, on four shards of the real engine. A key's first letter selects its shard: a and e share one, and so do
 /// b and f. Calls stay in flight until the test runs them. Text is Latin-1.
 /// </summary>
-internal sealed class RespRig : IRespData, IDisposable
+internal sealed class RespRig : IRespData, IDirectReader, IDisposable
 {
     private const int ShardCount = 4;
 
@@ -47,7 +47,7 @@ internal sealed class RespRig : IRespData, IDisposable
         _topics = new TopicHub(network: null, Time);
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
         RespHost host = new(settings, Format, _callers, audit, _topics, Time);
-        Server = new RespServer(RespCommands.Create(commands.Table, scripts), this, host, Time, NullLogger<RespServer>.Instance)
+        Server = new RespServer(RespCommands.Create(commands.Table, scripts), this, this, host, Time, NullLogger<RespServer>.Instance)
         {
             Buffers = new RespBuffers(maxBufferBytes),
         };
@@ -67,6 +67,17 @@ internal sealed class RespRig : IRespData, IDisposable
 
     /// <summary>The calls in flight.</summary>
     public ShardCall[] Calls => [.. _inFlight.Select(static call => call.Call)];
+
+    /// <summary>The shards whose primaries answer direct reads. By default there are none.</summary>
+    public HashSet<int> LocalShards { get; } = [];
+
+    /// <summary>A key whose direct reads are declined.</summary>
+    public string DeclinedKey { get; set; } = "";
+
+    /// <summary>The number of keys in each request for direct reads.</summary>
+    public List<int> DirectReads { get; } = [];
+
+    public long RoutingVersion => 0;
 
     public Client Connect()
     {
@@ -99,6 +110,26 @@ internal sealed class RespRig : IRespData, IDisposable
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => key[0] % ShardCount;
 
     public int[] ShardsOf(string keyspace) => [.. Enumerable.Range(0, ShardCount)];
+
+    public bool CanRead(int shard) => LocalShards.Contains(shard);
+
+    public ReadOnlySpan<byte> Read(ReadOnlySpan<byte> request)
+    {
+        PooledBuffer results = PooledBuffer.Rent(1);
+        DirectReads.Add(0);
+        for (DirectReadReader reads = new(request); reads.MoveNext(); DirectReads[^1]++)
+        {
+            (string key, CommandRig shard) = (Encoding.Latin1.GetString(reads.Key), _shards[ShardOf("", reads.Key)]);
+            (shard.Keyspace, shard.Principal) = (Encoding.UTF8.GetString(reads.Keyspace), 0);
+            RespValue value = new RespReader(shard.Run(CommandRig.Encode("GET", key))).Read();
+            OperationResult result = key == DeclinedKey || value.Type == RespType.Error ? new() { Status = DirectReadReader.Declined }
+                : value.IsNull ? new() { Status = OperationStatus.NotFound }
+                : new() { HasValue = true, Value = value.Text };
+            result.Write(results);
+        }
+
+        return results.Span;
+    }
 
     public void Send(ShardCall call, in Operation operation)
     {

@@ -54,10 +54,7 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
         // Completing a call can start and complete others on this thread, which must not share the buffer.
         (ReusableBuffer buffer, _reply) = (_reply ?? new ReusableBuffer(), null);
         RespWriter reply = new(buffer.Buffer, call.IsResp3);
-        if (result.Status == OperationStatus.Ok)
-            reply.Bulk(result.Value);
-        else
-            reply.Null();
+        DirectGets.WriteReply(reply, result);
         call.Complete(reply.Buffer.Span);
         buffer.Clear();
         _reply = buffer;
