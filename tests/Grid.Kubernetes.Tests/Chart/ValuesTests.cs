@@ -1,0 +1,169 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Xunit;
+
+namespace Grid.Kubernetes.Tests.Chart;
+
+/// <summary>Tests what the chart derives from its values, and which values it rejects.</summary>
+public sealed class ValuesTests
+{
+    /// <summary>Values that enable every template.</summary>
+    private const string Everything =
+        "tls.enabled=true,tls.issuerRef.name=ca,resp.enabled=true,backup.enabled=true,restore.enabled=true,restore.existingClaim=old," +
+        "autoscaling.enabled=true,monitoring.podMonitor.enabled=true,metadataStore.provider=Redis,metadataStore.secretName=store," +
+        "users.administratorSecret=administrator,users.jobSecret=job,admin.tokenSecret=token";
+
+    [Fact]
+    public Task The_chart_passes_the_linter() => Command.RunAsync("helm", "lint", "--strict", Manifests.Chart, "--set", Everything);
+
+    [Fact]
+    public async Task The_defaults_are_three_silos_with_disks_and_three_copies()
+    {
+        Manifests chart = await Manifests.RenderAsync();
+        Assert.Equal(3, (int)chart.StatefulSet["spec"]!["replicas"]!);
+        Assert.Equal("8Gi", DiskSize(chart));
+        Assert.Equal((2, 1), ((int)chart.Settings["Grid"]!["Replicas"]!, (int)chart.Settings["Grid"]!["MinInSync"]!));
+        Assert.Single(chart.OfKind("NetworkPolicy"));
+        Assert.Equal("doctor", (string?)chart.Objects["Pod/grid-doctor"]["spec"]!["containers"]![0]!["args"]![0]);
+    }
+
+    [Fact]
+    public async Task Dependent_values_are_derived()
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", "replicas=5,memory=1280Mi,heapPercent=50,drainSeconds=3600,preStopSeconds=7");
+        Assert.Equal(3637, (int)chart.Pod["spec"]!["terminationGracePeriodSeconds"]!);
+        Assert.Equal(3630, (int)chart.Settings["Silo"]!["StopGraceSeconds"]!);
+        Assert.Equal("3600000", chart.Settings["Grid"]!["DrainMs"]!.ToJsonString());
+        Assert.Equal(5, (int)chart.Settings["Grid"]!["BootstrapSilos"]!);
+        Assert.Equal("2560Mi", DiskSize(chart));
+        JsonNode heap = chart.Container["env"]!.AsArray().Single(static variable => (string?)variable!["name"] == "DOTNET_GCHeapHardLimit")!;
+        Assert.Equal(640L << 20, Convert.ToInt64((string?)heap["value"], 16));
+    }
+
+    [Fact]
+    public async Task One_silo_is_possible_at_the_users_risk_and_waits_for_no_other_seed()
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", "replicas=1,settings.Grid.Replicas=0,settings.Grid.MinInSync=0,allowUnsafe=true");
+        Assert.Equal("grid-0.grid-silos:11111,grid-silos:11111", (string?)chart.Settings["Clustering"]!["Silos"]);
+    }
+
+    [Theory]
+    [InlineData("replicas=6", false)]
+    [InlineData("autoscaling.enabled=true", false)]
+    [InlineData("backup.enabled=true", false)]
+    [InlineData("settings.Grid.MovesMax=4,settings.Grid.Keyspaces.cache.EntriesMax=9", false)]
+    [InlineData("settings.Grid.ProbesMissedMax=4", true)]
+    [InlineData("settings.Logging.LogLevel.Default=Debug", true)]
+    public async Task Pods_restart_only_for_settings_that_are_read_at_startup(string values, bool restarts) =>
+        Assert.Equal(restarts, !JsonNode.DeepEquals((await Manifests.RenderAsync()).Pod, (await Manifests.RenderAsync("--set", values)).Pod));
+
+    [Theory]
+    [InlineData("replica=6", "'replica'")]
+    [InlineData("memory=4G", "/memory")]
+    [InlineData("heapPercent=95", "/heapPercent")]
+    [InlineData("settings.Clustering.Voters=2", "/Voters")]
+    [InlineData("memory=256Mi", "at least 512Mi")]
+    [InlineData("fullnameOverride=my.grid", "must start with a letter")]
+    [InlineData("replicas=2", "2 silos cannot hold 3 copies")]
+    [InlineData("settings.Grid.MinInSync=3", "every write would be rejected")]
+    [InlineData("autoscaling.enabled=true,autoscaling.maxReplicas=5", "less than autoscaling.minReplicas")]
+    [InlineData("metadataStore.provider=Redis", "Set metadataStore.secretName")]
+    [InlineData("metadataStore.next.provider=PostgreSql", "Set metadataStore.next.secretName")]
+    [InlineData("metadataStore.secretName=store", "would be ignored")]
+    [InlineData("tls.secretName=certificates", "nothing would be encrypted")]
+    [InlineData("networkPolicy.enabled=false", "every pod could read and write")]
+    [InlineData("users.administratorSecret=anna", "Users need TLS")]
+    [InlineData("users.administratorSecret=anna,backup.enabled=true,settings.Security.AllowInsecure=true", "Set users.jobSecret")]
+    [InlineData("users.administratorSecret=anna,tls.enabled=true,restore.enabled=true,restore.existingClaim=old", "set users.jobSecret")]
+    [InlineData("restore.enabled=true", "Set restore.existingClaim")]
+    [InlineData(@"podLabels.app\.kubernetes\.io/name=other", "podLabels cannot set")]
+    [InlineData("settings.Grid.DrainMs=1", "Use drainSeconds")]
+    [InlineData("settings.Silo.SiloPort=1", "The chart sets settings.Silo.SiloPort")]
+    [InlineData("settings.Telemetry.OtlpHeaders=key", "would be stored in a ConfigMap")]
+    [InlineData("settings.grid.replicas=0", "settings.grid.replicas is not a setting")]
+    public Task Values_that_cannot_work_are_always_rejected(string values, string message) =>
+        AssertRejectedAsync($"{values},allowUnsafe=true", message);
+
+    [Theory]
+    [InlineData("settings.Grid.MinInSync=0", "can lose acknowledged writes")]
+    [InlineData("settings.Grid.MinInSync=2", "writes fail while one silo is down")]
+    [InlineData("settings.Clustering.Voters=1", "cannot fail over")]
+    [InlineData("drainSeconds=0", "before its data has moved")]
+    [InlineData("disk.enabled=false", "Without disks")]
+    [InlineData("disk.size=7Gi", "Volumes of 7Gi can fill up")]
+    [InlineData("autoscaling.enabled=true,autoscaling.minReplicas=3", "last spare silo")]
+    public async Task Unsafe_values_need_consent(string values, string message)
+    {
+        await AssertRejectedAsync(values, message);
+        await Manifests.RenderAsync("--set", $"{values},allowUnsafe=true");
+    }
+
+    [Fact]
+    public async Task Text_stays_text()
+    {
+        const string Text = "{{ fail \"run\" }} \"a\" 'b' \\ #c: $(d)\n---\nkind: Secret\n- é <e> & %s";
+        string json = JsonSerializer.Serialize(Text);
+        string[] paths =
+        [
+            "podAnnotations.note", "podLabels.note", "nodeSelector.note", "monitoring.podMonitor.labels.note", "backup.schedule",
+            "tls.issuerRef.name", "settings.Silo.ClusterId",
+        ];
+        string[] lists = ["extraEnv", "tolerations", "extraVolumes", "extraVolumeMounts", "networkPolicy.clients", "networkPolicy.extraEgress"];
+        Manifests plain = await Manifests.RenderAsync("--set", Everything);
+        Manifests chart = await Manifests.RenderAsync(
+        [
+            "--set", Everything.Replace("tls.issuerRef.name=ca,", "", StringComparison.Ordinal),
+            .. paths.Select(path => $"--set-json={path}={json}"),
+            .. lists.Select(path => $$"""--set-json={{path}}=[{"note":{{json}}}]"""),
+        ]);
+
+        Assert.Equal(plain.Objects.Count, chart.Objects.Count);
+        Assert.Equal(Text, (string?)chart.Settings["Silo"]!["ClusterId"]);
+        Assert.Equal(Text, (string?)chart.Objects["CronJob/grid-backup"]["spec"]!["schedule"]);
+        Assert.Equal(Text, (string?)chart.Objects["Certificate/grid"]["spec"]!["issuerRef"]!["name"]);
+        Assert.Equal(Enumerable.Repeat(Text, 7), Notes(chart.StatefulSet));
+        Assert.Equal([Text, Text], Notes(chart.Objects["NetworkPolicy/grid"]));
+        Assert.Equal([Text], Notes(chart.Objects["PodMonitor/grid"]));
+
+        static IEnumerable<string> Notes(JsonNode node) => Manifests.Descendants(node).Select(static part => (string?)part["note"]).OfType<string>();
+    }
+
+    [Fact]
+    public async Task Names_that_look_like_numbers_or_booleans_stay_strings()
+    {
+        Manifests chart = await Manifests.RenderAsync(
+            "--namespace", "123", "--set", "tls.enabled=true", "--set-string", "fullnameOverride=true,tls.secretName=1e3,disk.storageClass=null");
+        Assert.Equal(("true", "123"), ((string?)chart.StatefulSet["metadata"]!["name"], (string?)chart.StatefulSet["metadata"]!["namespace"]));
+        Assert.Contains(Manifests.Descendants(chart.Pod), static part => (string?)part["secretName"] == "1e3");
+        Assert.Contains(Manifests.Descendants(chart.StatefulSet), static part => (string?)part["storageClassName"] == "null");
+    }
+
+    [Fact]
+    public async Task Without_clients_no_rule_admits_everyone()
+    {
+        Manifests chart = await Manifests.RenderAsync("--set-json", "networkPolicy.clients=[]");
+        Assert.All(chart.Objects["NetworkPolicy/grid"]["spec"]!["ingress"]!.AsArray(), static rule => Assert.NotEmpty(rule!["from"]!.AsArray()));
+    }
+
+    [Fact]
+    public async Task Two_releases_share_no_name_and_select_only_their_own_pods()
+    {
+        Manifests grid = await Manifests.RenderAsync("--set", Everything);
+        Manifests shop = new(await Command.RunAsync("helm", "template", "shop", Manifests.Chart, "--set", Everything));
+        Assert.Empty(shop.Objects.Keys.Intersect(grid.Objects.Keys));
+        Assert.StartsWith("shop-grid-0.shop-grid-silos:11111,", (string?)shop.Settings["Clustering"]!["Silos"]);
+        Assert.All(
+            shop.Objects.Values.SelectMany(Manifests.Descendants).Where(static part => part.ContainsKey("app.kubernetes.io/name")),
+            static labels => Assert.Equal("shop", (string?)labels["app.kubernetes.io/instance"]));
+    }
+
+    private static string? DiskSize(Manifests chart) =>
+        (string?)chart.StatefulSet["spec"]!["volumeClaimTemplates"]![0]!["spec"]!["resources"]!["requests"]!["storage"];
+
+    private static async Task AssertRejectedAsync(string values, string message)
+    {
+        CommandResult result = await Command.TryRunAsync("helm", "template", "grid", Manifests.Chart, "--set", values);
+        Assert.NotEqual(0, result.ExitCode);
+        Assert.Contains(message, result.Errors);
+    }
+}
