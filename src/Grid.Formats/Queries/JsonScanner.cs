@@ -52,6 +52,16 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
         return -1;
     }
 
+    /// <summary>Returns the position after the value that starts at a position.</summary>
+    /// <exception cref="JsonException">The JSON is malformed.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int SkipValue(ReadOnlySpan<byte> json, int at) => json[at] switch
+    {
+        (byte)'"' => SkipString(json, at + 1, out _),
+        (byte)'{' or (byte)'[' => SkipContainer(json, at),
+        _ => SkipLiteral(json, at),
+    };
+
     /// <exception cref="JsonException">The JSON is malformed.</exception>
     public bool MoveNext()
     {
@@ -70,7 +80,7 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
             at = SkipSpace(json, Expect(json, SkipSpace(json, at), ':'));
         }
 
-        (ValueStart, _position) = (at, json[at] == '"' ? SkipString(json, at + 1, out _) : SkipOtherValue(json, at));
+        (ValueStart, _position) = (at, SkipValue(json, at));
         return true;
     }
 
@@ -95,18 +105,20 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
         throw Malformed();
     }
 
-    /// <summary>Returns the position after a string's closing quote. Most names and values end within one vector, which spares a call.</summary>
+    /// <summary>Returns the position after a string's closing quote. Most strings are short and have no escapes, which spares a call.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int SkipString(ReadOnlySpan<byte> json, int at, out bool isEscaped)
     {
-        if (json.Length - at >= Vector128<byte>.Count)
+        for (isEscaped = false; json.Length - at >= Vector128<byte>.Count; at += Vector128<byte>.Count)
         {
             var bytes = Vector128.Create(json.Slice(at, Vector128<byte>.Count));
-            int quote = BitOperations.TrailingZeroCount(Vector128.Equals(bytes, Vector128.Create((byte)'"')).ExtractMostSignificantBits());
-            int escape = BitOperations.TrailingZeroCount(Vector128.Equals(bytes, Vector128.Create((byte)'\\')).ExtractMostSignificantBits());
-            isEscaped = false;
-            if (quote < escape)
-                return at + quote + 1;
+            uint found = (Is(bytes, '"') | Is(bytes, '\\')).ExtractMostSignificantBits();
+            if (found == 0)
+                continue;
+            at += BitOperations.TrailingZeroCount(found);
+            if (json[at] == '"')
+                return at + 1;
+            break;
         }
 
         return SkipAnyString(json, at, out isEscaped);
@@ -126,16 +138,27 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
         throw Malformed();
     }
 
-    private static int SkipOtherValue(ReadOnlySpan<byte> json, int start)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<byte> Is(Vector128<byte> bytes, char wanted) => Vector128.Equals(bytes, Vector128.Create((byte)wanted));
+
+    /// <summary>Skips a number or keyword. Their lengths vary, so a loop over their bytes would mispredict its last branch.</summary>
+    private static int SkipLiteral(ReadOnlySpan<byte> json, int start)
     {
         int at = start;
-        if (json[start] is not ((byte)'{' or (byte)'['))
+        if (json.Length - at >= Vector128<byte>.Count)
         {
-            while ((uint)at < (uint)json.Length && json[at] is > (byte)' ' and not ((byte)',' or (byte)'}' or (byte)']'))
-                at++;
-            return at > start ? at : throw Malformed();
+            var bytes = Vector128.Create(json.Slice(at, Vector128<byte>.Count));
+            Vector128<byte> ends = Vector128.LessThanOrEqual(bytes, Vector128.Create((byte)' ')) | Is(bytes, ',') | Is(bytes, '}') | Is(bytes, ']');
+            at += BitOperations.TrailingZeroCount(ends.ExtractMostSignificantBits() | (1u << Vector128<byte>.Count));
         }
 
+        while ((uint)at < (uint)json.Length && json[at] is > (byte)' ' and not ((byte)',' or (byte)'}' or (byte)']'))
+            at++;
+        return at > start ? at : throw Malformed();
+    }
+
+    private static int SkipContainer(ReadOnlySpan<byte> json, int at)
+    {
         for (int depth = 0; (uint)at < (uint)json.Length;)
         {
             byte next = json[at++];

@@ -14,6 +14,9 @@ internal interface IHashFields
 /// <remarks>Reusable and not thread-safe. Results are valid until the next read, or until the scratch memory is cleared.</remarks>
 internal sealed class MemberReader(Scratch scratch, MemberReader? entry = null)
 {
+    /// <summary>An object's layout is recorded once in this many reads that have none or another, so that recording costs little.</summary>
+    private const int ReadsPerLayout = 64;
+
     private readonly Node _root = new(default, null);
 
     /// <summary>The number of the current read. A node that has another number was not found.</summary>
@@ -101,6 +104,31 @@ internal sealed class MemberReader(Scratch scratch, MemberReader? entry = null)
         return members.MoveNext() && members.Name.SequenceEqual("$ref"u8) ? JsonScanner.FindObject(document, members.Value) : -1;
     }
 
+    /// <summary>Returns the layout of an object, or null unless it plainly has a member for each child of a node.</summary>
+    private static ObjectLayout? LayoutOf(ReadOnlySpan<byte> json, Node node)
+    {
+        List<ObjectLayout.Member> layout = [];
+        List<Node> unread = [.. node.Children];
+        JsonScanner members = new(json);
+        for (int end = 0; unread.Count > 0; end = members.ValueStart + members.Value.Length)
+        {
+            if (layout.Count == ObjectLayout.MaxMembers || !members.MoveNext() || members.ValueStart - end > ObjectLayout.MaxPrefixBytes
+                || members.IsNameEscaped || members.Name.SequenceEqual("$ref"u8) || members.Name.SequenceEqual("$values"u8))
+            {
+                return null;
+            }
+
+            byte[] name = members.Name.ToArray();
+            List<Node> matches = unread.FindAll(child => child.Matches(name));
+            if (matches.Count > 1)
+                return null;
+            unread.RemoveAll(matches.Contains);
+            layout.Add(new(json[end..members.ValueStart].ToArray(), matches.FirstOrDefault(), matches is [{ HasOtherCase: true }]));
+        }
+
+        return new ObjectLayout([.. layout]);
+    }
+
     private void ReadStored(ReadOnlySpan<byte> stored, Node node)
     {
         (node.FoundInRead, node.IsContainer, node.HasOtherCase) = (_read, false, false);
@@ -119,6 +147,35 @@ internal sealed class MemberReader(Scratch scratch, MemberReader? entry = null)
     private void ReadChildren(ReadOnlySpan<byte> json, Node node, ReadOnlySpan<byte> document, bool isResolved = false)
     {
         node.IsContainer = json is [(byte)'{' or (byte)'[', ..] && (json[0] == '{' || node.HasElements);
+        if (node.Layout is { } layout && layout.Matches(json))
+        {
+            foreach (ref readonly ObjectLayout.Member member in layout.Members)
+            {
+                if (member.Node is not { } child)
+                    continue;
+                child.HasOtherCase = member.HasOtherCase;
+                ReadChild(json[member.Start..member.End], child, document);
+            }
+
+            return;
+        }
+
+        if (++node.UnmatchedReads % ReadsPerLayout == 0 && json is [(byte)'{', ..])
+            node.Layout = LayoutOf(json, node) ?? node.Layout;
+        FindChildren(json, node, document, isResolved);
+    }
+
+    private void ReadChild(ReadOnlySpan<byte> json, Node child, ReadOnlySpan<byte> document)
+    {
+        (child.FoundInRead, child.IsContainer) = (_read, false);
+        if (child.IsField)
+            child.Stored = scratch.Add(ValueKind.Json, json);
+        if (child.Children.Length > 0)
+            ReadChildren(json, child, document);
+    }
+
+    private void FindChildren(ReadOnlySpan<byte> json, Node node, ReadOnlySpan<byte> document, bool isResolved)
+    {
         JsonScanner members = new(json);
         for (int index = 0, unread = node.Children.Length; node.IsContainer && unread > 0 && members.MoveNext(); index++)
         {
@@ -129,12 +186,8 @@ internal sealed class MemberReader(Scratch scratch, MemberReader? entry = null)
             {
                 if (child.FoundInRead == _read || !(json[0] == '[' ? child.Index == index : child.Matches(name)))
                     continue;
-                (child.FoundInRead, child.IsContainer) = (_read, false);
                 unread--;
-                if (child.IsField)
-                    child.Stored = scratch.Add(ValueKind.Json, members.Value);
-                if (child.Children.Length > 0)
-                    ReadChildren(members.Value, child, document);
+                ReadChild(members.Value, child, document);
             }
         }
     }
@@ -189,6 +242,11 @@ internal sealed class MemberReader(Scratch scratch, MemberReader? entry = null)
         public bool HasOtherCase { get; set; }
 
         public QueryValue Stored { get; set; }
+
+        public ObjectLayout? Layout { get; set; }
+
+        /// <summary>The number of objects that did not have the layout.</summary>
+        public uint UnmatchedReads { get; set; }
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public bool Matches(ReadOnlySpan<byte> name) => name.Length == Name.Length && _kind != StepKind.Element && MatchesText(name);

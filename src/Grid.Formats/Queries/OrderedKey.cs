@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 
@@ -16,6 +17,7 @@ internal static class OrderedKey
     private const byte NullTag = 1;
     private const byte NaNTag = 2;
     private const byte ValueTag = 3;
+    private const byte EscapeByte = 0xF5;
 
     private const int MaxExponent = 30_000;
 
@@ -102,16 +104,25 @@ internal static class OrderedKey
             keys.Write(text[..at]);
 
             // In UTF-16, U+E000 to U+FFFF follow the surrogates, whose UTF-8 forms start with F0 to F4.
-            keys.Write([text[at] <= 1 ? (byte)1 : (byte)0xF5, (byte)(text[at] + 1)]);
+            keys.Write([text[at] <= 1 ? (byte)1 : EscapeByte, (byte)(text[at] + 1)]);
         }
 
         keys.Write(text);
         keys.WriteByte(0);
     }
 
+    /// <summary>Returns the text of a key that has no escapes, or false for any other key.</summary>
+    public static bool TryReadPlainText(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> text)
+    {
+        text = key is [ValueTag, .. var content, 0] ? content : [];
+        return key is [ValueTag, .., 0] && !text.ContainsAny(SpecialTextBytes) && !text.Contains(EscapeByte);
+    }
+
     /// <summary>Reverses the order of keys.</summary>
     public static void Invert(Span<byte> keys)
     {
+        for (; keys.Length >= sizeof(ulong); keys = keys[sizeof(ulong)..])
+            MemoryMarshal.Write(keys, ~MemoryMarshal.Read<ulong>(keys));
         foreach (ref byte value in keys)
             value = (byte)~value;
     }

@@ -20,6 +20,9 @@ internal sealed class BoundTerm(Term term, BoundTerm[] operands)
 
     /// <summary>For each step of a member's path, the value if it is missing, or null if that is not known.</summary>
     public QueryValue?[] Defaults { get; init; } = [];
+
+    /// <summary>If the term compares a text member with one string, that string as JSON without escapes.</summary>
+    public byte[]? ExpectedJson { get; init; }
 }
 
 /// <summary>Evaluates terms on one entry after another, without allocating memory.</summary>
@@ -88,6 +91,8 @@ internal sealed partial class TermEvaluator
                 return condition.Kind == TermKind.And;
             case TermKind.Not:
                 return !Holds(condition.Operands[0]);
+            case TermKind.In when condition.ExpectedJson is { } expected && FindPlainString(condition.Operands[0]) is [_, ..] json:
+                return json.SequenceEqual(expected);
             case <= TermKind.KeyStartsWith:
                 return condition.Term.HoldsFor(KeyOf(condition.Operands[0]));
             default:
@@ -206,7 +211,20 @@ internal sealed partial class TermEvaluator
             term, [.. term.Operands.Select((operand, i) => Bind(operand, elements is null || i == 0 ? scopes : [.. scopes, elements]))])
         {
             Reader = elements,
+            ExpectedJson = term is { Kind: TermKind.In, Keys: [var key], Operands: [{ Kind: TermKind.Member, Field.Type: FieldType.Text }] }
+                && OrderedKey.TryReadPlainText(key, out ReadOnlySpan<byte> text) ? [(byte)'"', .. text, (byte)'"'] : null,
         };
+    }
+
+    /// <summary>Returns a member's JSON if it is a string without escapes, which can be compared as it is. Otherwise returns nothing.</summary>
+    private ReadOnlySpan<byte> FindPlainString(BoundTerm member)
+    {
+        member.Reader!.Find(member.Node!, out QueryValue stored, ref _rules);
+        ReadOnlySpan<byte> json = stored.Bytes;
+        if (stored.Kind != ValueKind.Json || json is not [(byte)'"', ..] || json.Contains((byte)'\\'))
+            return [];
+        CountWork(TermBytes + json.Length);
+        return json;
     }
 
     /// <summary>Removes the bytes from a position to the end of the stack of keys, and returns them.</summary>

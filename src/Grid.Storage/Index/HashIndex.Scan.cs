@@ -43,7 +43,7 @@ internal sealed unsafe partial class HashIndex
     /// <summary>Enumerates a segment's slots in full hash order. Runs of equal tags are sorted as they are reached.</summary>
     public ref struct Ordered(HashIndex index, Span<ulong> slots)
     {
-        private const int Ahead = 6;
+        private const int Ahead = 12;
         private readonly Span<ulong> _slots = slots;
         private ulong[]? _hashes;
         private int _at = -1;
