@@ -27,6 +27,9 @@ public sealed partial class ShardStore
     /// <summary>Creates a working copy for reading collections and for drafts.</summary>
     internal OpenCollection CreateOpenCollection() => new(Nodes, _treeEditor);
 
+    /// <summary>A working copy for reading the hashes that a query visits.</summary>
+    internal OpenCollection ScannedCollection => field ??= CreateOpenCollection();
+
     internal SecondaryIndex CreateIndex(IndexDefinition definition) => new(definition, Nodes, _treeEditor);
 
     /// <summary>Makes the following changes to trees part of a mutation, and returns the store's working copy.</summary>

@@ -34,6 +34,9 @@ internal sealed class FormatLevelGate(IClusterInfoSource source, MonotonicClock 
     /// <summary>Sets the level that the cluster's description reports.</summary>
     public void Reset(int level) => _level = level;
 
+    /// <summary>Returns whether the cluster is known to have a level.</summary>
+    public bool Has(int level) => level <= _level;
+
     /// <summary>Makes the next command ask for the level again. The cluster was re-created, or one of its silos missed the level.</summary>
     public void Forget() => Reset(0);
 

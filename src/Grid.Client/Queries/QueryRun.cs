@@ -8,7 +8,10 @@ using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;
 
-/// <summary>One execution of a query. It requests slices from all shards, and merges their rows or groups.</summary>
+/// <summary>What a query has read when it starts: the results of direct queries, and the first slice of every other shard.</summary>
+internal readonly record struct FirstRows((SiloQuery Request, SiloResult Result)[] Silos, (int Shard, QuerySlice Slice)[] Slices);
+
+/// <summary>One execution of a query. It asks each silo once, and reads the shards that the silos decline in slices.</summary>
 internal sealed class QueryRun : IDisposable
 {
     /// <summary>The maximum number of groups in a result.</summary>
@@ -21,30 +24,33 @@ internal sealed class QueryRun : IDisposable
     /// <summary>Adding an entry to a group costs much less than returning it.</summary>
     private const int GroupedSliceVisits = 2048;
 
-    /// <summary>The number of later slices in flight. It limits how long other operations on a connection wait.</summary>
-    private const int MaxConcurrentSlices = 3;
-
-    /// <summary>The number of rows that the client holds for all shards together while it sorts without an index.</summary>
-    private const int MaxBufferedRows = 1 << 17;
-    private const int MinRowsPerShard = 256;
-
     private static readonly ResultReader<QuerySlice> ReadSlice = static (operation, in result) =>
         CommandErrors.Of(result.Value, operation.Keyspace) is { } error ? throw error : QuerySlice.Read(new RespReader(result.Value).Read().Text);
 
+    private readonly PreparedQuery _query;
     private readonly KeyspaceCalls _calls;
-    private readonly Query _query;
-    private readonly byte[] _encoded;
+    private readonly ShardPipeline[] _pipelines;
     private readonly CallSettings _settings;
     private readonly CancellationTokenSource _ended;
     private readonly CancellationToken _token;
-    private readonly SemaphoreSlim _permits = new(MaxConcurrentSlices);
+    private SlicePermits? _permits;
 
-    public QueryRun(PreparedQuery query, CancellationToken token)
+    private QueryRun(PreparedQuery query, CallSettings settings, CancellationToken token)
     {
-        (_calls, _query, _encoded) = (query.Calls, query.Query, query.Encoded);
-        _settings = _calls.Settings(query.Options) with { FormatLevel = query.FormatLevel };
+        (_query, _calls, _pipelines, _settings) = (query, query.Calls, query.Calls.Dispatcher.Shards, settings);
         _ended = CancellationTokenSource.CreateLinkedTokenSource(token);
         _token = _ended.Token;
+    }
+
+    public int ShardCount => _pipelines.Length;
+
+    /// <summary>Creates a run as soon as the cluster's shards are known.</summary>
+    public static async ValueTask<QueryRun> OpenAsync(PreparedQuery query, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        CallSettings settings = query.Calls.Settings(query.Options) with { FormatLevel = query.FormatLevel };
+        await query.Calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
+        return new QueryRun(query, settings, token);
     }
 
     /// <summary>Enumerates the results of a query after a position, in its order.</summary>
@@ -54,8 +60,8 @@ internal sealed class QueryRun : IDisposable
         if (query.Limit == 0)
             yield break;
         PreparedQuery prepared = await PreparedQuery.CreateAsync(calls, options, query, token).ConfigureAwait(false);
-        await foreach (QueryRow row in ReadRowsAsync(prepared, after, (long)query.Offset + query.Limit, token)
-            .Skip(query.Offset).ConfigureAwait(false))
+        IAsyncEnumerable<QueryRow> rows = ReadRowsAsync(prepared, after, (long)query.Offset + query.Limit, token);
+        await foreach (QueryRow row in rows.Skip(query.Offset).ConfigureAwait(false))
             yield return row;
     }
 
@@ -63,40 +69,16 @@ internal sealed class QueryRun : IDisposable
     public static async IAsyncEnumerable<QueryRow> ReadRowsAsync(
         PreparedQuery query, byte[] after, long? limit, [EnumeratorCancellation] CancellationToken token)
     {
-        using QueryRun run = new(query, token);
-        ShardPipeline[] shards = await run.OpenAsync().ConfigureAwait(false);
-        int pageRows = PageRows(limit, shards.Length);
-        int firstRows = limit is { } wanted ? Math.Min(pageRows, LikelyShare(wanted, shards.Length)) : pageRows;
-        QuerySlice[] first = await run.FirstSlicesAsync(shards, after, firstRows).ConfigureAwait(false);
-        PriorityQueue<ShardRows, byte[]> heads = new(ByteOrder.Instance);
-        foreach ((ShardPipeline shard, QuerySlice slice) in shards.Zip(first))
-        {
-            if (slice is { End: SliceEnd.Done or SliceEnd.Empty, Rows.Count: 0 })
-                continue;
-            ShardRows source = new(run, shard, pageRows, prefetches: limit is null);
-            source.Begin(after, slice, firstRows);
-            heads.Enqueue(source, source.Head!);
-        }
-
-        if (firstRows < pageRows)
-            PrefetchNeeded(heads, first, limit!.Value);
-        for (long count = 0; count != limit && heads.TryPeek(out ShardRows? source, out _);)
+        using QueryRun run = await OpenAsync(query, token).ConfigureAwait(false);
+        RowMerger rows = new(run, limit);
+        await rows.AddAsync(run.ListShards(), after).ConfigureAwait(false);
+        while (!rows.IsFinished)
         {
             token.ThrowIfCancellationRequested();
-            if (source.TryTake() is { } row)
-            {
-                count++;
+            if (rows.TryTake() is { } row)
                 yield return row;
-            }
             else
-            {
-                await source.ReadAsync().ConfigureAwait(false);
-            }
-
-            if (source.Head is { } head)
-                heads.DequeueEnqueue(source, head);
-            else
-                heads.Dequeue();
+                await rows.ReadAsync().ConfigureAwait(false);
         }
     }
 
@@ -104,10 +86,12 @@ internal sealed class QueryRun : IDisposable
     public async Task<IEnumerable<QueryGroup>> ReadGroupsAsync()
     {
         SortedDictionary<byte[], QueryGroup> all = new(ByteOrder.Instance);
-        ShardPipeline[] shards = await OpenAsync().ConfigureAwait(false);
-        await Task.WhenAll(shards.Zip(await FirstSlicesAsync(shards, [], rows: 1).ConfigureAwait(false), async (shard, first) =>
+        FirstRows first = await StartAsync(ListShards(), after: [], sliceRows: 1, static _ => null).ConfigureAwait(false);
+        foreach ((_, SiloResult result) in first.Silos)
+            Merge(all, result.Rows);
+        await Task.WhenAll(first.Slices.Select(async start =>
         {
-            SortedDictionary<byte[], QueryGroup> groups = await ReadGroupsAsync(shard, first).ConfigureAwait(false);
+            SortedDictionary<byte[], QueryGroup> groups = await ReadGroupsAsync(start.Shard, start.Slice).ConfigureAwait(false);
             lock (all)
             {
                 foreach ((byte[] key, QueryGroup group) in groups)
@@ -120,29 +104,50 @@ internal sealed class QueryRun : IDisposable
     /// <summary>Returns the index that each shard with entries would use, or an empty string for a scan.</summary>
     public async Task<string[]> ExplainAsync(int? limit)
     {
-        ShardPipeline[] shards = await OpenAsync().ConfigureAwait(false);
-        QuerySlice[] slices = await FirstSlicesAsync(shards, [], PageRows(limit, shards.Length)).ConfigureAwait(false);
+        QuerySlice[] slices = await FirstSlicesAsync(ListShards(), [], RowMerger.PageRows(limit, ShardCount)).ConfigureAwait(false);
         return [.. slices.Where(static slice => slice.End != SliceEnd.Empty).Select(static slice => slice.Index)];
     }
 
-    public async Task<QuerySlice> SliceAsync(ShardPipeline shard, byte[] after, byte[] bound, byte[] cursor, int rows, bool isFirst)
+    /// <summary>Starts the query on some shards.</summary>
+    /// <param name="shards">The shards, in ascending order.</param>
+    /// <param name="after">The position after which the rows start.</param>
+    /// <param name="sliceRows">The number of rows to ask one shard for.</param>
+    /// <param name="siloRows">Returns the number of rows to ask a silo for, or null for all, given the number of its shards.</param>
+    public async ValueTask<FirstRows> StartAsync(List<int> shards, byte[] after, int sliceRows, Func<int, int?> siloRows)
+    {
+        DirectQuery direct = new(_query, _pipelines, shards);
+        Task<QuerySlice[]> excluded = FirstSlicesAsync(direct.Excluded, after, sliceRows).Observed();
+        (SiloQuery Request, SiloResult Result)[] silos =
+            await direct.RunAsync(_query.Encoded, after, siloRows, _settings, _token).ConfigureAwait(false);
+        List<int> declined = [];
+        foreach ((_, SiloResult result) in silos)
+            declined.AddRange(result.Declined);
+        if (declined.Count + direct.Excluded.Count == 0)
+            return new FirstRows(silos, []);
+        declined.Sort();
+        QuerySlice[] slices = await FirstSlicesAsync(declined, after, sliceRows).ConfigureAwait(false);
+        return new FirstRows(silos, [.. declined.Zip(slices), .. direct.Excluded.Zip(await excluded.ConfigureAwait(false))]);
+    }
+
+    public async Task<QuerySlice> SliceAsync(int shard, byte[] after, byte[] bound, byte[] cursor, int rows, bool isFirst)
     {
         if (isFirst)
             return await Send(FirstSliceVisits).ConfigureAwait(false);
-        await _permits.WaitAsync(_token).ConfigureAwait(false);
+        SemaphoreSlim permits = LazyInitializer.EnsureInitialized(ref _permits).Of(_calls.Dispatcher.Transport.FindConnection(shard));
+        await permits.WaitAsync(_token).ConfigureAwait(false);
         try
         {
-            return await Send(_query.Output == QueryOutput.Groups ? GroupedSliceVisits : SliceVisits).ConfigureAwait(false);
+            return await Send(_query.Query.Output == QueryOutput.Groups ? GroupedSliceVisits : SliceVisits).ConfigureAwait(false);
         }
         finally
         {
-            _permits.Release();
+            permits.Release();
         }
 
         ValueTask<QuerySlice> Send(int visits)
         {
             using CommandBuilder command = Command(after, bound, cursor, rows, visits);
-            return _calls.ReadShard(shard, command.Written, ReadSlice, _settings, _token);
+            return _calls.ReadShard(_pipelines[shard], command.Written, ReadSlice, _settings, _token);
         }
     }
 
@@ -153,33 +158,21 @@ internal sealed class QueryRun : IDisposable
         _ended.Dispose();
     }
 
-    private static int PageRows(long? limit, int shards) =>
-        (int)Math.Min(limit ?? int.MaxValue, Math.Max(MinRowsPerShard, MaxBufferedRows / shards));
-
-    /// <summary>Returns how many of the first rows one shard rarely exceeds. Keys are spread by hash, so that number is nearly Poisson.</summary>
-    private static int LikelyShare(long limit, int shards)
-    {
-        double mean = (double)limit / shards;
-        return (int)Math.Clamp(mean + (3 * Math.Sqrt(mean)), 1, int.MaxValue);
-    }
-
-    /// <summary>Requests the second pages that may have some of the first <paramref name="limit"/> rows, so that they load concurrently.</summary>
-    private static void PrefetchNeeded(PriorityQueue<ShardRows, byte[]> heads, QuerySlice[] first, long limit)
-    {
-        byte[]? last = first.SelectMany(static slice => slice.Rows).Select(static row => row.Position).Order(ByteOrder.Instance)
-            .ElementAtOrDefault((int)Math.Min(limit - 1, int.MaxValue));
-        foreach ((ShardRows source, _) in heads.UnorderedItems)
-            source.PrefetchBefore(last);
-    }
+    private List<int> ListShards() => [.. Enumerable.Range(0, ShardCount)];
 
     private CommandBuilder Command(byte[] after, byte[] bound, byte[] cursor, int rows, int visits) =>
-        CommandBuilder.Start("GRID.QUERY"u8).Add(_encoded).Add(after).Add(bound).Add(cursor).Add(rows).Add(visits);
+        CommandBuilder.Start("GRID.QUERY"u8).Add(_query.Encoded).Add(after).Add(bound).Add(cursor).Add(rows).Add(visits);
 
-    /// <summary>Returns the first slice of each shard.</summary>
-    private async ValueTask<QuerySlice[]> FirstSlicesAsync(ShardPipeline[] shards, byte[] after, int rows)
+    /// <summary>Returns the first slice of each of some shards, which are in ascending order.</summary>
+    private Task<QuerySlice[]> FirstSlicesAsync(List<int> shards, byte[] after, int rows) =>
+        shards.Count == 0 ? Task.FromResult<QuerySlice[]>([])
+        : shards.Count == ShardCount ? FirstSlicesOfAllAsync(after, rows)
+        : Task.WhenAll(shards.Select(shard => SliceAsync(shard, after, [], [], rows, isFirst: true)));
+
+    private async Task<QuerySlice[]> FirstSlicesOfAllAsync(byte[] after, int rows)
     {
         QuerySlice[] slices = await Send().ConfigureAwait(false);
-        return slices.Length == shards.Length ? slices : throw new GridUnavailableException(
+        return slices.Length == ShardCount ? slices : throw new GridUnavailableException(
             $"A query on keyspace '{_calls.Name}' failed because the cluster was re-created. Run it again.")
         { Keyspace = _calls.Name };
 
@@ -198,22 +191,20 @@ internal sealed class QueryRun : IDisposable
             throw new GridOverloadedException($"A query on keyspace '{_calls.Name}' has more than {MaxGroups} groups. Filter it further.") { Keyspace = _calls.Name };
     }
 
-    private async ValueTask<ShardPipeline[]> OpenAsync()
+    private void Merge(SortedDictionary<byte[], QueryGroup> groups, List<QueryRow> rows)
     {
-        _token.ThrowIfCancellationRequested();
-        await _calls.Dispatcher.OpenAsync(_settings.TimeoutMs, _token).ConfigureAwait(false);
-        return _calls.Dispatcher.Shards;
+        foreach (QueryRow row in rows)
+            Merge(groups, row.Position, QueryGroup.Read(row.Body, _query.Query));
     }
 
-    private async Task<SortedDictionary<byte[], QueryGroup>> ReadGroupsAsync(ShardPipeline shard, QuerySlice slice)
+    private async Task<SortedDictionary<byte[], QueryGroup>> ReadGroupsAsync(int shard, QuerySlice slice)
     {
         SortedDictionary<byte[], QueryGroup> groups = new(ByteOrder.Instance);
         while (true)
         {
             if (slice.End == SliceEnd.Restart)
                 groups.Clear();
-            foreach (QueryRow row in slice.Rows)
-                Merge(groups, row.Position, QueryGroup.Read(row.Body, _query));
+            Merge(groups, slice.Rows);
             if (slice.End is SliceEnd.Done or SliceEnd.Empty)
                 return groups;
             slice = await SliceAsync(shard, [], [], slice.Next, rows: 1, isFirst: false).ConfigureAwait(false);

@@ -30,7 +30,8 @@ internal class QuerySource(IKeyspace bytes, CallOptions options)
         QueryRun.ReadRowsAsync(Calls, Options, query, after, token);
 
     public async Task<QueryRun> StartAsync(QueryBuilder query, CancellationToken token) =>
-        new(await PreparedQuery.CreateAsync(Calls, Options, query, token).ConfigureAwait(false), token);
+        await QueryRun.OpenAsync(await PreparedQuery.CreateAsync(Calls, Options, query, token).ConfigureAwait(false), token)
+            .ConfigureAwait(false);
 
     /// <summary>Returns the groups in the order of their keys.</summary>
     public async Task<IEnumerable<QueryGroup>> ReadGroupsAsync(QueryBuilder grouped, CancellationToken token)

@@ -28,10 +28,19 @@ internal static class ShardCommands
         ManyOperation<T> call = new(Math.Max(1, calls.Dispatcher.ShardCount), reader);
         call.Begin(calls.Dispatcher.Calls, calls.Name, OperationKind.ReadCommand, settings.ForPrimary, null, token);
         calls.Dispatcher.StartOnAll(call, new Operation { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace });
-        return UnwrapAsync(call);
+        return call.UnwrapAsync();
     }
 
-    private static async ValueTask<T[]> UnwrapAsync<T>(ManyOperation<T> call)
+    /// <summary>Observes the failure of a read that its query may end without awaiting.</summary>
+    public static Task<T> Observed<T>(this Task<T> read)
+    {
+        if (!read.IsCompletedSuccessfully)
+            _ = read.ContinueWith(static failed => failed.Exception, default, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        return read;
+    }
+
+    /// <summary>Returns the results of a call, or throws the first of its errors.</summary>
+    public static async ValueTask<T[]> UnwrapAsync<T>(this ManyOperation<T> call)
     {
         try
         {

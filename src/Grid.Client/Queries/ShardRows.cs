@@ -1,4 +1,3 @@
-using Grid.Client.Pipelines;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;
@@ -12,7 +11,7 @@ namespace Grid.Client.Queries;
 /// <param name="shard">The shard.</param>
 /// <param name="maxPageRows">The size of a full page. Pages from a source that is in the query's order start smaller, and grow.</param>
 /// <param name="prefetches">Whether to request each page before it is needed.</param>
-internal sealed class ShardRows(QueryRun run, ShardPipeline shard, int maxPageRows, bool prefetches)
+internal sealed class ShardRows(QueryRun run, int shard, int maxPageRows, bool prefetches) : IRowSource
 {
     private const int PageGrowth = 4;
 
@@ -21,7 +20,6 @@ internal sealed class ShardRows(QueryRun run, ShardPipeline shard, int maxPageRo
     private int _index;
     private int _pageRows;
 
-    /// <summary>The position of the next row if that has arrived, or else a position before it. Null after the last row.</summary>
     public byte[]? Head => _index < _page.Rows.Count ? _page.Rows[_index].Position : _page.Next;
 
     /// <summary>Starts with the shard's first slice, which was asked for a number of rows after a position.</summary>
@@ -53,7 +51,6 @@ internal sealed class ShardRows(QueryRun run, ShardPipeline shard, int maxPageRo
             _next ??= Start(_page.Next, first: null);
     }
 
-    /// <summary>Returns the row at <see cref="Head"/>, or null if <see cref="ReadAsync"/> must be called first.</summary>
     public QueryRow? TryTake() => _index < _page.Rows.Count ? _page.Rows[_index++] : null;
 
     /// <summary>Moves to the next page.</summary>
@@ -65,13 +62,7 @@ internal sealed class ShardRows(QueryRun run, ShardPipeline shard, int maxPageRo
             PrefetchBefore(null);
     }
 
-    private Task<Page> Start(byte[] after, QuerySlice? first)
-    {
-        // The enumeration may end before it needs this page, and then nothing else observes a failure.
-        Task<Page> page = ReadPageAsync(after, first);
-        _ = page.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
-        return page;
-    }
+    private Task<Page> Start(byte[] after, QuerySlice? first) => ReadPageAsync(after, first).Observed();
 
     /// <summary>Returns the next rows. The page is empty only if it is the last.</summary>
     private async Task<Page> ReadPageAsync(byte[] after, QuerySlice? first)

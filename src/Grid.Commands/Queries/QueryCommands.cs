@@ -12,8 +12,6 @@ internal static class QueryCommands
 {
     private const int MaxVisits = 4096;
 
-    private static readonly RecentQueries Recent = new();
-
     public static CommandSpec[] All =>
     [
         new("GRID.QUERY", 7, KeyAccess.Read | KeyAccess.Scan, RunSlice) { Keys = (0, 0, 0) },
@@ -27,7 +25,7 @@ internal static class QueryCommands
         int maxRows = (int)Math.Clamp(arguments.Integer(5), 1, int.MaxValue), maxVisits = (int)Math.Clamp(arguments.Integer(6), 1, MaxVisits);
         RowCollector rows = Begin(arguments[1], arguments[2], arguments[3]);
         Reply(context, rows, context.Transaction.Scan(context.Keyspace, out long clockMs) is { Entries: > 0 } keyspace
-            ? new SliceRun(keyspace, context.Transaction.ScannedCollection, rows, clockMs, maxRows, maxVisits).Run(arguments[4])
+            ? new SliceRun(keyspace, context.Transaction.ScannedCollection, rows, clockMs, maxRows).Run(arguments[4], maxVisits)
             : new QuerySlice(SliceEnd.Empty, [], "", []));
     }
 
@@ -43,14 +41,14 @@ internal static class QueryCommands
 
     private static RowCollector Begin(ReadOnlySpan<byte> query, ReadOnlySpan<byte> after, ReadOnlySpan<byte> bound)
     {
-        RowCollector rows = Recent.Take(query);
+        RowCollector rows = RecentQueries.Shared.Take(query);
         rows.Begin(after, bound);
         return rows;
     }
 
     private static void Reply(CommandContext context, RowCollector rows, QuerySlice slice)
     {
-        Recent.Return(rows);
+        RecentQueries.Shared.Return(rows);
         PooledBuffer encoded = PooledBuffer.Rent(256);
         slice.Write(encoded);
         context.Reply.Bulk(encoded.Span);

@@ -16,14 +16,25 @@ internal readonly struct Ranks
         foreach ((byte[] startKey, byte[] endKey) in index.Count > 0 ? keys.Intervals : [])
         {
             // Most shards have no item for a selective query, which one search shows.
-            items.Find(startKey, out long start);
+            long start = RankOf(startKey);
             if (start == index.Count || items.At(start).Key.SequenceCompareTo(endKey) >= 0)
                 continue;
-            items.Find(endKey, out long end);
+            long end = RankOf(endKey);
             if (_length == 0)
                 _intervals = new (long, long)[keys.Intervals.Length];
             _intervals[_length++] = (start, end);
             Count += end - start;
+        }
+
+        long RankOf(byte[] key)
+        {
+            // A key that is only a tag is the open end of a range, which usually needs no search.
+            if (key.Length == 1 && items.At(0).Key.SequenceCompareTo(key) >= 0)
+                return 0;
+            if (key.Length == 1 && items.At(index.Count - 1).Key.SequenceCompareTo(key) < 0)
+                return index.Count;
+            items.Find(key, out long rank);
+            return rank;
         }
     }
 

@@ -13,6 +13,8 @@ internal sealed class RecentQueries
     private readonly Dictionary<byte[], RowCollector> _idle = new(ByteOrder.Instance);
     private int _bytes;
 
+    public static RecentQueries Shared { get; } = new();
+
     /// <exception cref="Formats.Binary.MalformedException">The query is invalid.</exception>
     public RowCollector Take(ReadOnlySpan<byte> query)
     {

@@ -34,7 +34,7 @@ internal sealed class RowCollector
     public RowCollector(byte[] encodedQuery)
     {
         (EncodedQuery, Query) = (encodedQuery, Query.Decode(encodedQuery));
-        Plans = new QueryPlans(Query);
+        (Plans, IsDescending) = (new QueryPlans(Query), Query.Order is [{ IsDescending: true }, ..]);
         _filter = _evaluator.Bind(Query.Filter);
         _order = [.. Query.Order.Select(level => _evaluator.Bind(level.Term))];
         _selected = [.. Query.Selected.Select(_evaluator.Bind)];
@@ -58,7 +58,7 @@ internal sealed class RowCollector
     public bool IsFull => _bytes >= MaxSliceBytes || _steps >= MaxSliceSteps;
 
     /// <summary>Whether entries that are equal in the query's order are in descending hash order.</summary>
-    public bool IsDescending => Query.Order is [{ IsDescending: true }, ..];
+    public bool IsDescending { get; }
 
     public void Begin(ReadOnlySpan<byte> after, ReadOnlySpan<byte> bound)
     {
@@ -66,6 +66,9 @@ internal sealed class RowCollector
         _rows.Clear();
         _groups.Clear();
     }
+
+    /// <summary>Begins a slice that shares the limits of the previous ones, whose rows have been taken.</summary>
+    public void Continue(byte[] after) => After = after;
 
     /// <summary>Adds a live entry if it matches.</summary>
     /// <param name="key">The key.</param>

@@ -77,7 +77,7 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     public AbsentKeys AbsentKeys => store.AbsentKeysOf(Epoch);
 
     /// <summary>A working copy for reading the collections that a scan finds.</summary>
-    public OpenCollection ScannedCollection => field ??= store.CreateOpenCollection();
+    public OpenCollection ScannedCollection => store.ScannedCollection;
 
     internal ShardStore Store => store;
 

@@ -1,4 +1,3 @@
-using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
@@ -30,7 +29,33 @@ internal enum SliceEnd : byte
 /// <param name="Version">The entry's version.</param>
 /// <param name="Type">The entry's type.</param>
 /// <param name="Body">A string's value, a hash's packed items, each selected field's JSON with a varint length, or a group.</param>
-internal sealed record QueryRow(byte[] Position, byte[] Key, ulong Version, EntryType Type, byte[] Body);
+internal sealed record QueryRow(byte[] Position, byte[] Key, ulong Version, EntryType Type, byte[] Body)
+{
+    /// <summary>Reads rows up to the end of the input.</summary>
+    public static List<QueryRow> ReadAll(ref SpanReader reader)
+    {
+        List<QueryRow> rows = [];
+        while (reader.Remaining > 0)
+        {
+            (byte[] position, byte[] key) = (reader.ReadBytes().ToArray(), reader.ReadBytes().ToArray());
+            rows.Add(new QueryRow(position, key, reader.ReadUInt64(), (EntryType)reader.ReadByte(), reader.ReadBytes().ToArray()));
+        }
+
+        return rows;
+    }
+
+    public static void WriteAll(PooledBuffer buffer, List<QueryRow> rows)
+    {
+        foreach (QueryRow row in rows)
+        {
+            buffer.WriteBytes(row.Position);
+            buffer.WriteBytes(row.Key);
+            buffer.WriteUInt64(row.Version);
+            buffer.WriteByte((byte)row.Type);
+            buffer.WriteBytes(row.Body);
+        }
+    }
+}
 
 /// <summary>The result of one step of a query on one shard.</summary>
 /// <param name="End">How the slice ended.</param>
@@ -43,13 +68,7 @@ internal sealed record QuerySlice(SliceEnd End, byte[] Next, string Index, List<
     public static QuerySlice Read(ReadOnlySpan<byte> bytes)
     {
         SpanReader reader = new(bytes);
-        QuerySlice slice = new((SliceEnd)reader.ReadByte(), reader.ReadBytes().ToArray(), Encoding.UTF8.GetString(reader.ReadBytes()), []);
-        while (reader.Remaining > 0)
-        {
-            slice.Rows.Add(new QueryRow(
-                reader.ReadBytes().ToArray(), reader.ReadBytes().ToArray(), reader.ReadUInt64(), (EntryType)reader.ReadByte(), reader.ReadBytes().ToArray()));
-        }
-
+        QuerySlice slice = new((SliceEnd)reader.ReadByte(), reader.ReadBytes().ToArray(), reader.ReadText(), QueryRow.ReadAll(ref reader));
         return slice.End <= SliceEnd.Empty ? slice : throw new MalformedException($"Slice end {(byte)slice.End} is not known to this version.");
     }
 
@@ -58,13 +77,6 @@ internal sealed record QuerySlice(SliceEnd End, byte[] Next, string Index, List<
         buffer.WriteByte((byte)End);
         buffer.WriteBytes(Next);
         buffer.WriteText(Index);
-        foreach (QueryRow row in Rows)
-        {
-            buffer.WriteBytes(row.Position);
-            buffer.WriteBytes(row.Key);
-            buffer.WriteUInt64(row.Version);
-            buffer.WriteByte((byte)row.Type);
-            buffer.WriteBytes(row.Body);
-        }
+        QueryRow.WriteAll(buffer, Rows);
     }
 }

@@ -6,7 +6,7 @@ using Grid.Storage;
 
 namespace Grid.Replication.Copies;
 
-/// <summary>A linearizable read of a primary's copy that takes no lock and changes nothing.</summary>
+/// <summary>A linearizable read of a primary's copy that does not wait and changes nothing. Reading one key takes no lock.</summary>
 /// <remarks>
 /// The lease proves that no other primary has committed anything, so the newest state of a key in this copy is the shard's newest state.
 /// If that state is committed, it is the result. In every other case the read needs the state machine, which can wait or delete.
@@ -23,6 +23,27 @@ internal static class LeasedRead
         bool isLeased = now.MonotonicMs < copy.VouchedUntilMs;
         keyspace = isLeased ? copy.Store.Find(name) : null;
         return isLeased;
+    }
+
+    /// <summary>Takes a copy's lock for reading many keys, if that needs no wait and all of its data is committed and current.</summary>
+    /// <param name="copy">The copy. If the result is true, the caller must exit its <see cref="ShardCopy.Gate"/>.</param>
+    /// <param name="now">A time after the request arrived.</param>
+    public static bool TryEnter(ShardCopy copy, Instant now)
+    {
+        if (copy.Gate.IsHeldByCurrentThread)
+            return false;
+
+        // Most steps hold the lock for a few microseconds, which is much less than a declined read costs.
+        for (SpinWait spin = default; !copy.Gate.TryEnter(); spin.SpinOnce())
+        {
+            if (spin.NextSpinWillYield)
+                return false;
+        }
+
+        if (now.MonotonicMs < copy.VouchedUntilMs && copy.Changed <= copy.CommittedSeen)
+            return true;
+        copy.Gate.Exit();
+        return false;
     }
 
     /// <summary>Reads a key and appends the result. Callable from any thread.</summary>

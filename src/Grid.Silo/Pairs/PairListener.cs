@@ -54,7 +54,7 @@ internal sealed partial class PairListener(PairReceiver replicas, SiloFront fron
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
         string? obstacle = ObstacleTo(handshake.Version, to, from);
-        await context.Transport.Output.WriteAsync(Handshake.Response(obstacle).ToBytes(), cancellation).ConfigureAwait(false);
+        await context.Transport.Output.WriteAsync(Handshake.Response(obstacle, Handshake.Queries).ToBytes(), cancellation).ConfigureAwait(false);
         if (obstacle is not null)
         {
             LogRefused(context.RemoteEndPoint, obstacle);

@@ -30,6 +30,13 @@ internal sealed class ReadExecutor(
     /// <summary>Decides whether a connection may read a keyspace, given its UTF-8 name.</summary>
     public delegate bool MayRead(ReadOnlySpan<byte> keyspace);
 
+    /// <summary>Executes the direct queries on the same shards.</summary>
+    public QueryExecutor Queries => field ??= new(shards, layout, meter, clock);
+
+    /// <summary>Returns whether a request was routed as the silo would route it.</summary>
+    public static bool IsCurrent(KeyspaceRouting routing, long version, string keyspace) =>
+        version == routing.Version && !routing.IsFrozen(keyspace);
+
     /// <summary>Executes a request. Call this inside a <see cref="Transport.FlushScope"/>.</summary>
     /// <param name="request">The request.</param>
     /// <param name="mayRead">The connection's permissions.</param>
@@ -82,9 +89,6 @@ internal sealed class ReadExecutor(
         meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
         return true;
     }
-
-    private static bool IsCurrent(KeyspaceRouting routing, long version, string keyspace) =>
-        version == routing.Version && !routing.IsFrozen(keyspace);
 
     /// <summary>Returns the name of the keyspace, or null if its reads are declined. The batch that follows then reports the cause.</summary>
     private static string? Admit(string name, in DirectReadReader reader, KeyspaceRouting routing, MayRead mayRead) =>

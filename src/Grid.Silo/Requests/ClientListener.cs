@@ -85,7 +85,7 @@ internal sealed partial class ClientListener(
 
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
         string? obstacle = ObstacleTo(handshake);
-        await context.Transport.Output.WriteAsync(Handshake.Response(obstacle).ToBytes(), deadline.Token).ConfigureAwait(false);
+        await context.Transport.Output.WriteAsync(Handshake.Response(obstacle, Handshake.Queries).ToBytes(), deadline.Token).ConfigureAwait(false);
         if (obstacle is null)
             await ReceiveAsync(context).ConfigureAwait(false);
         else

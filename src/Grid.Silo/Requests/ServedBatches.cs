@@ -39,7 +39,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
 
     protected override void Handle(in Frame request)
     {
-        if (request.Kind == FrameKind.Reads)
+        if (request.Kind is FrameKind.Reads or FrameKind.Query)
         {
             _batchesInRead++;
             Read(request);
@@ -68,11 +68,17 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     /// <summary>Called after the batches of one read have been executed or queued. A request with direct reads counts as a batch.</summary>
     protected virtual void OnBatchesRead(int batches) => front.CountRead(batches);
 
-    /// <summary>Answers a request with direct reads.</summary>
+    /// <summary>Answers a request with direct reads or a direct query.</summary>
     protected virtual void Read(in Frame request) => Read(request, static _ => true);
 
-    /// <summary>Answers a request with direct reads, and declines those that <paramref name="mayRead"/> does not allow.</summary>
-    protected void Read(in Frame request, ReadExecutor.MayRead mayRead) => Reply(request.Id, front.Reads.Execute(request.Payload, mayRead, _readAt));
+    /// <summary>Answers such a request, and declines what <paramref name="mayRead"/> does not allow.</summary>
+    protected void Read(in Frame request, ReadExecutor.MayRead mayRead)
+    {
+        if (request.Kind == FrameKind.Query)
+            Reply(request.Id, front.Reads.Queries.Execute(request.Payload, mayRead, _readAt).HandOver());
+        else
+            Reply(request.Id, front.Reads.Execute(request.Payload, mayRead, _readAt));
+    }
 
     /// <summary>Decides whether a batch is executed. Takes ownership of the buffer.</summary>
     protected virtual void Admit(PendingBatch pending, PooledBuffer batch) => Execute(pending, batch);

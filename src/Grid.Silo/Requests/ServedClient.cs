@@ -1,3 +1,4 @@
+using Grid.Client.Contracts.Operator;
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -16,6 +17,7 @@ internal sealed class ServedClient(
     private readonly Caller? _caller = context.Features.Get<Caller>();
     private readonly IdSpan _client = IdSpan.Create(context.Features.Get<Caller>()?.Client ?? context.ConnectionId);
     private ReadExecutor.MayRead? _mayRead;
+    private ReadExecutor.MayRead? _mayQuery;
 
     protected override void Read(in Frame request)
     {
@@ -28,7 +30,9 @@ internal sealed class ServedClient(
 
         try
         {
-            Read(request, _mayRead ??= keyspace => gate.MayRead(_caller, keyspace));
+            Read(request, request.Kind == FrameKind.Query
+                ? _mayQuery ??= keyspace => gate.MayRead(_caller, keyspace, GridRights.Read | GridRights.Scan)
+                : _mayRead ??= keyspace => gate.MayRead(_caller, keyspace));
         }
         finally
         {

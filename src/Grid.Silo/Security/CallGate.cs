@@ -66,8 +66,8 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
     }
 
     /// <summary>Returns whether the client of a direct connection may read the keyspace with this UTF-8 name.</summary>
-    public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace) =>
-        !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(GridRights.Read));
+    public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace, GridRights needed = GridRights.Read) =>
+        !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(needed));
 
     /// <summary>Returns whether a call comes from an external client rather than a silo process.</summary>
     internal static bool IsOfClient(IIncomingGrainCallContext call) => call.SourceId is { } source && source.IsClient() && !source.Key.AsSpan().StartsWith("hosted-"u8);

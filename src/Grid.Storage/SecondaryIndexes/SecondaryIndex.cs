@@ -12,6 +12,9 @@ namespace Grid.Storage.SecondaryIndexes;
 /// <remarks>No snapshot includes an index, so its nodes are never shared.</remarks>
 internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, TreeEditor editor)
 {
+    /// <summary>A query searches this index in every shard, so a reader prefetches as it would in a tree of their combined size.</summary>
+    private const int TreesSharingCache = 16;
+
     /// <summary>For each bit of each column's <see cref="ReadingRules"/>, the number of entries for which it is set.</summary>
     private readonly long[] _ruleCounts = new long[8 * definition.Columns.Count];
     private Tree _tree;
@@ -28,6 +31,9 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Until the index is ready, it covers the entries with a lower hash.</summary>
     public ulong BuiltTo { get; set; }
 
+    /// <summary>Changes with the items and the rules, so that a reader can tell whether it is still valid.</summary>
+    public long Version { get; private set; }
+
     public long Count => _tree.Count;
 
     public long Bytes => _tree.Bytes;
@@ -39,7 +45,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     public bool HasUnreadableEntries => _unreadable > 0;
 
     /// <summary>Returns a reader that is valid until the next mutation. It must not be used while the index is empty.</summary>
-    public TreeReader Read() => new(_tree, heap.Blobs);
+    public TreeReader Read() => new(_tree with { Bytes = _tree.Bytes * TreesSharingCache }, heap.Blobs);
 
     /// <summary>Returns the number of items with a lower key.</summary>
     public long RankOf(ReadOnlySpan<byte> itemKey)
@@ -58,6 +64,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Adds or subtracts the rules that <see cref="IndexItems"/> returned for an entry.</summary>
     public void CountRules(ulong rules, int change)
     {
+        Version++;
         for (; rules != 0; rules &= rules - 1)
         {
             int bit = BitOperations.TrailingZeroCount(rules);
@@ -68,6 +75,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Adds an item, unless another element of the same array has already added it.</summary>
     public void Add(Item item)
     {
+        Version++;
         heap.BeginMutation(version: 0, firstPrivateVersion: 0);
         if (!_hasTree)
             (_tree, _hasTree) = (editor.Create(), true);
@@ -80,6 +88,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
 
     public void Remove(ReadOnlySpan<byte> itemKey)
     {
+        Version++;
         heap.BeginMutation(version: 0, firstPrivateVersion: 0);
         if (!_hasTree || !Read().Find(itemKey, out long rank))
             return;
@@ -90,6 +99,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Drops all items. The heap frees them gradually.</summary>
     public void Reset(bool isReady)
     {
+        Version++;
         if (_hasTree)
             heap.Abandon(_tree);
         (_tree, _hasTree, IsReady, BuiltTo, Rules, _unreadable) = (default, false, isReady, 0, 0, 0);

@@ -11,11 +11,14 @@ namespace Grid.Transport.Connections;
 /// </summary>
 /// <param name="Version">The version of the frames that follow.</param>
 /// <param name="IsRejected">In a response, whether the silo rejects the connection.</param>
-/// <param name="Text">In a request, the intended silo. In a response, the reason for a rejection.</param>
+/// <param name="Text">In a request, the intended silo. In a response, the reason for a rejection, or else the capabilities.</param>
 internal readonly record struct Handshake(byte Version, bool IsRejected, string Text)
 {
     /// <summary>The version of the frames. A peer with another version is rejected and uses Orleans calls instead.</summary>
     public const byte CurrentVersion = 4;
+
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Query"/>.</summary>
+    public const string Queries = "queries";
 
     private const int Magic = 0x4249_5247;
     private const int MagicBytes = 4;
@@ -23,7 +26,8 @@ internal readonly record struct Handshake(byte Version, bool IsRejected, string 
     private const int MaxTextBytes = 1024;
 
     /// <summary>Returns the response that accepts a connection, or rejects it if there is a <paramref name="reason"/>.</summary>
-    public static Handshake Response(string? reason) => new(CurrentVersion, reason is not null, reason ?? "");
+    public static Handshake Response(string? reason, params string[] capabilities) =>
+        new(CurrentVersion, reason is not null, reason ?? string.Join(' ', capabilities));
 
     /// <summary>Returns whether the input starts with a handshake, without consuming it.</summary>
     public static async ValueTask<bool> IsNextAsync(PipeReader input, CancellationToken cancellation)
@@ -54,6 +58,9 @@ internal readonly record struct Handshake(byte Version, bool IsRejected, string 
         input.AdvanceTo(text.End);
         return handshake;
     }
+
+    /// <summary>Returns whether a response that accepts a connection lists a capability.</summary>
+    public bool Offers(string capability) => Text.Split(' ').Contains(capability);
 
     /// <summary>Returns the wire format. A text above the limit is truncated.</summary>
     public byte[] ToBytes()

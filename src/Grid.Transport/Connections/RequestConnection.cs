@@ -43,6 +43,9 @@ internal sealed class RequestConnection : IRequestChannel
     /// <summary>Gets whether the connection accepts requests.</summary>
     public bool IsOpen => !_requests.IsClosed && !_isLeaving;
 
+    /// <summary>Gets whether the silo accepts <see cref="FrameKind.Query"/>. One of version 0.2.0 would close the connection.</summary>
+    public bool AcceptsQueries { get; init; }
+
     /// <summary>Gets whether the connection has ended. A connection to a silo that is stopping is neither open nor closed.</summary>
     public bool IsClosed => _requests.IsClosed;
 

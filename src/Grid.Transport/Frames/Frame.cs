@@ -32,6 +32,9 @@ internal enum FrameKind : byte
 
     /// <summary>The silo's routing information may have changed since the client last requested it.</summary>
     RoutesChanged = 9,
+
+    /// <summary>A request with a query for several shards. The silo answers it immediately, if its handshake offered to.</summary>
+    Query = 10,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -68,7 +71,7 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.RoutesChanged)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Query)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

@@ -1,0 +1,130 @@
+using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
+using Grid.Client.Pipelines;
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Formats.Queries;
+using Grid.Transport;
+using Grid.Transport.Connections;
+using Grid.Transport.Frames;
+
+namespace Grid.Client.Queries;
+
+/// <summary>Sends a query to each silo once, for all of its shards. Like a direct read, it needs no batch and is never retried.</summary>
+/// <remarks>
+/// A shard takes part only if no earlier write of this client can still take effect on it. The shards of a request that is lost count as
+/// declined.
+/// </remarks>
+internal sealed class DirectQuery
+{
+    private static readonly ResultReader<SiloResult?> ReadResult = static (_, in result) =>
+        result.Value.IsEmpty ? null : SiloResult.Read(result.Value);
+
+    private readonly KeyspaceCalls _calls;
+    private readonly List<(RequestConnection Connection, List<int> Shards)> _silos = new(4);
+    private readonly int _shardCount;
+
+    /// <summary>Groups shards by the silo that can be asked for them.</summary>
+    public DirectQuery(PreparedQuery query, ShardPipeline[] pipelines, List<int> shards)
+    {
+        (_calls, _shardCount) = (query.Calls, pipelines.Length);
+        OperationDispatcher dispatcher = _calls.Dispatcher;
+        bool mayStart = !dispatcher.HasWaitingCalls && dispatcher.FormatLevel.Has(query.FormatLevel);
+        foreach (int shard in shards)
+        {
+            if (mayStart && dispatcher.Transport.FindConnection(shard) is { AcceptsQueries: true } connection
+                && !pipelines[shard].HasUnsettledWrites)
+            {
+                ShardsOf(connection).Add(shard);
+            }
+            else
+            {
+                Excluded.Add(shard);
+            }
+        }
+    }
+
+    /// <summary>The shards that no silo is asked for.</summary>
+    public List<int> Excluded { get; } = [];
+
+    /// <summary>Returns each silo's request and result.</summary>
+    /// <param name="query">The encoded query.</param>
+    /// <param name="after">The position after which the rows start.</param>
+    /// <param name="limitOf">Returns the number of rows to ask for, or null for all, given the number of a silo's shards.</param>
+    /// <param name="settings">The settings of the call.</param>
+    /// <param name="token">Cancels the call.</param>
+    public async ValueTask<(SiloQuery Request, SiloResult Result)[]> RunAsync(
+        byte[] query, byte[] after, Func<int, int?> limitOf, CallSettings settings, CancellationToken token)
+    {
+        var silos = new (SiloQuery Request, SiloResult Result)[_silos.Count];
+        if (silos.Length == 0)
+            return silos;
+        OperationDispatcher dispatcher = _calls.Dispatcher;
+        ManyOperation<SiloResult?> call = new(silos.Length, ReadResult);
+        call.Begin(dispatcher.Calls, _calls.Name, OperationKind.ReadCommand, settings.ForPrimary, null, token);
+        Task<SiloResult?[]> replies = call.UnwrapAsync().AsTask();
+        for (int i = 0; i < silos.Length; i++)
+        {
+            (RequestConnection connection, List<int> shards) = _silos[i];
+            silos[i].Request = new SiloQuery(_calls.Name, query, after, limitOf(shards.Count), shards)
+            {
+                RoutingVersion = dispatcher.Routing.Version,
+                ShardCount = _shardCount,
+            };
+            new Receiver(call, i, shards[0], dispatcher.Work).Send(connection, silos[i].Request);
+        }
+
+        try
+        {
+            SiloResult?[] results = await replies.WaitAsync(TimeSpan.FromMilliseconds(settings.TimeoutMs), dispatcher.Clock.Time, token)
+                .ConfigureAwait(false);
+            for (int i = 0; i < silos.Length; i++)
+                silos[i].Result = results[i] ?? silos[i].Request.Decline();
+            return silos;
+        }
+        catch (TimeoutException)
+        {
+            throw PipelineErrors.PastDeadline(call, _silos[0].Shards[0], unknown: false, trouble: null);
+        }
+    }
+
+    private List<int> ShardsOf(RequestConnection connection)
+    {
+        foreach ((RequestConnection known, List<int> shards) in _silos)
+        {
+            if (known == connection)
+                return shards;
+        }
+
+        _silos.Add((connection, new List<int>(_shardCount / 2)));
+        return _silos[^1].Shards;
+    }
+
+    /// <summary>Completes one silo's part of the call.</summary>
+    private sealed class Receiver(PendingOperation call, int index, int shard, IWorkQueue work) : IReplyReceiver
+    {
+        public void Send(RequestConnection connection, SiloQuery query)
+        {
+            PooledBuffer request = PooledBuffer.Rent(query.Query.Length + 256);
+            query.Write(request);
+            if (!connection.TrySend(FrameKind.Query, request, this, inline: false))
+                Decline();
+            request.Release();
+        }
+
+        public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations)
+        {
+            if (call.Accept(index, shard, new OperationResult { HasValue = true, Value = reply }))
+                ((CompletionRun)(continuations ??= CompletionRun.Rent(work))).Add(call);
+        }
+
+        public void OnFault(Exception fault, bool wasSent) => Decline();
+
+        private void Decline()
+        {
+            IContinuations? continuations = null;
+            OnReply([], ref continuations);
+            continuations?.StartElsewhere();
+        }
+    }
+}
