@@ -1,7 +1,7 @@
 using System.Net;
 using Grid.Client;
 using Grid.Client.Local;
-using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Silo.Commands;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;

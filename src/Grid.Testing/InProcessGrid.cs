@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Locks;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Client.Serialization;
 using Grid.Commands;
 using Grid.Silo;
@@ -64,7 +65,8 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         InProcessTransport transport = new(settings, time, host);
         InProcessKeyspaceSettings keyspaces = new(settings, transport);
         keyspaces.ApplyConfiguredRouting();
-        OperationDispatcher dispatcher = new(options, transport, transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random())
+        OperationDispatcher dispatcher = new(
+            options, new ShardRouter(transport), transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random())
         {
             WaitTime = time == TimeProvider.System ? time : new WaitClock(time),
         };

@@ -1,6 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts;
-using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -18,7 +18,7 @@ namespace Grid.Testing;
 /// A shard catches up with the clock before each request, so results never depend on a timer. A timer runs only while a shard holds a
 /// request, such as the long poll of a watch.
 /// </remarks>
-internal sealed class InProcessTransport : IGridTransport
+internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, IDisposable
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(50);
 

@@ -19,6 +19,10 @@ internal interface IWorkQueue
     void RunShort()
     {
     }
+
+    /// <summary>Counts a call that could complete synchronously. Returns true if it must complete as queued work instead.</summary>
+    /// <remarks>A loop of synchronous calls would never return its thread, and a few such loops would starve all other work.</remarks>
+    bool ShouldYield() => false;
 }
 
 /// <summary>Schedules work on the thread pool.</summary>
@@ -26,6 +30,12 @@ internal sealed class ThreadPoolWorkQueue : IWorkQueue
 {
     /// <summary>A shared queue for components that have little short work.</summary>
     public static readonly ThreadPoolWorkQueue Instance = new();
+
+    /// <summary>The number of synchronous calls after which a pool thread lets waiting work run.</summary>
+    private const int CallsPerYield = 128;
+
+    [ThreadStatic]
+    private static uint _calls;
 
     private readonly ShortWork _short;
 
@@ -40,4 +50,6 @@ internal sealed class ThreadPoolWorkQueue : IWorkQueue
     public void QueueSending(IThreadPoolWorkItem work) => _short.Add(work, isSending: true);
 
     public void RunShort() => _short.Execute();
+
+    public bool ShouldYield() => ++_calls % CallsPerYield == 0 && Thread.CurrentThread.IsThreadPoolThread && ThreadPool.PendingWorkItemCount > 0;
 }

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;

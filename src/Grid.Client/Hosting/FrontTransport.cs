@@ -1,7 +1,5 @@
 using Grid.Client.Contracts;
-using Grid.Client.Pipelines;
 using Grid.Client.Routes;
-using Grid.Formats.Buffers;
 using Grid.Transport;
 using Grid.Transport.Connections;
 
@@ -28,8 +26,8 @@ internal sealed class FrontTransport : IGridTransport
     private static readonly TimeSpan MaxRouteAge = TimeSpan.FromMinutes(1);
 
     private readonly IGrainFactory _grains;
-    private readonly UnbundledTransport _plain;
-    private readonly RoutingTransport _routing;
+    private readonly GrainCalls _calls;
+    private readonly RouteTable _routes = new(throughOtherSilos: true);
     private readonly int _maxBundles;
     private readonly IWorkQueue _work;
     private readonly MonotonicClock _clock;
@@ -42,7 +40,6 @@ internal sealed class FrontTransport : IGridTransport
     private int _keysEnd = KeysMax;
     private bool _complete;
     private int _isRefreshing;
-    private bool _used;
 
     public FrontTransport(
         IGrainFactory grains,
@@ -59,43 +56,24 @@ internal sealed class FrontTransport : IGridTransport
         _maxBundles = maxBundles;
         _work = work;
         _clock = new MonotonicClock(time);
-        _plain = new UnbundledTransport(grains, watch);
-        _routing = new RoutingTransport(_plain, throughOtherSilos: true);
+        _calls = new GrainCalls(grains, watch is null ? null : new GatewayCallWatch(watch));
+        Router = new ShardRouter(_calls, _routes);
     }
 
     /// <summary>A silo's front and the grain key that reaches it.</summary>
     private sealed record Front(int Key, ConnectionSlot Connection, SiloRoute Route);
 
-    public IShardTransport ForWaiting => _plain;
+    public ShardRouter Router { get; }
 
     /// <summary>Whether some silo has no front and there are keys left to try.</summary>
     private bool IsProbing => !_complete && _nextKey < _keysEnd;
 
-    public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
-    {
-        NoteUse();
-        return _routing.ExecuteAsync(shard, request);
-    }
-
-    public bool CanSendInline(int shard) => _routing.CanSendInline(shard);
-
-    public RequestConnection? FindConnection(int shard)
-    {
-        NoteUse();
-        return _routing.FindConnection(shard);
-    }
-
-    public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
-    {
-        NoteUse();
-        _routing.Send(shard, request, receiver, inline);
-    }
-
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _plain.RaiseFormatLevelAsync(level);
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _calls.RaiseFormatLevelAsync(level);
 
     public async ValueTask<ClusterInfo> GetAsync()
     {
-        ClusterInfo info = await _plain.GetAsync().ConfigureAwait(false);
+        ClusterInfo info = await _calls.GetAsync().ConfigureAwait(false);
+        _calls.UsesFronts = info.HasUsers;
         if (_maxBundles > 0 && Interlocked.Exchange(ref _isRefreshing, 1) == 0)
             _ = KeepRefreshingAsync(_closing.Token);
         return info;
@@ -105,12 +83,6 @@ internal sealed class FrontTransport : IGridTransport
     {
         _closing.Cancel();
         _closing.Dispose();
-    }
-
-    private void NoteUse()
-    {
-        if (!Volatile.Read(ref _used))
-            Volatile.Write(ref _used, true);
     }
 
     private async Task KeepRefreshingAsync(CancellationToken closing)
@@ -127,9 +99,9 @@ internal sealed class FrontTransport : IGridTransport
                 await WaitAsync([lost], RefreshPeriod, closing).ConfigureAwait(false);
                 if (FindChangeReports() is { } reports)
                     await WaitAsync([lost, .. reports], MaxRouteAge - RefreshPeriod, closing).ConfigureAwait(false);
-                while (!lost.IsCompleted && !Volatile.Read(ref _used))
+                while (!lost.IsCompleted && !_routes.WasUsed)
                     await WaitAsync([lost], RefreshPeriod, closing).ConfigureAwait(false);
-                Volatile.Write(ref _used, false);
+                _routes.ResetUse();
             }
         }
         catch (OperationCanceledException) when (closing.IsCancellationRequested)
@@ -193,7 +165,7 @@ internal sealed class FrontTransport : IGridTransport
         }
 
         if (newest is not null)
-            _plain.HasUsers = newest.HasUsers;
+            _calls.UsesFronts = newest.HasUsers;
         _complete = newest is not null && newest.Silos.All(_fronts.ContainsKey);
         if (_fronts.Count == 0)
             _nextKey = 0;
@@ -222,7 +194,7 @@ internal sealed class FrontTransport : IGridTransport
         ConnectionSlot connection = front?.Connection ?? new ConnectionSlot(_clock.Time);
 
         // Divert a broken route's batches through another front. A plain call gets no response if its target silo dies.
-        BundleChannel bundles = new(new FrontCarrier(_grains.GetGrain<IFrontGrain>(key)), _routing, _maxBundles, _work, _clock);
+        BundleChannel bundles = new(new FrontCarrier(_grains.GetGrain<IFrontGrain>(key)), Router, _maxBundles, _work, _clock);
         return new Front(key, connection, new SiloRoute(() => connection.Current, bundles));
     }
 
@@ -232,7 +204,7 @@ internal sealed class FrontTransport : IGridTransport
         SiloRoute?[] primaries = info is null
             ? []
             : [.. info.SiloOfShard.Select(silo => (uint)silo < (uint)info.Silos.Length ? _fronts.GetValueOrDefault(info.Silos[silo])?.Route : null)];
-        _routing.PrimaryRoutes = primaries;
-        _routing.Routes = [.. primaries.Select((route, shard) => route ?? (all.Length == 0 ? null : all[shard % all.Length]))];
+        _routes.PrimaryRoutes = primaries;
+        _routes.Routes = [.. primaries.Select((route, shard) => route ?? (all.Length == 0 ? null : all[shard % all.Length]))];
     }
 }

@@ -1,23 +1,12 @@
 using Grid.Client.Contracts;
-using Grid.Client.Pipelines;
-using Grid.Formats.Buffers;
-using Grid.Transport;
-using Grid.Transport.Connections;
+using Grid.Client.Routes;
 
 namespace Grid.Client.Hosting;
 
 /// <summary>The transport over Grid's own Orleans client. Connects that client before the first request.</summary>
 internal sealed class OwnTransport(OwnClient client, FrontTransport through) : IGridTransport
 {
-    public IShardTransport ForWaiting => through.ForWaiting;
-
-    public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request) => through.ExecuteAsync(shard, request);
-
-    public bool CanSendInline(int shard) => through.CanSendInline(shard);
-
-    public RequestConnection? FindConnection(int shard) => through.FindConnection(shard);
-
-    public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) => through.Send(shard, request, receiver, inline);
+    public ShardRouter Router => through.Router;
 
     public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => through.RaiseFormatLevelAsync(level);
 
@@ -28,4 +17,10 @@ internal sealed class OwnTransport(OwnClient client, FrontTransport through) : I
     }
 
     public void Dispose() => through.Dispose();
+}
+
+/// <summary>Watches calls with a <see cref="GatewayWatch"/>.</summary>
+internal sealed class GatewayCallWatch(GatewayWatch watch) : ICallWatch
+{
+    public ValueTask<T> CallAsync<T>(Func<ValueTask<T>> call, TimeSpan holdTime = default) => new(call().AsTask().WatchedBy(watch, holdTime));
 }

@@ -18,9 +18,17 @@ internal interface ILocalShards
     /// <summary>Sends a batch to its primary.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="request">The batch. The caller keeps its reference until it has the reply.</param>
-    /// <param name="receiver">Receives the reply from the work queue, unless <paramref name="reply"/> is set.</param>
-    /// <param name="inline">Whether the batch may execute on the calling thread, which must then hold no lock.</param>
+    /// <param name="receiver">Identifies the request to <paramref name="later"/>.</param>
+    /// <param name="later">Receives the reply, unless <paramref name="reply"/> is set.</param>
+    /// <param name="inline">Whether the batch may execute on the calling thread.</param>
     /// <param name="reply">The reply if it is already available. The caller must call <see cref="PooledBuffer.ReleaseReceived"/>.</param>
     /// <returns>False if the primary is not on this silo and nothing was sent.</returns>
-    bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline, out PooledBuffer? reply);
+    bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, ILocalReplies later, bool inline, out PooledBuffer? reply);
+}
+
+/// <summary>Collects the replies of local primaries that were not ready when their batches were sent.</summary>
+internal interface ILocalReplies
+{
+    /// <summary>Takes over a reply. Called on any thread, possibly under a shard's lock, so it must only queue the reply.</summary>
+    void Add(IReplyReceiver receiver, PooledBuffer reply);
 }

@@ -58,6 +58,15 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         run.StartElsewhere();
     }
 
+    /// <summary>Completes a finished call on the thread that is starting it, unless that thread should yield.</summary>
+    public static void CompleteStarting(IWorkQueue queue, PendingOperation operation)
+    {
+        if (queue.ShouldYield())
+            Queue(queue, operation);
+        else
+            operation.Signal();
+    }
+
     /// <summary>Adds a finished call.</summary>
     public void Add(PendingOperation operation)
     {
@@ -85,6 +94,24 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
             ((IThreadPoolWorkItem)this).Execute();
     }
 
+    /// <summary>
+    /// Completes the calls on pool threads, because other callers must not run on the stack of a call that is starting. If that call is the
+    /// only one, it completes synchronously. Do not use the run afterwards.
+    /// </summary>
+    public void StartFrom(PendingOperation starting)
+    {
+        if (_count != 1 || _operations[0] != starting)
+        {
+            StartElsewhere();
+            return;
+        }
+
+        IWorkQueue queue = _queue;
+        _operations[0] = null;
+        Return();
+        CompleteStarting(queue, starting);
+    }
+
     void IThreadPoolWorkItem.Execute()
     {
         if (_count - Volatile.Read(ref _next) > 1)
@@ -110,8 +137,12 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         }
 
         _isResumingSeveral = wasResumingSeveral;
-        if (Interlocked.Decrement(ref _threads) != 0)
-            return;
+        if (Interlocked.Decrement(ref _threads) == 0)
+            Return();
+    }
+
+    private void Return()
+    {
         _count = 0;
         if (_spare is null)
             _spare = this;

@@ -22,6 +22,8 @@ internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<G
 
     public override int OperationCount => _results.Length;
 
+    public override bool CanCompleteInline => true;
+
     /// <summary>Changes the number of operations, before any has been started.</summary>
     public void Resize(int operations)
     {

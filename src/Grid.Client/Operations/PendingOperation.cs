@@ -30,6 +30,10 @@ internal abstract class PendingOperation
     /// <summary>The caller of a command that the pipeline must withdraw or resolve instead of abandoning it, or null.</summary>
     public virtual IRecipient? Recipient => null;
 
+    /// <summary>Whether the thread that starts the call may also send and complete it, and whether it may be a direct read.</summary>
+    /// <remarks>True for a call that only resumes its awaiter. False for one whose callbacks take locks or start other calls.</remarks>
+    public virtual bool CanCompleteInline => false;
+
     /// <summary>Whether the call has several keys. False for a call on all shards.</summary>
     public bool IsOfManyKeys { get; private set; }
 

@@ -34,6 +34,8 @@ internal sealed class SingleOperation<T> : PendingOperation, IValueTaskSource<T>
 
     public override IRecipient? Recipient => _recipient;
 
+    public override bool CanCompleteInline => true;
+
     /// <summary>Rents an instance and initializes it for a call.</summary>
     public static SingleOperation<T> Rent(
         ClientCalls calls,

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Grid.Client.Routes;
 using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -14,6 +15,7 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
 
     private int _operations;
     private bool _isAgain;
+    private bool _hasWideScope;
 
     public Batch Batch { get; private set; } = null!;
 
@@ -32,6 +34,7 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
         Batch = batch;
         Epoch = epoch;
         _operations = batch.Count;
+        _hasWideScope = batch.HasWideScope;
         _isAgain = batch.Sends > 1 || batch.Repeats;
         if (batch.IsTraced && StartSpan(shard, batch.Entries.AsSpan(0, batch.Count), batch.Sends) is { } span)
         {
@@ -42,15 +45,15 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
         Request = batch.Request.Retain();
     }
 
-    /// <summary>Passes the request to the transport.</summary>
-    /// <param name="transport">The transport.</param>
+    /// <summary>Passes the request to the router; see <see cref="ShardRouter.Send"/>.</summary>
+    /// <param name="router">The router.</param>
     /// <param name="meter">Records the send.</param>
     /// <param name="shard">The target shard.</param>
     /// <param name="inline">True when running inline on the thread that started the batch's only operation.</param>
-    public void Start(IShardTransport transport, ClientMeter meter, int shard, bool inline)
+    public IContinuations? Start(ShardRouter router, ClientMeter meter, int shard, bool inline)
     {
         meter.OnSent(_operations, _isAgain);
-        transport.Send(shard, Request, this, inline);
+        return router.Send(shard, Request, this, inline ? SendMode.Inline : _hasWideScope ? SendMode.LongRunning : SendMode.Queued);
     }
 
     public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => pipeline.OnReply(this, reply, ref continuations);

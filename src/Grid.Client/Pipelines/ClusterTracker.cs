@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Operations;
+using Grid.Client.Routes;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;

@@ -9,8 +9,8 @@ namespace Grid.Client.Pipelines;
 /// <see cref="ReadLane"/>, so their cost does not depend on the number of shards.
 /// </summary>
 /// <remarks>
-/// Thread-safe. A read uses its shard's pipeline instead if that has other operations (<see cref="ReadGates"/>), if there is no direct
-/// connection, or if it is traced, because spans belong to batches.
+/// Thread-safe. A read uses its shard's pipeline instead if that has other operations (<see cref="ReadGates"/>), or if there is no
+/// direct connection.
 /// </remarks>
 internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates)
 {
@@ -18,12 +18,16 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
     private ReadLane[] _lanes = [];
     private int _lastLane;
 
+    /// <summary>Returns whether an operation may bypass its pipeline. A traced read may not, because spans belong to batches.</summary>
+    public static bool Allows(PendingOperation operation) =>
+        operation is { Kind: OperationKind.Get or OperationKind.Peek, Span: null, CanCompleteInline: true };
+
     /// <summary>Starts an operation whose capacity is reserved. Returns false if it must use the shard's pipeline.</summary>
     public bool TryStart(int shard, PendingOperation operation, int index, in Operation data)
     {
-        if (data.Kind is not (OperationKind.Get or OperationKind.Peek) || operation.Span is not null || gates.IsClosed(shard))
+        if (!Allows(operation) || gates.IsClosed(shard))
             return false;
-        if (dispatcher.Transport.FindConnection(shard) is not { } connection)
+        if (dispatcher.Router.FindConnection(shard) is not { } connection)
             return false;
         ReadLane lane = LaneOf(connection);
         if (!gates.TryEnter(shard, lane.Id))

@@ -1,5 +1,6 @@
 using Grid.Client.Local;
 using Grid.Client.Operations;
+using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
@@ -16,8 +17,15 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     private volatile bool _isClosed;
 
     public OperationDispatcher(
+        GridClientOptions options, IGridTransport transport, IClusterInfoSource source, TimeProvider time, IWorkQueue work, Random random,
+        ILocalCopies? localCopies = null, ClientMeter? meter = null)
+        : this(options, transport.Router, source, time, work, random, localCopies, meter)
+    {
+    }
+
+    public OperationDispatcher(
         GridClientOptions options,
-        IShardTransport transport,
+        ShardRouter router,
         IClusterInfoSource source,
         TimeProvider time,
         IWorkQueue work,
@@ -25,7 +33,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         ILocalCopies? localCopies = null,
         ClientMeter? meter = null)
     {
-        (Options, Transport, LocalCopies, _random) = (options, transport, localCopies, random);
+        (Options, Router, LocalCopies, _random) = (options, router, localCopies, random);
         Settings = PipelineSettings.From(options);
         Clock = new MonotonicClock(time);
         Calls = new ClientCalls(work, meter ?? ClientMeter.Off);
@@ -45,7 +53,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>The state shared by all calls of this client.</summary>
     public ClientCalls Calls { get; }
 
-    public IShardTransport Transport { get; }
+    public ShardRouter Router { get; }
 
     public OutstandingCapacity Capacity { get; }
 
@@ -119,13 +127,17 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>
     /// Returns whether to send a new operation inline. If it is the only outstanding one, there is nothing to batch and a thread switch
     /// only adds latency. Traced calls are excluded so that their span is not current during the send, and queued calls because they are
-    /// admitted under a lock.
+    /// admitted under a lock. A local primary also executes the operation inline, so it must be a short one.
     /// </summary>
-    public bool SendsInline(PendingOperation operation, int shard) => IsOnlyOperation && operation.Span is null && Transport.CanSendInline(shard);
+    public bool SendsInline(PendingOperation operation, OperationScope scope, int shard) =>
+        IsOnlyOperation && operation is { Span: null, CanCompleteInline: true }
+        && (Router.FindLocal(shard) is null ? Router.CanWriteInline(shard) : scope == OperationScope.Key);
 
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
+        if (Router.HasLocalShards && DirectReads.Allows(operation) && TryReadLocally(operation, data.Key))
+            return;
         bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
         if (isAdmitted)
@@ -192,6 +204,21 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         Admission.ExpireAll();
         Rerouting.Expire(long.MaxValue);
         Cluster.Close();
+    }
+
+    /// <summary>Completes a read on the calling thread if its primary is in this process; see <see cref="LeasedReads"/>.</summary>
+    private bool TryReadLocally(PendingOperation operation, ReadOnlySpan<byte> key)
+    {
+        // Earlier calls move from the queue to the gates, and a new routing takes effect while the queue is active. Check in this order.
+        (ShardSet? shards, KeyspaceRouting routing) = (Cluster.Shards, Routing);
+        if (shards is null || HasWaitingCalls || IsClosed)
+            return false;
+        Order.Stamp(operation, OperationScope.Key);
+        if (!shards.TryReadLocally(routing, operation, 0, key, out bool isLast))
+            return false;
+        if (isLast)
+            CompletionRun.CompleteStarting(Work, operation);
+        return true;
     }
 
     /// <summary>Reserves capacity regardless of the limits, unless the call must follow queued ones. Statistics are not ordered.</summary>

@@ -20,6 +20,9 @@ internal sealed class ReadGates(int shards)
 
     public bool IsClosed(int shard) => (Volatile.Read(ref _gates[shard]) & ClosedBit) != 0;
 
+    /// <summary>Returns whether the client has no operation and no direct read outstanding for the shard.</summary>
+    public bool IsIdle(int shard) => (Volatile.Read(ref _gates[shard]) & (ClosedBit | CountMask)) == 0;
+
     /// <summary>Counts a read. Returns false if the gate is closed or the shard has reads in another lane.</summary>
     public bool TryEnter(int shard, int lane)
     {

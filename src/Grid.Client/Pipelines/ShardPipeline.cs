@@ -107,7 +107,7 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
 
         if (isRetired)
             _dispatcher.Cluster.Redirect(operation, index, data);
-        AfterEnqueue(operation, pump);
+        AfterEnqueue(operation, data.Scope, pump);
     }
 
     /// <summary>Appends some operations of a call, none of which is large, in the order of <paramref name="indexes"/>.</summary>
@@ -130,7 +130,7 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
             pump = EndStep();
         }
 
-        AfterEnqueue(operation, pump);
+        AfterEnqueue(operation, data.Scope, pump);
 
         // The pipeline has parked operations or is retired, so each operation needs its own decision.
         foreach (int index in isAdded ? [] : indexes)
@@ -152,7 +152,7 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
             pump = EndStep();
         }
 
-        AfterEnqueue(lookup, pump);
+        AfterEnqueue(lookup, data.Scope, pump);
         return true;
     }
 
@@ -307,18 +307,20 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
     void IThreadPoolWorkItem.Execute()
     {
         for (bool hasMore = true; hasMore;)
-            TakeAttempt(out hasMore)?.Start(_dispatcher.Transport, _dispatcher.Meter, Shard, inline: false);
+            TakeAttempt(out hasMore)?.Start(_dispatcher.Router, _dispatcher.Meter, Shard, inline: false);
     }
 
     /// <summary>Returns the error type for the attempt's span, or null if there is no span or no error.</summary>
     private static string? ErrorOf(Attempt attempt, ReadOnlySpan<byte> reply) =>
         attempt.Span is not null && ReplyHeader.ReadStatus(reply) is not BatchStatus.Ok and var status ? GridAttributes.NameOf(status) : null;
 
-    private void AfterEnqueue(PendingOperation operation, bool pump)
+    private void AfterEnqueue(PendingOperation operation, OperationScope scope, bool pump)
     {
-        if (pump && _dispatcher.SendsInline(operation, Shard))
-            TakeAttempt(out pump)?.Start(_dispatcher.Transport, _dispatcher.Meter, Shard, inline: true);
+        IContinuations? answered = pump && _dispatcher.SendsInline(operation, scope, Shard)
+            ? TakeAttempt(out pump)?.Start(_dispatcher.Router, _dispatcher.Meter, Shard, inline: true)
+            : null;
         QueuePumpIf(pump);
+        ((CompletionRun?)answered)?.StartFrom(operation);
 
         // The client may have been disposed since the call began, and nothing else would fail the call.
         if (_dispatcher.IsClosed)

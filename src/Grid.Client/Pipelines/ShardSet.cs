@@ -51,12 +51,31 @@ internal sealed class ShardSet
         }
 
         Operation data = keys.Template;
+        bool readsLocally = _dispatcher.Router.HasLocalShards && DirectReads.Allows(operation), isLast = false;
+        (int Operations, long Bytes) answered = default;
         for (int i = 0; i < keys.Count; i++)
         {
             data.Key = keys.KeyAt(i);
             data.Value = keys.ValueAt(i);
-            Start(operation, i, data);
+            if (readsLocally && TryReadLocally(_dispatcher.Routing, operation, i, data.Key, out isLast))
+                answered = (answered.Operations + 1, answered.Bytes + Batch.SizeOf(data));
+            else
+                Start(operation, i, data);
         }
+
+        if (answered.Operations > 0)
+            _dispatcher.Admission.Release(answered.Operations, answered.Bytes);
+        if (isLast)
+            CompletionRun.CompleteStarting(_dispatcher.Work, operation);
+    }
+
+    /// <summary>Reads a key with <see cref="LeasedReads.TryRead"/>, if its primary is in this process and its gate is idle.</summary>
+    public bool TryReadLocally(KeyspaceRouting routing, PendingOperation operation, int index, ReadOnlySpan<byte> key, out bool isLast)
+    {
+        int shard = routing.ShardOf(operation.Keyspace, key, Count);
+        isLast = false;
+        return _dispatcher.Router.FindLocal(shard) is { } local && Gates.IsIdle(shard)
+            && LeasedReads.TryRead(local, shard, routing.Version, operation, index, key, out isLast);
     }
 
     public void Tick(long now)

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Client.Operations;
+using Grid.Client.Routes;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;

@@ -32,7 +32,7 @@ internal sealed class DirectQuery
         bool mayStart = !dispatcher.HasWaitingCalls && dispatcher.FormatLevel.Has(query.FormatLevel);
         foreach (int shard in shards)
         {
-            if (mayStart && dispatcher.Transport.FindConnection(shard) is { AcceptsQueries: true } connection
+            if (mayStart && dispatcher.Router.FindConnection(shard) is { AcceptsQueries: true } connection
                 && !pipelines[shard].HasUnsettledWrites)
             {
                 ShardsOf(connection).Add(shard);

@@ -133,7 +133,7 @@ internal sealed class QueryRun : IDisposable
     {
         if (isFirst)
             return await Send(FirstSliceVisits).ConfigureAwait(false);
-        SemaphoreSlim permits = LazyInitializer.EnsureInitialized(ref _permits).Of(_calls.Dispatcher.Transport.FindConnection(shard));
+        SemaphoreSlim permits = LazyInitializer.EnsureInitialized(ref _permits).Of(_calls.Dispatcher.Router.FindConnection(shard));
         await permits.WaitAsync(_token).ConfigureAwait(false);
         try
         {

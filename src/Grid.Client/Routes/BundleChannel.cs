@@ -1,5 +1,4 @@
 using Grid.Client.Contracts;
-using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Transport;
 
@@ -24,7 +23,7 @@ namespace Grid.Client.Routes;
 /// <param name="maxInFlight">The maximum number of bundles in flight.</param>
 /// <param name="work">Runs the sends.</param>
 /// <param name="clock">Measures silence.</param>
-internal sealed class BundleChannel(IBundleCarrier carrier, IShardTransport elsewhere, int maxInFlight, IWorkQueue work, MonotonicClock clock)
+internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewhere, int maxInFlight, IWorkQueue work, MonotonicClock clock)
     : IRequestChannel, IThreadPoolWorkItem
 {
     /// <summary>
@@ -252,12 +251,12 @@ internal sealed class BundleChannel(IBundleCarrier carrier, IShardTransport else
 
     private readonly record struct QueuedBatch(int Shard, PooledBuffer Request, IReplyReceiver Receiver);
 
-    private sealed class Diversion(IShardTransport elsewhere, QueuedBatch[] batches) : IThreadPoolWorkItem
+    private sealed class Diversion(ShardRouter elsewhere, QueuedBatch[] batches) : IThreadPoolWorkItem
     {
         public void Execute()
         {
             foreach (QueuedBatch batch in batches)
-                elsewhere.Send(batch.Shard, batch.Request, batch.Receiver, inline: false);
+                elsewhere.Send(batch.Shard, batch.Request, batch.Receiver);
         }
     }
 }

@@ -8,27 +8,25 @@ namespace Grid.Silo.Primaries;
 /// <summary>Gives a client in the silo's process access to the silo's primaries.</summary>
 /// <param name="shards">The primaries.</param>
 /// <param name="reads">Executes direct reads.</param>
-/// <param name="work">Delivers the replies that have to wait. A primary replies under its lock, where callers must not resume.</param>
-internal sealed class InProcessShards(LocalShards shards, ReadExecutor reads, IWorkQueue work) : ILocalShards
+internal sealed class InProcessShards(LocalShards shards, ReadExecutor reads) : ILocalShards
 {
     public bool Contains(int shard) => shards.Find(shard) is not null;
 
     public bool TryRead(int shard, string keyspace, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result) =>
         reads.TryRead(shard, keyspace, key, kind, routingVersion, result);
 
-    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline, out PooledBuffer? reply)
+    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, ILocalReplies later, bool inline, out PooledBuffer? reply)
     {
         reply = null;
         if (shards.Find(shard) is not { } host)
             return false;
-        LocalCall call = new(receiver, work, inline);
+        LocalCall call = new(receiver, later, inline);
         host.Submit(call, request);
-        if (inline)
-            reply = call.TakeReadyReply();
+        reply = call.TakeReadyReply();
         return true;
     }
 
-    private sealed class LocalCall(IReplyReceiver receiver, IWorkQueue work, bool inline) : ReplyToken, IThreadPoolWorkItem
+    private sealed class LocalCall(IReplyReceiver receiver, ILocalReplies later, bool inline) : ReplyToken
     {
         private PooledBuffer? _reply;
 
@@ -37,22 +35,14 @@ internal sealed class InProcessShards(LocalShards shards, ReadExecutor reads, IW
 
         public override bool CanExecuteInline => inline;
 
-        /// <summary>Returns the reply if it has arrived. Otherwise the receiver gets it.</summary>
+        /// <summary>Returns the reply if it has arrived. Otherwise it is delivered later.</summary>
         public PooledBuffer? TakeReadyReply() => Interlocked.Exchange(ref _hasFirstEvent, true) ? _reply : null;
-
-        void IThreadPoolWorkItem.Execute()
-        {
-            IContinuations? continuations = null;
-            receiver.OnReply(_reply!.Span, ref continuations);
-            _reply.ReleaseReceived();
-            continuations?.Start();
-        }
 
         protected override void Answer(PooledBuffer reply)
         {
             _reply = reply;
-            if (!inline || Interlocked.Exchange(ref _hasFirstEvent, true))
-                work.QueueNext(this);
+            if (Interlocked.Exchange(ref _hasFirstEvent, true))
+                later.Add(receiver, reply);
         }
     }
 }

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Diagnostics;
-using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Silo.Primaries;

@@ -1,5 +1,5 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Silo.Primaries;

@@ -2,32 +2,26 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Local;
-using Grid.Client.Pipelines;
 using Grid.Client.Routes;
-using Grid.Formats.Buffers;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Grid.Silo.Services;
 using Grid.Transport;
-using Grid.Transport.Connections;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Requests;
 
-/// <summary>
-/// Routes requests from within a silo: directly to a local primary, in bundles to other silos, and by plain grain calls if the
-/// location is unknown.
-/// </summary>
+/// <summary>Provides the routers for requests that start in a silo or pass through it, and keeps their routes to the other silos.</summary>
 internal sealed class SiloTransport : IGridTransport
 {
     /// <summary>
     /// The maximum number of forwarded bundles in flight to one silo. Forwarded batches arrive out of order, and a batch must never queue
     /// behind one that is waiting for it, so the limit is much higher than for a single client.
     /// </summary>
-    private const int RelayedUnderWayMax = 256;
+    private const int MaxRelayedBundles = 256;
 
     private readonly ILocalShards _shards;
-    private readonly OrleansTransport _grains;
+    private readonly GrainCalls _grains;
     private readonly SiloRoutes _own;
     private readonly SiloRoutes _relayed;
 
@@ -41,37 +35,32 @@ internal sealed class SiloTransport : IGridTransport
         TimeProvider time)
     {
         _shards = shards;
-        _grains = new OrleansTransport(grains);
-        Plain = new InterruptibleCalls(_grains, membership);
+        _grains = new GrainCalls(grains, new SuspensionWatch(membership));
         int maxBundles = options.Value.BundlesInFlightMax;
-        _own = new SiloRoutes(silos, connections, Plain, maxBundles, time);
-        _relayed = new SiloRoutes(silos, connections, Plain, maxBundles == 0 ? 0 : RelayedUnderWayMax, time);
+        _own = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, maxBundles));
+        _relayed = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, MaxRelayedBundles));
+        Router = CreateRouter(ThreadPoolWorkQueue.Instance);
+        Relay = new ShardRouter(_grains, _relayed.Table);
+
+        SiloRoute CreateRoute(string silo, int maxInFlight)
+        {
+            ServiceCarrier carrier = new(silos.At(silo), new SuspensionWatch(membership, silo));
+            BundleChannel bundles = new(carrier, new ShardRouter(_grains), maxInFlight, ThreadPoolWorkQueue.Instance, new MonotonicClock(time));
+            return new SiloRoute(() => connections.Find(silo), bundles);
+        }
     }
 
-    /// <summary>The transport that uses only plain grain calls.</summary>
-    public InterruptibleCalls Plain { get; }
+    /// <summary>The router of the application's client.</summary>
+    public ShardRouter Router { get; }
 
-    public IShardTransport ForWaiting => Plain;
+    /// <summary>Forwards the batches of external clients to other silos.</summary>
+    public IShardTransport Relay { get; }
 
-    /// <summary>The transport for client requests that must be forwarded to another silo.</summary>
-    public IShardTransport Relay => _relayed.Transport;
+    /// <summary>Calls the shard grains. A batch from another silo is forwarded this way, so that outdated routes cannot form a loop.</summary>
+    public IShardTransport Plain => _grains;
 
-    public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
-    {
-        ReplyTask reply = new();
-        Send(shard, request, reply, inline: false);
-        return new ValueTask<PooledBuffer>(reply.Task);
-    }
-
-    public bool CanSendInline(int shard) => !_shards.Contains(shard) && _own.Transport.CanSendInline(shard);
-
-    public RequestConnection? FindConnection(int shard) => !_shards.Contains(shard) ? _own.Transport.FindConnection(shard) : null;
-
-    public void Send(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
-    {
-        if (!_shards.TrySend(shard, request, receiver, inline: false, out _))
-            _own.Transport.Send(shard, request, receiver, inline);
-    }
+    /// <summary>Creates a router that executes the batches of local primaries on the given queue.</summary>
+    public ShardRouter CreateRouter(IWorkQueue work) => new(_grains, _own.Table, new LocalChannel(_shards, work));
 
     public ValueTask<ClusterInfo> GetAsync() => _grains.GetAsync();
 
@@ -84,51 +73,34 @@ internal sealed class SiloTransport : IGridTransport
         _relayed.Set(siloOfShard);
     }
 
-    public void Dispose()
+    public void Dispose() => SetSilos([]);
+
+    /// <summary>The routes to the other silos. Without a way to create one, the table stays empty.</summary>
+    private sealed class SiloRoutes(Func<string, SiloRoute>? create)
     {
-        _own.Set([]);
-        _relayed.Set([]);
-    }
-}
+        private readonly Dictionary<string, SiloRoute> _routes = [];
 
-/// <summary>The routes to the other silos.</summary>
-internal sealed class SiloRoutes(
-    IGridSiloServiceClient silos, ISiloConnections connections, InterruptibleCalls plain, int maxBundles, TimeProvider time)
-{
-    private readonly MonotonicClock _clock = new(time);
-    private readonly Dictionary<string, SiloRoute> _routes = [];
+        public RouteTable Table { get; } = new();
 
-    /// <summary>Sends bundles over the routes, and plain calls for shards without a route.</summary>
-    public RoutingTransport Transport { get; } = new(plain);
-
-    public void Set(IReadOnlyList<string?> siloOfShard)
-    {
-        if (maxBundles == 0)
-            return;
-        foreach (string gone in _routes.Where(route => route.Value.IsBroken || !siloOfShard.Contains(route.Key)).Select(static route => route.Key).ToArray())
-            _routes.Remove(gone);
-        SiloRoute?[] routes = [.. siloOfShard.Select(silo => silo is null ? null : RouteTo(silo))];
-        (Transport.Routes, Transport.PrimaryRoutes) = (routes, routes);
-    }
-
-    private SiloRoute RouteTo(string silo)
-    {
-        if (!_routes.TryGetValue(silo, out SiloRoute? route))
+        public void Set(IReadOnlyList<string?> siloOfShard)
         {
-            ServiceCarrier carrier = new(silo, silos.At(silo), plain);
-            BundleChannel bundles = new(carrier, plain, maxBundles, ThreadPoolWorkQueue.Instance, _clock);
-            _routes.Add(silo, route = new SiloRoute(() => connections.Find(silo), bundles));
-        }
+            if (create is null)
+                return;
+            foreach ((string silo, SiloRoute route) in _routes)
+            {
+                if (route.IsBroken || !siloOfShard.Contains(silo))
+                    _routes.Remove(silo);
+            }
 
-        return route;
+            SiloRoute?[] routes = [.. siloOfShard.Select(silo => silo is null ? null : _routes.GetValueOrDefault(silo) ?? (_routes[silo] = create(silo)))];
+            (Table.Routes, Table.PrimaryRoutes) = (routes, routes);
+        }
     }
 
-    private sealed class ServiceCarrier(string silo, IGridSiloService service, InterruptibleCalls calls) : IBundleCarrier
+    private sealed class ServiceCarrier(IGridSiloService service, SuspensionWatch watch) : IBundleCarrier
     {
-        public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle) =>
-            calls.CallAsync(silo, (service, bundle), static call => call.service.ExecuteAsync(call.bundle));
+        public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle) => watch.CallAsync(() => service.ExecuteAsync(bundle));
 
-        public ValueTask<BatchBundle> CollectAsync(long ticket) =>
-            calls.CallAsync(silo, (service, ticket), static call => call.service.CollectAsync(call.ticket));
+        public ValueTask<BatchBundle> CollectAsync(long ticket) => watch.CallAsync(() => service.CollectAsync(ticket));
     }
 }

@@ -2,7 +2,6 @@ using Grid.Client.Local;
 using Grid.Silo.Primaries;
 using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
-using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Shards;
@@ -14,8 +13,7 @@ internal static class PrimaryServices
     {
         services.AddSingleton<LocalShards>();
         services.AddSingleton(CreateReads);
-        services.AddSingleton<ILocalShards>(static provider => new InProcessShards(
-            provider.GetRequiredService<LocalShards>(), provider.GetRequiredService<ReadExecutor>(), ThreadPoolWorkQueue.Instance));
+        services.AddSingleton<ILocalShards, InProcessShards>();
     }
 
     private static ReadExecutor CreateReads(IServiceProvider services)

@@ -168,7 +168,7 @@ public sealed class BundleTests(LivingSilos living)
     {
         GridClientOptions options = new() { Timeout = Until.Limit };
         FrontTransport transport = new(cluster.Client, options.BundlesInFlightMax, ThreadPoolWorkQueue.Instance, TimeProvider.System);
-        OperationDispatcher dispatcher = new(options, transport, transport, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random());
+        OperationDispatcher dispatcher = new(options, transport.Router, transport, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random());
         return new GridClient(dispatcher, new NoSerializer(), transport);
     }
 }

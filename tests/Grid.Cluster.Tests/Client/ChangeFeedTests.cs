@@ -102,7 +102,7 @@ public sealed class ChangeFeedTests
     {
         GridClientOptions options = new() { Timeout = Until.Limit };
         FrontTransport transport = new(cluster.Client, options.BundlesInFlightMax, ThreadPoolWorkQueue.Instance, TimeProvider.System);
-        return new GridClient(new OperationDispatcher(options, transport, transport, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random()), new NoSerializer(), transport);
+        return new GridClient(new OperationDispatcher(options, transport.Router, transport, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random()), new NoSerializer(), transport);
     }
 
     /// <summary>A watcher that checks all changes against the acknowledged writes.</summary>

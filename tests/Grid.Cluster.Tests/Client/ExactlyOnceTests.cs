@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Cluster.Tests.Replication;
 using Grid.Formats.Buffers;
@@ -34,7 +35,8 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(Shards, replicas: 2), probeMs: 2 * GridCluster.QuickProbeMs);
         await cluster.UntilWholeAsync(copies: 3);
         LosesAnswers transport = new(cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGridTransport>());
-        OperationDispatcher dispatcher = new(new GridClientOptions(), transport, transport, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random(1));
+        OperationDispatcher dispatcher = new(
+            new GridClientOptions(), transport.Router, transport, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random(1));
         await using GridClient grid = new(dispatcher, new NoSerializer(), transport);
         IKeyspace keyspace = grid.GetKeyspace("counters");
         using CancellationTokenSource stop = new();
@@ -146,10 +148,12 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
     /// <summary>
     /// Drops some replies of executed calls, because an in-process kill rarely loses one. Re-executing such a call would count twice.
     /// </summary>
-    private sealed class LosesAnswers(IGridTransport inner) : IGridTransport
+    private sealed class LosesAnswers(IGridTransport inner) : IGridTransport, IShardTransport
     {
         private int _calls;
         private int _lost;
+
+        public ShardRouter Router => new(this);
 
         public int Lost => Volatile.Read(ref _lost);
 
@@ -157,7 +161,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
 
         public async ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
         {
-            PooledBuffer reply = await inner.ExecuteAsync(shard, request);
+            PooledBuffer reply = await inner.Router.ExecuteAsync(shard, request);
             if (Interlocked.Increment(ref _calls) % OneAnswerLostIn != 0)
                 return reply;
             reply.ReleaseReceived();

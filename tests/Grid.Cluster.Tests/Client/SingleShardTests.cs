@@ -3,6 +3,7 @@ using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Cluster.Tests.Replication;
 using Grid.Formats.Buffers;
@@ -140,9 +141,9 @@ public sealed class SingleShardTests
     /// <summary>Returns a client that has loaded the current routing.</summary>
     private static async Task<GridClient> ConnectAsync(GridCluster cluster)
     {
-        OrleansTransport transport = new(cluster.Client);
+        GrainCalls calls = new(cluster.Client);
         GridClientOptions options = new() { Timeout = Until.Limit };
-        OperationDispatcher dispatcher = new(options, transport, transport, TimeProvider.System, new ThreadPoolWorkQueue(), new Random());
+        OperationDispatcher dispatcher = new(options, new ShardRouter(calls), calls, TimeProvider.System, new ThreadPoolWorkQueue(), new Random());
         await dispatcher.OpenAsync((int)Until.Limit.TotalMilliseconds, Token);
         return new GridClient(dispatcher, new NoSerializer());
     }

@@ -4,6 +4,7 @@ using Grid.Client.Commands;
 using Grid.Client.Hosting;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Client.Serialization;
 using Grid.Commands;
 using Grid.Formats.Buffers;
@@ -301,7 +302,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     private GridClient Connect(IShardTransport transport, TimeSpan timeout)
     {
         GridClientOptions options = new() { Timeout = timeout, RetryDelayMax = TimeSpan.FromMilliseconds(20) };
-        OperationDispatcher dispatcher = new(options, transport, _shard, TimeProvider.System, new ThreadPoolWorkQueue(), new Random())
+        OperationDispatcher dispatcher = new(options, new ShardRouter(transport), _shard, TimeProvider.System, new ThreadPoolWorkQueue(), new Random())
         {
             WaitTime = _waitTime,
             OnElementsLost = (_, reason) => _losses.Enqueue(reason),

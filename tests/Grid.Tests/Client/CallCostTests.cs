@@ -37,8 +37,8 @@ public sealed class CallCostTests
         _ = _silo.RunAsync();
         RequestConnection connection = new(clientEnd, _work, time);
         connection.Start();
-        RoutingTransport transport = new(new NoCalls()) { Routes = [.. Enumerable.Repeat(connection, Shards)] };
-        OperationDispatcher dispatcher = new(new GridClientOptions(), transport, new NoCalls(), time, _work, new Random(1));
+        ShardRouter router = new(new NoCalls(), new RouteTable { Routes = [.. Enumerable.Repeat(connection, Shards)] });
+        OperationDispatcher dispatcher = new(new GridClientOptions(), router, new NoCalls(), time, _work, new Random(1));
         _keyspace = new GridClient(dispatcher, new SimulatedCluster.FailingSerializer()).GetKeyspace("k");
 
         // The client learns the shard count and the epoch of each shard.

@@ -3,6 +3,7 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Tests.Transport;
@@ -35,8 +36,9 @@ public sealed class DirectReadTests : IAsyncDisposable
         _ = _silo.RunAsync();
         _connection = new RequestConnection(clientEnd, _work, _time);
         _connection.Start();
-        OneShard transport = new(_shard, _connection);
-        _dispatcher = new OperationDispatcher(new GridClientOptions(), transport, transport, _time, _work, new Random(1));
+        OneShard transport = new(_shard);
+        ShardRouter router = new(transport, new RouteTable { PrimaryRoutes = [new SiloRoute(() => _connection, bundles: null!)] });
+        _dispatcher = new OperationDispatcher(new GridClientOptions(), router, transport, _time, _work, new Random(1));
         _keyspace = new GridClient(_dispatcher, new SimulatedCluster.FailingSerializer()).GetKeyspace("k");
         Assert.True(Set("old").IsCompletedSuccessfully);
     }
@@ -163,11 +165,9 @@ public sealed class DirectReadTests : IAsyncDisposable
         _work.RunAll();
     }
 
-    /// <summary>Executes batches immediately, and offers the connection for reads.</summary>
-    private sealed class OneShard(FakeShard target, RequestConnection connection) : IShardTransport, IClusterInfoSource
+    /// <summary>Executes batches immediately.</summary>
+    private sealed class OneShard(FakeShard target) : IShardTransport, IClusterInfoSource
     {
-        public RequestConnection? FindConnection(int shard) => connection.IsOpen ? connection : null;
-
         public ValueTask<ClusterInfo> GetAsync() => new(new ClusterInfo(1, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake"));
 
         public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)

@@ -4,6 +4,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -31,7 +32,7 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
     {
         _shard.Core.CommandHost = new CommandHost { FormatLevel = () => _level };
         GridClientOptions options = new() { Timeout = TimeSpan.FromMinutes(2) };
-        _dispatcher = new OperationDispatcher(options, this, this, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random(1));
+        _dispatcher = new OperationDispatcher(options, new ShardRouter(this), this, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random(1));
         _calls = new KeyspaceCalls(_dispatcher, new ChangeFeeds(_dispatcher), "ks", null);
     }
 

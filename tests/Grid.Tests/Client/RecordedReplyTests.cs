@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
@@ -24,7 +25,7 @@ public sealed class RecordedReplyTests : IShardTransport
     public void Every_caller_receives_its_element_although_other_replies_exceed_the_limit()
     {
         GridClientOptions options = new() { BatchOperationsMin = 1, BatchOperationsMax = 4, Timeout = TimeSpan.FromMinutes(1) };
-        OperationDispatcher dispatcher = new(options, this, _scheduler, _scheduler.Time, _scheduler, new Random(1));
+        OperationDispatcher dispatcher = new(options, new ShardRouter(this), _scheduler, _scheduler.Time, _scheduler, new Random(1));
         IKeyspace keyspace = new GridClient(dispatcher, new SimulatedCluster.FailingSerializer()).GetKeyspace("k");
         string[] elements = [.. Enumerable.Range(0, Callers).Select(static i => $"{i}".PadRight(i % 4 == 1 ? LargeBytes : 0))];
         _scheduler.Get(keyspace.GetList<string>("queue").PushManyAsync(elements));

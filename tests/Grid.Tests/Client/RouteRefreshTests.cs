@@ -41,11 +41,11 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
     {
         await StartQuietAsync();
         _primary = 1;
-        Assert.Same(_ends["a"].Connection, _transport.FindConnection(0));
+        Assert.Same(_ends["a"].Connection, _transport.Router.FindConnection(0));
 
         _ends["b"].Silo.NotifyRoutesChanged();
         Action elapse = await NextWaitAsync(Poll);
-        Assert.Same(_ends["b"].Connection, _transport.FindConnection(0));
+        Assert.Same(_ends["b"].Connection, _transport.Router.FindConnection(0));
         elapse();
         await NextWaitAsync(Quiet);
         Assert.Equal(2, _refreshes);
@@ -137,7 +137,7 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
     private async Task UseUntilElapsedAsync(TimeSpan wait)
     {
         Action elapse = await NextWaitAsync(wait);
-        _transport.FindConnection(0);
+        _transport.Router.FindConnection(0);
         elapse();
     }
 

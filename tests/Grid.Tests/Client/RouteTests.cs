@@ -1,5 +1,4 @@
 using Grid.Client.Contracts;
-using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -111,9 +110,9 @@ public sealed class RouteTests
     [Fact]
     public void Large_batches_and_unknown_shards_go_by_plain_calls()
     {
-        RoutingTransport transport = new(_plain) { Routes = [Route(maxInFlight: 2), null] };
-        PooledBuffer large = PooledBuffer.Rent(RoutingTransport.LargeBatchBytes);
-        large.Write(new byte[RoutingTransport.LargeBatchBytes]);
+        ShardRouter transport = new(_plain, new RouteTable { Routes = [Route(maxInFlight: 2), null] });
+        PooledBuffer large = PooledBuffer.Rent(ShardRouter.LargeBatchBytes);
+        large.Write(new byte[ShardRouter.LargeBatchBytes]);
         Assert.True(transport.ExecuteAsync(0, large).IsCompletedSuccessfully);
         Assert.True(transport.ExecuteAsync(1, Request(1)).IsCompletedSuccessfully);
         Assert.True(transport.ExecuteAsync(9, Request(9)).IsCompletedSuccessfully);
@@ -130,11 +129,11 @@ public sealed class RouteTests
         _carrier.Fail(0);
         _work.RunAll();
         BundleChannel other = Route(maxInFlight: 1);
-        RoutingTransport silo = new(_plain) { Routes = [broken, other] };
+        ShardRouter silo = new(_plain, new RouteTable { Routes = [broken, other] });
         Assert.True(silo.ExecuteAsync(0, Request(0)).IsCompletedSuccessfully);
         Assert.Equal([0], _plain.Shards);
 
-        RoutingTransport client = new(_plain, throughOtherSilos: true) { Routes = [broken, other] };
+        ShardRouter client = new(_plain, new RouteTable(throughOtherSilos: true) { Routes = [broken, other] });
         Assert.False(client.ExecuteAsync(0, Request(0)).IsCompleted);
         Assert.Equal([0], _plain.Shards);
     }
@@ -162,7 +161,7 @@ public sealed class RouteTests
     }
 
     private BundleChannel Route(int maxInFlight) =>
-        new(_carrier, _plain, maxInFlight, _work, new MonotonicClock(_time));
+        new(_carrier, new ShardRouter(_plain), maxInFlight, _work, new MonotonicClock(_time));
 
     private static Task<PooledBuffer> Add(IRequestChannel route, int shard)
     {

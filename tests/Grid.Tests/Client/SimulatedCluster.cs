@@ -3,6 +3,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Local;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
@@ -49,8 +50,8 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
         Shards = MakeShards(shards, lineage: 1);
         if (bundlesUnderWayMax > 0)
             Fronts = new SimulatedFronts(this, bundlesUnderWayMax);
-        IShardTransport transport = Fronts is null ? this : Fronts.Transport;
-        Dispatcher = new OperationDispatcher(Options, transport, this, Time, this, new Random(seed + 1), localCopies, meter);
+        ShardRouter router = new(this, Fronts?.Routes);
+        Dispatcher = new OperationDispatcher(Options, router, this, Time, this, new Random(seed + 1), localCopies, meter);
         Grid = new GridClient(Dispatcher, new FailingSerializer());
     }
 
@@ -125,8 +126,6 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
             Deliver(shard, request, answer);
         return new(answer.Task);
     }
-
-    bool IShardTransport.CanSendInline(int shard) => IsDirect;
 
     /// <summary>Replaces the cluster with a new one. All data is lost.</summary>
     public void MakeAnew(int shards) => Shards = MakeShards(shards, Shards[0].Lineage + 1);

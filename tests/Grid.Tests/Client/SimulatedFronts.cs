@@ -1,5 +1,4 @@
 using Grid.Client.Contracts;
-using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -24,12 +23,11 @@ internal sealed class SimulatedFronts
         _cluster = cluster;
         _maxInFlight = maxInFlight;
         _clock = new MonotonicClock(cluster.Time);
-        Transport = new RoutingTransport(cluster);
         cluster.After(0, Look);
     }
 
-    /// <summary>The transport that the client uses.</summary>
-    public RoutingTransport Transport { get; }
+    /// <summary>The routes that the client uses.</summary>
+    public RouteTable Routes { get; } = new();
 
     /// <summary>The number of bundles sent and of the batches in them.</summary>
     public (int Bundles, int Batches) Sent { get; private set; }
@@ -49,12 +47,12 @@ internal sealed class SimulatedFronts
             if (_cluster.IsDirect && _connections[i] is not { IsOpen: true })
                 _connections[i] = new SimulatedConnection(_cluster, () => DirectBatches++).Client;
             if (_routes[i] is null or { IsBroken: true })
-                _routes[i] = new SiloRoute(() => _connections[silo], new BundleChannel(new Front(this), _cluster, _maxInFlight, _cluster, _clock));
+                _routes[i] = new SiloRoute(() => _connections[silo], new BundleChannel(new Front(this), new ShardRouter(_cluster), _maxInFlight, _cluster, _clock));
         }
 
         SiloRoute?[] routes = [.. _cluster.Shards.Select((_, shard) =>
             _cluster.Random.Next(5) == 0 ? null : _routes[(shard + (_cluster.Random.Next(4) == 0 ? 1 : 0)) % _routes.Length])];
-        (Transport.Routes, Transport.PrimaryRoutes) = (routes, routes);
+        (Routes.Routes, Routes.PrimaryRoutes) = (routes, routes);
         _cluster.After(300 + _cluster.Random.Next(700), Look);
     }
 

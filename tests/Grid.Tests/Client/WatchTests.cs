@@ -3,6 +3,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Feeds;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Replication.Primary;
 using Grid.Testing;
@@ -33,7 +34,8 @@ public sealed class WatchTests : IAsyncDisposable
         new(TimeProvider.System) { MapDelay = static delay => delay <= TimeSpan.FromSeconds(2) ? delay : Timeout.InfiniteTimeSpan };
 
     private OperationDispatcher MakeDispatcher() =>
-        new(new GridClientOptions { RetryDelayMax = TimeSpan.FromMilliseconds(10) }, _way, _way, CreateClock(), ThreadPoolWorkQueue.Instance, new Random(1));
+        new(new GridClientOptions { RetryDelayMax = TimeSpan.FromMilliseconds(10) },
+            new ShardRouter(_way), _way, CreateClock(), ThreadPoolWorkQueue.Instance, new Random(1));
 
     [Fact]
     public async Task Lost_answers_make_nothing_twice_and_nothing_missing()

@@ -59,7 +59,7 @@ public sealed class PairConnectionTests : IDisposable
         PairListener listener = new(
             new PairReceiver(_host),
             new SiloFront(farShards, _calls, reads: null!, Options.Create(new GridOptions()), NullLogger<SiloFront>.Instance),
-            new SiloTransport(new InProcessShards(farShards, reads: null!, ThreadPoolWorkQueue.Instance), _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions()), TimeProvider.System),
+            new SiloTransport(new InProcessShards(farShards, reads: null!), _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions()), TimeProvider.System),
             _farConnections,
             new SiloMembership(_members, There),
             NullLogger<PairListener>.Instance)

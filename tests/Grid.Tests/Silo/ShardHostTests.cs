@@ -1,3 +1,4 @@
+using Grid.Client.Local;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Silo.Primaries;
@@ -104,18 +105,16 @@ public sealed class ShardHostTests
         LocalShards shards = new();
         shards.Add(rig.Host);
         StepQueue work = new();
-        InProcessShards local = new(shards, reads: null!, work);
+        LocalChannel local = new(new InProcessShards(shards, reads: null!), work);
         Receiver receiver = new();
 
-        Assert.True(local.TrySend(0, Requests.Build([Op.Get("a")]), receiver, inline: true, out PooledBuffer? ready));
-        Assert.Equal(OperationStatus.NotFound, Answer.Read(ready!.Span).Only.Status);
-        Assert.True(local.TrySend(0, Requests.Build([Op.Set("a")]), receiver, inline: true, out ready));
-        Assert.Null(ready);
+        local.Execute(0, Requests.Build([Op.Get("a")]), receiver);
+        Assert.Equal(OperationStatus.NotFound, Assert.Single(receiver.Replies).Only.Status);
+        local.Execute(0, Requests.Build([Op.Set("a")]), receiver);
         rig.Respond();
-        Assert.Empty(receiver.Replies);
+        Assert.Single(receiver.Replies);
         work.RunAll();
-        Assert.Equal(OperationStatus.Ok, Assert.Single(receiver.Replies).Only.Status);
-        Assert.False(local.TrySend(1, Requests.Build([Op.Get("a")]), receiver, inline: true, out _));
+        Assert.Equal(OperationStatus.Ok, receiver.Replies[1].Only.Status);
     }
 
     [Fact]

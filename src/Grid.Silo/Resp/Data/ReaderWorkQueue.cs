@@ -1,3 +1,4 @@
+using Grid.Client.Local;
 using Grid.Transport;
 
 namespace Grid.Silo.Resp.Data;
@@ -15,12 +16,9 @@ internal sealed class ReaderWorkQueue : IWorkQueue
     [ThreadStatic]
     private static Run? _run;
 
-    /// <summary>Gets whether the current thread is running queued work, and so holds no lock.</summary>
-    public static bool IsRunning => _run is { IsRunning: true };
-
     public void Queue(IThreadPoolWorkItem work)
     {
-        if (work is IContinuations)
+        if (work is IContinuations or LocalChannel)
             QueueShort(work);
         else
             ThreadPoolWorkQueue.Instance.Queue(work);

@@ -11,7 +11,6 @@ using Grid.Client.Serialization;
 using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Grid.Silo.Keyspaces;
-using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -42,7 +41,6 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
 
     public RespData(
         SiloTransport silo,
-        LocalShards shards,
         IOptions<GridClientOptions> application,
         GridSettings settings,
         KeyspaceSharding sharding,
@@ -59,7 +57,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
             Durability = application.Value.Durability == Durability.Persisted ? Durability.Persisted : Durability.Replicated,
             OperationsOutstandingMax = MaxOperations,
         };
-        _dispatcher = new OperationDispatcher(options, new ReaderTransport(silo, shards, Work), silo, time, Work, new Random())
+        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo, time, Work, new Random())
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };

@@ -1,4 +1,4 @@
-namespace Grid.Client.Pipelines;
+namespace Grid.Client.Routes;
 
 /// <summary>A monotonic millisecond clock with an arbitrary origin, cheap enough to read for every operation.</summary>
 internal sealed class MonotonicClock(TimeProvider time)

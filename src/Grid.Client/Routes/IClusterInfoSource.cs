@@ -1,6 +1,6 @@
 using Grid.Client.Contracts;
 
-namespace Grid.Client.Pipelines;
+namespace Grid.Client.Routes;
 
 /// <summary>Provides the cluster's description, including its shard count.</summary>
 internal interface IClusterInfoSource

@@ -1,0 +1,111 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Transport;
+
+namespace Grid.Client.Local;
+
+/// <summary>Carries batches to the primaries in this process, and their replies back. It takes the place of a connection. Thread-safe.</summary>
+/// <remarks>
+/// One work item executes all batches that are ready, so that they share a message to each replica and a disk flush. It then delivers all
+/// replies that have arrived, and resumes their callers together. Replies arrive under a shard's lock or on a socket thread, where the
+/// application's code must not run.
+/// </remarks>
+internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work) : ILocalReplies, IThreadPoolWorkItem
+{
+    private readonly Lock _lock = new();
+    private Round _waiting = new();
+
+    /// <summary>Used only by the thread that runs the work item.</summary>
+    private Round _running = new();
+    private bool _isScheduled;
+
+    public ILocalShards Shards => shards;
+
+    /// <summary>Executes a batch on the calling thread, unless the shard is busy.</summary>
+    /// <returns>The callers to resume if the reply was ready at once, or null.</returns>
+    public IContinuations? Execute(int shard, PooledBuffer request, IReplyReceiver receiver)
+    {
+        LocalBatch batch = new(shard, request, receiver, IsShort: true);
+        IContinuations? continuations = null;
+        if ((AmbientContext.IsEmpty ? Submit(batch) : SubmitWithoutContext(batch)) is { } reply)
+            Deliver(receiver, reply, ref continuations);
+        return continuations;
+    }
+
+    /// <summary>Queues a batch. One that is not short executes on a turn of its shard, in parallel with the others.</summary>
+    public void Enqueue(int shard, PooledBuffer request, IReplyReceiver receiver, bool isShort)
+    {
+        lock (_lock)
+        {
+            _waiting.Batches.Add(new LocalBatch(shard, request, receiver, isShort));
+            if (!TrySchedule())
+                return;
+        }
+
+        work.Queue(this);
+    }
+
+    void ILocalReplies.Add(IReplyReceiver receiver, PooledBuffer reply)
+    {
+        lock (_lock)
+        {
+            _waiting.Replies.Add((receiver, reply));
+            if (!TrySchedule())
+                return;
+        }
+
+        work.Queue(this);
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        lock (_lock)
+            (_running, _waiting) = (_waiting, _running);
+        using (FlushScope.Begin())
+        {
+            foreach (LocalBatch batch in _running.Batches)
+            {
+                if (Submit(batch) is { } reply)
+                    _running.Replies.Add((batch.Receiver, reply));
+            }
+        }
+
+        IContinuations? continuations = null;
+        foreach ((IReplyReceiver receiver, PooledBuffer reply) in _running.Replies)
+            Deliver(receiver, reply, ref continuations);
+        _running.Batches.Clear();
+        _running.Replies.Clear();
+
+        // The callers may block, so the next round must not depend on this thread.
+        bool hasMore;
+        lock (_lock)
+            hasMore = _isScheduled = _waiting.Batches.Count + _waiting.Replies.Count > 0;
+        if (hasMore)
+            work.Queue(this);
+        continuations?.Start();
+    }
+
+    private static void Deliver(IReplyReceiver receiver, PooledBuffer reply, ref IContinuations? continuations)
+    {
+        receiver.OnReply(reply.Span, ref continuations);
+        reply.ReleaseReceived();
+    }
+
+    private bool TrySchedule() => !_isScheduled && (_isScheduled = true);
+
+    private PooledBuffer? Submit(in LocalBatch batch) =>
+        shards.TrySend(batch.Shard, batch.Request, batch.Receiver, this, batch.IsShort, out PooledBuffer? reply)
+            ? reply
+            : ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, "The shard's primary has just left this silo.").HandOver();
+
+    private PooledBuffer? SubmitWithoutContext(LocalBatch batch) => AmbientContext.RunWithout(() => Submit(batch));
+
+    private readonly record struct LocalBatch(int Shard, PooledBuffer Request, IReplyReceiver Receiver, bool IsShort);
+
+    private sealed class Round
+    {
+        public List<LocalBatch> Batches { get; } = [];
+
+        public List<(IReplyReceiver Receiver, PooledBuffer Reply)> Replies { get; } = [];
+    }
+}

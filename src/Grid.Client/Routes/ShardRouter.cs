@@ -1,0 +1,92 @@
+using Grid.Client.Local;
+using Grid.Formats.Buffers;
+using Grid.Transport;
+using Grid.Transport.Connections;
+
+namespace Grid.Client.Routes;
+
+/// <summary>Which thread may do the work of sending a batch.</summary>
+internal enum SendMode
+{
+    /// <summary>A thread of the work queue, together with the other batches that are ready.</summary>
+    Queued,
+
+    /// <summary>The calling thread, because no other batch is about to follow. It must hold none of the client's locks.</summary>
+    Inline,
+
+    /// <summary>Like <see cref="Queued"/>, but the batch may run for long, so a local primary executes it on a turn of its own.</summary>
+    LongRunning,
+}
+
+/// <summary>
+/// Chooses the way to a shard's primary: its host in this process, the route to its silo, or a call to its grain. Thread-safe.
+/// </summary>
+/// <remarks>The choice does not affect correctness: a batch's number decides whether it is applied, however and however often it arrives.</remarks>
+/// <param name="grains">Calls the shard grains.</param>
+/// <param name="routes">The routes to other silos, or null to use none.</param>
+/// <param name="local">The primaries in this process, or null in an external client.</param>
+internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = null, LocalChannel? local = null) : IShardTransport
+{
+    /// <summary>The size from which a batch shares no connection or thread with small ones, which it would delay.</summary>
+    public const int LargeBatchBytes = 128 * 1024;
+
+    /// <summary>Calls the shard grains. Long polls use it, because a held call delays no other request.</summary>
+    public IShardTransport Grains => grains;
+
+    public bool HasLocalShards => local is not null;
+
+    /// <summary>Returns the primaries in this process if the shard's is one of them, and otherwise null.</summary>
+    public ILocalShards? FindLocal(int shard) => local?.Shards is { } shards && shards.Contains(shard) ? shards : null;
+
+    /// <summary>Returns the open connection to the silo of the shard's primary, or null if there is none or the primary is local.</summary>
+    public RequestConnection? FindConnection(int shard) => FindLocal(shard) is null ? routes?.FindConnection(shard) : null;
+
+    /// <summary>Returns whether <see cref="SendMode.Inline"/> would write a batch to a connection, which never blocks.</summary>
+    public bool CanWriteInline(int shard) => routes is not null && routes.CanSendInline(shard);
+
+    /// <summary>Sends a batch. The receiver is called exactly once.</summary>
+    /// <returns>
+    /// The callers to resume if a local primary has answered an <see cref="SendMode.Inline"/> batch at once. Otherwise null.
+    /// </returns>
+    public IContinuations? Send(int shard, PooledBuffer request, IReplyReceiver receiver, SendMode mode = SendMode.Queued)
+    {
+        bool isLarge = request.Length >= LargeBatchBytes;
+        if (FindLocal(shard) is not null)
+        {
+            if (mode == SendMode.Inline && !isLarge)
+                return local!.Execute(shard, request, receiver);
+            local!.Enqueue(shard, request, receiver, isShort: mode == SendMode.Queued && !isLarge);
+        }
+        else if (isLarge || routes is null || !routes.TrySend(shard, request, receiver, mode == SendMode.Inline))
+        {
+            CallGrain(shard, request, receiver);
+        }
+
+        return null;
+    }
+
+    public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
+    {
+        ReplyTask reply = new();
+        Send(shard, request, reply);
+        return new ValueTask<PooledBuffer>(reply.Task);
+    }
+
+    private void CallGrain(int shard, PooledBuffer request, IReplyReceiver receiver)
+    {
+        ValueTask<PooledBuffer> call;
+        try
+        {
+#pragma warning disable CA2012 // Consumed once, by the adapter.
+            call = grains.ExecuteAsync(shard, request);
+#pragma warning restore CA2012
+        }
+        catch (Exception fault)
+        {
+            receiver.OnFault(fault, wasSent: false);
+            return;
+        }
+
+        CallAdapter.Forward(call, receiver);
+    }
+}
