@@ -1,3 +1,4 @@
+using Grid.Client.Compatibility;
 using Grid.Client.Local;
 using Grid.Client.Operations;
 using Grid.Client.Routes;

@@ -4,7 +4,7 @@ using Grid.Client.Routes;
 using Grid.Formats.Operations;
 using Grid.Transport;
 
-namespace Grid.Client.Pipelines;
+namespace Grid.Client.Compatibility;
 
 /// <summary>Holds back a call until the cluster has the format level for it. Thread-safe.</summary>
 /// <remarks>
