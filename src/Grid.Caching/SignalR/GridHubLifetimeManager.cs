@@ -16,6 +16,8 @@ namespace Grid.Caching.SignalR;
 internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<THub>, IDisposable
     where THub : Hub
 {
+    private static readonly TimeSpan MaxLeaveDelay = TimeSpan.FromSeconds(5);
+
     private readonly HubConnectionStore _connections = new();
     private readonly PendingResults _pending = new();
     private readonly string _server = Guid.NewGuid().ToString("N");
@@ -208,7 +210,27 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
     private Task ChangeGroupAsync(BackplaneMessageKind change, HubConnectionContext connection, string group) =>
         change == BackplaneMessageKind.AddToGroup
             ? _subscriptions.JoinAsync(GroupTopic(group), connection)
-            : _subscriptions.LeaveAsync(GroupTopic(group), connection);
+            : LeaveAsync(GroupTopic(group), connection);
+
+    /// <summary>Removes a connection from a topic, after the messages that were published before this call have reached it.</summary>
+    private async Task LeaveAsync(string topic, HubConnectionContext connection)
+    {
+        if (!_subscriptions.HasJoined(topic, connection))
+            return;
+        using PendingResults.Pending marker = _pending.Add(NewId(), connection.ConnectionId, typeof(RawResult));
+        using CancellationTokenSource timeout = new(MaxLeaveDelay);
+        try
+        {
+            await PublishAsync(topic, new BackplaneMessage(BackplaneMessageKind.Response) { Id = marker.Id }.ToBytes(), timeout.Token);
+            await marker.Task.WaitAsync(timeout.Token);
+        }
+        catch (Exception failure) when (failure is GridException or OperationCanceledException)
+        {
+            // Messages can be lost in an outage, but the connection must still leave.
+        }
+
+        await _subscriptions.LeaveAsync(topic, connection);
+    }
 
     /// <summary>Calls a client of this server, and returns its result, or null if it disconnects.</summary>
     private static async Task<CompletionMessage?> InvokeAsync(

@@ -50,6 +50,12 @@ internal sealed partial class HubSubscriptions(IGrid grid, Func<BackplaneMessage
         }
     }
 
+    public bool HasJoined(string topic, HubConnectionContext connection)
+    {
+        lock (_lock)
+            return _byConnection.GetValueOrDefault(connection)?.Contains(topic) == true;
+    }
+
     public Task LeaveAsync(string topic, HubConnectionContext connection)
     {
         lock (_lock)

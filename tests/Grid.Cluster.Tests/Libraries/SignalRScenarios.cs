@@ -24,10 +24,25 @@ internal static class SignalRScenarios
         // other topics, does count one.
         await using ITopicSubscription<byte[]> monitor =
             await run.Grids[0].GetTopic<byte[]>($"{new GridSignalROptions().TopicPrefix}*").SubscribePatternAsync();
-        await RunAsync(run, (signalR, server) => signalR.AddGridBackplane().Services.AddSingleton(run.Grids[server]));
+        await RunAsync(run, (signalR, server) => signalR.AddGridBackplane().Services.AddSingleton(run.Grids[server]), LeaveAsync);
     }
 
-    private static async Task RunAsync(LibraryRun run, Action<ISignalRServerBuilder, int> addBackplane)
+    /// <summary>A connection receives what was sent to its group before it left. With the Redis backplane, that is a race.</summary>
+    private static async Task LeaveAsync(IHubContext<ChatHub> hub, ChatClient client)
+    {
+        for (int i = 0; i < 10; i++)
+        {
+            await hub.Groups.AddToGroupAsync(client.Id, "lobby");
+            await hub.Clients.Group("lobby").SendAsync("Say", "goodbye");
+            await hub.Groups.RemoveFromGroupAsync(client.Id, "lobby");
+            await hub.Clients.Client(client.Id).SendAsync("Say", "left");
+            Assert.Equal("goodbye", await client.Received.Reader.ReadAsync());
+            Assert.Equal("left", await client.Received.Reader.ReadAsync());
+        }
+    }
+
+    private static async Task RunAsync(
+        LibraryRun run, Action<ISignalRServerBuilder, int> addBackplane, Func<IHubContext<ChatHub>, ChatClient, Task>? forEachClient = null)
     {
         await using WebApplication first = await StartAsync(signalR => addBackplane(signalR, 0));
         await using WebApplication second = await StartAsync(signalR => addBackplane(signalR, 1));
@@ -52,6 +67,8 @@ internal static class SignalRScenarios
         {
             Assert.Equal(42, await hub.Clients.Client(client.Id).InvokeAsync<int>("Twice", 21, default));
             await Assert.ThrowsAsync<HubException>(() => hub.Clients.Client(client.Id).InvokeAsync<int>("Twice", -1, default));
+            if (forEachClient is not null)
+                await forEachClient(hub, client);
         }
 
         await Assert.ThrowsAsync<IOException>(() => hub.Clients.Client("nobody").InvokeAsync<int>("Twice", 1, default));
