@@ -2,6 +2,7 @@ using System.Collections.ObjectModel;
 using System.Globalization;
 using System.Reflection;
 using Grid.Formats.Operations;
+using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Silo.Hosting;
 
@@ -10,7 +11,7 @@ namespace Grid.Silo;
 /// <content>Keyspace limits and the limits derived from the silo's memory.</content>
 public sealed partial class GridOptions
 {
-    /// <summary>Backlogs use at most 1/N of <see cref="MemoryMax"/>, assuming that this silo has a copy of every shard.</summary>
+    /// <summary>By default, backlogs use at most 1/N of <see cref="MemoryMax"/>.</summary>
     private const int BacklogsPart = 8;
     private const long BacklogBytesMin = 64 << 10;
 
@@ -37,9 +38,17 @@ public sealed partial class GridOptions
     /// <summary><see cref="MemoryMax"/> in bytes; 0 for no limit.</summary>
     internal long MemoryBytesMax => MemoryAmount.Parse(MemoryMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) ?? 0;
 
-    /// <summary>The effective size limit of a copy's backlog.</summary>
-    internal long BacklogBytes =>
-        MemoryBytesMax is > 0 and var memory ? Math.Min(BacklogBytesMax, Math.Max(BacklogBytesMin, memory / BacklogsPart / ShardCount)) : BacklogBytesMax;
+    /// <summary>The budget of this silo's backlogs. Its size is 0 if there is none.</summary>
+    internal BacklogBudget BacklogBudget => new(
+        MemoryAmount.Parse(MaxBacklogMemory, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) is > 0 and long bytes
+            ? bytes
+            : MemoryBytesMax / BacklogsPart,
+        BacklogBytesMax);
+
+    /// <summary>The backlog size that each copy is guaranteed, even if this silo has a copy of every shard.</summary>
+    internal long BacklogBytes => BacklogBudget.SiloBytes is > 0 and var budget
+        ? Math.Min(BacklogBytesMax, Math.Max(BacklogBytesMin, budget / ShardCount))
+        : BacklogBytesMax;
 
     /// <summary>
     /// The most that a copy's log retains while its checkpoint is written. Large mutations take up to twice their size in memory, so this

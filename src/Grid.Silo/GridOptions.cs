@@ -139,7 +139,18 @@ public sealed partial class GridOptions
     [Setting(Amount = true)]
     public string MemoryMax { get; set; } = "";
 
-    /// <summary>The maximum size of the recent mutations that each copy keeps for partial resyncs, in bytes.</summary>
+    /// <summary>
+    /// The memory that all backlogs of this silo share, in the notation of <see cref="MemoryMax"/>. Each copy is guaranteed an equal part
+    /// per shard, and borrows what other copies do not use. If empty, it is an eighth of <see cref="MemoryMax"/>; if that is empty too, only
+    /// <see cref="BacklogBytesMax"/> applies.
+    /// </summary>
+    [Setting(Amount = true)]
+    public string MaxBacklogMemory { get; set; } = "";
+
+    /// <summary>
+    /// The maximum size of the recent mutations that a copy keeps for replicas, watchers and incremental backups, in bytes. A shard that
+    /// has none of these keeps none.
+    /// </summary>
     [Setting(Least = 64 << 10, Most = 16L << 30)]
     public long BacklogBytesMax { get; set; } = 16L << 20;
 
@@ -259,6 +270,7 @@ public sealed partial class GridOptions
         // A longer window is meant to wait for silos that have not joined yet.
         ClosesCompleteWindow = SyncWindowMs <= DefaultSyncWindowMs,
         BacklogBytesMax = BacklogBytes,
+        BacklogBudget = BacklogBudget,
         BacklogMsMax = BacklogMsMax,
         SyncPinBytes = SyncPinBytes,
         SyncPinBytesMax = SyncPinBytesMax,
@@ -279,6 +291,7 @@ public sealed partial class GridOptions
             },
         LoadMode = LoadMode,
         BacklogBytesMax = BacklogBytes,
+        BacklogBudget = BacklogBudget,
         BacklogMsMax = BacklogMsMax,
         KeptBytesMax = KeptBytesMax,
         MinAppliedTogether = 32,

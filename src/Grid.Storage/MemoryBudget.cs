@@ -29,6 +29,7 @@ public sealed class MemoryBudget
     private long _bytesMax;
     private long _bytesFound;
     private long _droppedBytes;
+    private long _logBytes;
 
     /// <summary>
     /// The bytes used by pages (excluding free slots), large values, logs and use tables. A keyspace reports its share in steps of 16 KiB.
@@ -70,6 +71,9 @@ public sealed class MemoryBudget
         }
     }
 
+    /// <summary>The part of <see cref="UsedBytes"/> that holds logs.</summary>
+    internal long LogBytes => Volatile.Read(ref _logBytes);
+
     /// <summary>Dates the uses of the entries that share this budget.</summary>
     internal UseClock UseClock { get; } = new();
 
@@ -89,6 +93,9 @@ public sealed class MemoryBudget
 
     /// <summary>Adds to the usage. A negative value subtracts.</summary>
     public void Take(long bytes) => Interlocked.Add(ref _usedBytes, bytes);
+
+    /// <summary>Adds to <see cref="LogBytes"/>, but not to the usage. A negative value subtracts.</summary>
+    internal void CountLogBytes(long bytes) => Interlocked.Add(ref _logBytes, bytes);
 
     /// <summary>Subtracts bytes that now await garbage collection.</summary>
     public void Drop(long bytes)

@@ -99,7 +99,12 @@ public sealed class ShardCopy : IDisposable
     public long Persisted
     {
         get => Volatile.Read(ref _persisted);
-        set => Volatile.Write(ref _persisted, value);
+        set
+        {
+            Volatile.Write(ref _persisted, value);
+            if (value >= 0)
+                Log.Readers.NotePersisted(value);
+        }
     }
 
     /// <summary>How the copy was restored from disk, or null if it was not.</summary>

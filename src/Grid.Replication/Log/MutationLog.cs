@@ -63,6 +63,9 @@ public sealed class MutationLog : IDisposable
     /// </summary>
     internal IOlderMutations? Older { get; set; }
 
+    /// <summary>The readers that may come back for the backlog.</summary>
+    internal BacklogReaders Readers { get; } = new();
+
     /// <summary>The pool that provides and accounts for the log's memory, or null to use unaccounted arrays.</summary>
     internal PagePool? Pages { get; init; }
 
@@ -321,11 +324,13 @@ public sealed class MutationLog : IDisposable
             Pages?.Memory.Take(buffer.Count);
         }
 
+        Pages?.Memory.CountLogBytes(buffer.Count);
         return new LogChunk(buffer, block, epoch, EndOffset + 1, _appended);
     }
 
     private void Free(LogChunk chunk)
     {
+        Pages?.Memory.CountLogBytes(-chunk.Buffer.Count);
         if (chunk.Block != 0)
         {
             Pages!.ReturnBlock(chunk.Block);

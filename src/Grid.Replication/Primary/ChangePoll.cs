@@ -68,6 +68,7 @@ internal sealed class ChangePoll
     /// <param name="record">The shard's record, which identifies its lineage and branches.</param>
     public bool HasAnswer(ShardCopy copy, long committed, ShardRecord record)
     {
+        copy.Log.Readers.NotePosition(committed);
         if (!IsInReach(copy, committed, record))
             return true;
 
@@ -82,6 +83,7 @@ internal sealed class ChangePoll
         PooledBuffer buffer = PooledBuffer.Rent(256);
         ChangePageWriter page = new(buffer, _withValues);
         _hasMissed = false;
+        copy.Log.Readers.NotePosition(committed);
         if (IsInReach(copy, committed, record))
         {
             Walk(copy, committed, now, page);

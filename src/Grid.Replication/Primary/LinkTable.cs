@@ -11,6 +11,8 @@ internal sealed class LinkTable : IEnumerable<PrimaryLink>
 {
     private readonly List<PrimaryLink> _links = [];
 
+    public bool IsEmpty => _links.Count == 0;
+
     public List<PrimaryLink>.Enumerator GetEnumerator() => _links.GetEnumerator();
 
     public bool TryFind(string silo, [NotNullWhen(true)] out PrimaryLink? link)

@@ -1,5 +1,6 @@
 using Grid.Replication.Log;
 using Grid.Replication.Records;
+using Grid.Storage;
 
 namespace Grid.Replication.Primary;
 
@@ -15,6 +16,9 @@ namespace Grid.Replication.Primary;
 /// <param name="links">The primary's links.</param>
 internal sealed class LogRetention(MutationLog log, LinkTable links)
 {
+    /// <summary>The size of a backlog without readers. Keeping the chunk that is being filled avoids renting one on every tick.</summary>
+    private const long UnreadBacklogBytes = PagePool.BlockBytes;
+
     private readonly Dictionary<string, long> _budgets = [];
     private readonly HashSet<string> _laggards = [];
     private readonly BacklogAge _age = new();
@@ -30,7 +34,8 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     /// <summary>Whether the log exceeds the backlog size plus the allowance for uncommitted or pinned mutations.</summary>
     public bool IsCrowded => log.Bytes > CrowdedAbove;
 
-    private long CrowdedAbove => Options.BacklogBytesMax + Math.Min(Options.UncommittedBytesMax, Options.SyncPinBytes);
+    private long CrowdedAbove =>
+        Math.Max(Options.BacklogBytesMax, Options.BacklogBudget.MaxCopyBytes) + Math.Min(Options.UncommittedBytesMax, Options.SyncPinBytes);
 
     /// <summary>Returns a size up to which the log can grow without becoming crowded or full.</summary>
     public long MaxBytes(long committed)
@@ -44,8 +49,15 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     public bool IsFull(long committed) =>
         log.Bytes > Options.UncommittedBytesMax && log.BytesFrom(committed + 1) > Options.UncommittedBytesMax;
 
-    /// <summary>Drops the mutations that are no longer needed and exceed the backlog size.</summary>
-    public void Trim(long committed) => log.DropBefore(OldestNeeded(committed), Options.BacklogBytesMax);
+    /// <summary>Drops the mutations that are no longer needed, and that exceed the backlog size or have no possible reader.</summary>
+    public void Trim(long committed)
+    {
+        if (!links.IsEmpty)
+            log.Readers.NotePosition(log.EndOffset);
+        long needed = OldestNeeded(committed);
+        log.DropBefore(needed, Options.BacklogBudget.AllowanceOf(log, Options.BacklogBytesMax));
+        log.DropBefore(Math.Min(needed, log.Readers.OldestWanted(log.FirstOffset)), UnreadBacklogBytes);
+    }
 
     /// <summary>Trims the log, and also drops unneeded mutations that are older than the backlog's age limit.</summary>
     public void TrimByAge(long committed, long nowMs)

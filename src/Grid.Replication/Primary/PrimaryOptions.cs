@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
+using Grid.Replication.Log;
 
 namespace Grid.Replication.Primary;
 
@@ -106,6 +107,9 @@ public sealed record PrimaryOptions
 
     /// <summary>The size in bytes of the backlog that is kept for partial resyncs.</summary>
     public long BacklogBytesMax { get; init; } = 16L << 20;
+
+    /// <summary>The silo's budget, from which the backlog can borrow beyond <see cref="BacklogBytesMax"/>.</summary>
+    internal BacklogBudget BacklogBudget { get; init; }
 
     /// <summary>The maximum age of the backlog in milliseconds, or 0 for no limit.</summary>
     public long BacklogMsMax { get; init; } = 3_600_000;

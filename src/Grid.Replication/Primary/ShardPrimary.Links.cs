@@ -148,6 +148,7 @@ public sealed partial class ShardPrimary
     {
         _isStirred = true;
         _links.Remove(link.Silo);
+        _copy.Log.Readers.NotePosition(LogEnd);
         _endedAttach[link.Silo] = link.Attach;
         _inSync.OnLinkEnded(link, now.MonotonicMs);
         _output.AbandonLink(link.Silo);

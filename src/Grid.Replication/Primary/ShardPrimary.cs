@@ -106,6 +106,9 @@ public sealed partial class ShardPrimary
             _copy.CommittedSeen = Committed;
         }
 
+        // This copy does not know which positions earlier primaries gave out.
+        if (LogEnd > 0)
+            _copy.Log.Readers.NotePosition(LogEnd);
         _copy.Observe(_epoch, Record.Version);
         _copy.Lineage = Record.Lineage;
         JoinLedger(now);

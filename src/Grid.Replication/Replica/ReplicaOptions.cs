@@ -1,4 +1,5 @@
 using Grid.Replication.Links;
+using Grid.Replication.Log;
 
 namespace Grid.Replication.Replica;
 
@@ -19,6 +20,9 @@ public sealed record ReplicaOptions
 
     /// <summary>The size of the backlog in bytes, from which other replicas can resync if this copy becomes primary.</summary>
     public long BacklogBytesMax { get; init; } = 16L << 20;
+
+    /// <summary>The silo's budget, from which the backlog can borrow beyond <see cref="BacklogBytesMax"/>.</summary>
+    internal BacklogBudget BacklogBudget { get; init; }
 
     /// <summary>
     /// The maximum mutation bytes buffered during a load. The attach request carries this limit, and the primary respects it.

@@ -241,7 +241,7 @@ public sealed partial class ShardReplica
             Copy.CommittedSeen = Math.Max(Copy.CommittedSeen, committed);
             if (committed - Copy.Applied >= minApplied)
                 Copy.ApplyUpTo(committed);
-            Copy.Log.DropBefore(Copy.Applied + 1, _options.BacklogBytesMax);
+            Copy.Log.DropBefore(Copy.Applied + 1, _options.BacklogBudget.AllowanceOf(Copy.Log, _options.BacklogBytesMax));
             Acknowledge(Copy.Log.EndOffset, now);
         }
         else

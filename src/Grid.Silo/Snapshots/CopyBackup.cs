@@ -108,6 +108,7 @@ internal sealed class CopyBackup(
     {
         LogPosition at = new(copy.History.EpochAt(copy.Applied), copy.Applied);
         BackupPoint point = new(copy.Lineage, at.Epoch, at.Offset);
+        copy.Log.Readers.NotePosition(at.Offset);
         if (since is not null && since.Lineage == copy.Lineage)
         {
             // A copy that is already in a later epoch never reaches that position: the shard resumed from disk without it.

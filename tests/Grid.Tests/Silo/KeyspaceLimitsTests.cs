@@ -73,6 +73,9 @@ public sealed class KeyspaceLimitsTests
         Assert.Equal((512 << 20, 1 << 20), (options.MemoryBytesMax, options.ToPrimaryOptions().BacklogBytesMax));
         options.MemoryMax = "1TiB";
         Assert.Equal(options.BacklogBytesMax, options.ToPrimaryOptions().BacklogBytesMax);
+        options.MaxBacklogMemory = "128MiB";
+        Assert.Equal((2 << 20, new(128 << 20, 16 << 20)), (options.ToPrimaryOptions().BacklogBytesMax, options.ToPrimaryOptions().BacklogBudget));
+        Assert.Equal((2 << 20, new(128 << 20, 16 << 20)), (options.ToReplicaOptions().BacklogBytesMax, options.ToReplicaOptions().BacklogBudget));
     }
 
     [Fact]

@@ -16,7 +16,7 @@ internal static class SiloChecks
     private const int DescriptorsMin = 4096;
 
     /// <summary>Settings that may differ between silos.</summary>
-    private static readonly string[] OwnSettings = ["Weight", "SnapshotDirectory", "MemoryMax"];
+    private static readonly string[] OwnSettings = ["Weight", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory"];
 
     public static void Check(IReadOnlyList<SiloExamination> silos, Func<string, string> nameOf, Findings findings)
     {
@@ -84,15 +84,15 @@ internal static class SiloChecks
             findings.Warn("memory.headroom",
                 $"{name} holds {Amounts.Bytes(held)} of data and logs, and would hold {Amounts.Bytes((long)afterLoss)} after a silo failure; {limit}.",
                 "Start another silo, or give each more memory. The remaining silos must have capacity for a failed silo's data.");
-        if (silo.Settings.GetValueOrDefault("MemoryMax", "").Length > 0)
+        if (silo.Settings.GetValueOrDefault("MemoryMax", "").Length > 0 || silo.Settings.GetValueOrDefault("MaxBacklogMemory", "").Length > 0)
             return;
 
-        // Without MemoryMax, only BacklogBytesMax limits the backlogs.
+        // Without a budget, only BacklogBytesMax limits the backlogs.
         if (long.TryParse(silo.Settings.GetValueOrDefault("BacklogBytesMax"), out long backlog) && silo.Copies * backlog > LogsOfHeap * silo.HeapLimitBytes)
             findings.Warn("memory.backlog",
                 $"The backlogs of {name}'s {silo.Copies} copies may grow to {Amounts.Bytes(silo.Copies * backlog)}; {limit}.",
-                $"Lower Grid:BacklogBytesMax ({Amounts.Bytes(backlog)}) to " +
-                $"{Amounts.Bytes(Math.Max(64 << 10, (long)(LogsOfHeap * silo.HeapLimitBytes / silo.Copies)))} or less, or budget memory for it.");
+                $"Set Grid:MaxBacklogMemory to {LogsOfHeap * 100:0}% or less, or lower Grid:BacklogBytesMax ({Amounts.Bytes(backlog)}) to " +
+                $"{Amounts.Bytes(Math.Max(64 << 10, (long)(LogsOfHeap * silo.HeapLimitBytes / silo.Copies)))} or less.");
     }
 
     private static void CheckDescriptors(SiloExamination silo, string name, Findings findings)

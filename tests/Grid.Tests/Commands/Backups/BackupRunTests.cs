@@ -63,6 +63,18 @@ public sealed class BackupRunTests
     }
 
     [Fact]
+    public async Task A_shard_without_replicas_keeps_a_backlog_for_its_next_backup()
+    {
+        SimFolder folder = new(new SimRandom(1));
+        using MemoryCluster cluster = new(shards: 1);
+        await cluster.BackUpAsync(folder);
+        for (int i = 0; i < 10; i++)
+            cluster.Set(0, $"k{i}", new string('v', 50_000));
+        cluster.TrimLog(0);
+        Assert.Equal(BackupContent.Mutations, Assert.Single((await cluster.BackUpAsync(folder)).Starts).Content);
+    }
+
+    [Fact]
     public async Task Whenever_the_power_goes_the_last_backup_is_whole_and_the_next_one_works()
     {
         bool ended = false;

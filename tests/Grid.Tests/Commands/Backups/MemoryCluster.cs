@@ -9,6 +9,7 @@ using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
+using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Server.Commands.Backups;
 using Grid.Silo;
@@ -112,6 +113,13 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
     public void DropLog(int shard) => _host.Find(shard)!.Use(copy =>
     {
         copy.Log.DropBefore(long.MaxValue, 0);
+        return true;
+    });
+
+    /// <summary>Trims the copy's log as its primary does if the shard has no replicas.</summary>
+    public void TrimLog(int shard) => _host.Find(shard)!.Use(copy =>
+    {
+        new LogRetention(copy.Log, []) { Options = new PrimaryOptions() }.Trim(copy.Applied);
         return true;
     });
 
