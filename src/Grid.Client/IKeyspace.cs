@@ -23,6 +23,16 @@ public interface IKeyspace
     /// <summary>Gets the name of the keyspace.</summary>
     string Name { get; }
 
+    /// <summary>
+    /// Gets the keyspace that runs the operations that are not members of this interface: collections, batches, procedures, queries,
+    /// indexes and rate limiters. Grid's own keyspaces return themselves.
+    /// </summary>
+    /// <remarks>
+    /// A decorator returns the keyspace that it wraps, and those operations then bypass the decorator. A mock returns a keyspace of an
+    /// <c>InProcessGrid</c>. If an implementation keeps the default, those operations throw <see cref="NotSupportedException"/>.
+    /// </remarks>
+    IKeyspace Underlying => this;
+
     /// <summary>Reads a value.</summary>
     /// <param name="key">The key, from 1 byte to 64 KiB.</param>
     /// <param name="options">The options for this call.</param>

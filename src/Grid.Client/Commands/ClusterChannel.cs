@@ -13,14 +13,11 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
     public override DateTimeOffset UtcNow => calls.Dispatcher.Clock.Time.GetUtcNow();
 
     /// <summary>Returns a channel with the options and serializer of a keyspace object.</summary>
-    /// <exception cref="NotSupportedException">The keyspace is not Grid's own implementation.</exception>
+    /// <exception cref="NotSupportedException">The keyspace is not backed by one of Grid's own.</exception>
     public static ClusterChannel Of(IKeyspace keyspace)
     {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        return keyspace is Keyspaces.Keyspace own
-            ? (ClusterChannel)(own.Channel ??= new ClusterChannel(own.Calls, own.Serializer))
-            : throw new NotSupportedException(
-                $"{keyspace.GetType()} does not support this operation. Use a keyspace from a Grid client, or InProcessGrid in tests.");
+        Keyspaces.Keyspace own = Keyspaces.Keyspace.Of(keyspace);
+        return (ClusterChannel)(own.Channel ??= new ClusterChannel(own.Calls, own.Serializer));
     }
 
     public override ValueTask<GridValue<T>> WaitAsync<T>(

@@ -7,6 +7,9 @@ namespace Grid.Client.Keyspaces;
 /// <summary>Implements <see cref="IKeyspace"/>.</summary>
 internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) : IKeyspace
 {
+    /// <summary>Ends the search in a cycle of decorators, or in a mock that returns another mock for every member.</summary>
+    private const int MaxDecorators = 64;
+
     private static readonly ChangeForm<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ChangesAsBytes = new(static key => key, static value => value, static key => key.ToArray());
 
     public string Name => calls.Name;
@@ -21,6 +24,18 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
 
     /// <summary>The channel for commands, which a higher layer caches here on first use.</summary>
     public object? Channel { get; set; }
+
+    /// <summary>Returns Grid's own keyspace behind any decorators.</summary>
+    /// <exception cref="NotSupportedException">There is none.</exception>
+    public static Keyspace Of(IKeyspace keyspace)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        for (int depth = 0; depth < MaxDecorators && keyspace is not Keyspace && keyspace.Underlying is { } next; depth++)
+            keyspace = next;
+        return keyspace as Keyspace ?? throw new NotSupportedException(
+            $"{keyspace.GetType()} does not support this operation. Implement {nameof(IKeyspace)}.{nameof(IKeyspace.Underlying)}: in a " +
+            "decorator, return the keyspace that it wraps; in a mock, return a keyspace of an InProcessGrid.");
+    }
 
     public ValueTask<byte[]?> GetAsync(ReadOnlySpan<byte> key, CallOptions options, CancellationToken cancellationToken) =>
         calls.Read(OperationKind.Get, key, Readers.Bytes, null, options, cancellationToken);

@@ -33,7 +33,7 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
 
     private readonly KeyspaceCalls _calls = ClusterChannel.Of(keyspace).Calls;
 
-    private IIndexStore Store => ((Keyspace)keyspace).Indexes ?? throw new NotSupportedException("This client does not support indexes.");
+    private IIndexStore Store => Keyspace.Of(keyspace).Indexes ?? throw new NotSupportedException("This client does not support indexes.");
 
     /// <summary>Stores a definition, and waits until every primary has built the index.</summary>
     public async ValueTask<KeyspaceIndex> CreateAsync(IndexDefinition definition, CancellationToken token)

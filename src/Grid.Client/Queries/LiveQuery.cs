@@ -36,7 +36,7 @@ internal sealed class LiveQuery(PreparedQuery query)
         changed.Writer.TryWrite(null);
         ChangePosition position = await Watching.NowAsync(query.Calls, query.Options, token).ConfigureAwait(false);
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token);
-        Task watching = WatchAsync(keyspace, position, changed.Writer, ended.Token);
+        Task watching = WatchAsync(Keyspace.Of(keyspace), position, changed.Writer, ended.Token);
         try
         {
             while (await changed.Reader.WaitToReadAsync(token).ConfigureAwait(false))
