@@ -86,6 +86,13 @@ public sealed partial class GridOptions
     [Setting]
     public bool DualChannel { get; set; } = true;
 
+    /// <summary>
+    /// Whether the links from and to this silo carry mutations on the Orleans stream <c>grid-commands</c>, instead of in calls that all
+    /// shards share. Streams are slower. A link chooses when it attaches.
+    /// </summary>
+    [Setting]
+    public bool ReplicateOverStreams { get; set; }
+
     /// <summary>Whether snapshots are sent directly to replicas, or first written to a file that late replicas can also use.</summary>
     [Setting]
     public SyncTransport SyncTransport { get; set; }

@@ -8,25 +8,19 @@ namespace Grid.Silo.Shards;
 /// subscribe to them, all commands must go through the streams.
 /// </summary>
 /// <remarks>Thread-safe. Subscriptions are implicit, so Orleans knows a silo's subscribers as soon as it joins.</remarks>
-internal sealed class CommandSubscribers(GrainBindingsResolver bindings, IEnumerable<IStreamNamespacePredicateProvider> patterns)
+internal sealed class CommandSubscribers(
+    GrainBindingsResolver bindings, IEnumerable<IStreamNamespacePredicateProvider> patterns, GridSettings settings)
 {
     private static readonly GrainType Replicas = GrainType.Create("grid-replica");
 
     private Look? _latest;
-    private bool _isAssumed;
 
-    /// <summary>Simulates other subscribers. Used by tests, including those for silos that support only streams.</summary>
-    public bool IsAssumed
-    {
-        set => Volatile.Write(ref _isAssumed, value);
-    }
-
-    /// <summary>Whether there are other subscribers.</summary>
-    public bool AreThere
+    /// <summary>Whether links must use the command streams, because of a setting or of other subscribers.</summary>
+    public bool RequireStreams
     {
         get
         {
-            if (Volatile.Read(ref _isAssumed))
+            if (settings.Current.ReplicateOverStreams)
                 return true;
             (MajorMinorVersion version, var all) = bindings.GetAllBindings();
             Look? latest = Volatile.Read(ref _latest);

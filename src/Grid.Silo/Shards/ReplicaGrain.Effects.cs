@@ -45,7 +45,7 @@ internal sealed partial class ReplicaGrain
         AttachAnswer? answer;
         try
         {
-            AttachCall call = AttachCall.From(request, _sync?.TraceParent) with { TakesPairCalls = !subscribers.AreThere };
+            AttachCall call = AttachCall.From(request, _sync?.TraceParent) with { TakesPairCalls = !subscribers.RequireStreams };
             answer = await _primary!.AttachAsync(call).AsTask()
                 .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding);
         }

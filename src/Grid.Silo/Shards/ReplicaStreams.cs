@@ -44,7 +44,7 @@ internal sealed class ReplicaStreams(
         if (attach < replica.LatestAttach)
             return;
         replica.LatestAttach = attach;
-        replica.PairAttach = takesPairCalls && !subscribers.AreThere ? attach : 0;
+        replica.PairAttach = takesPairCalls && !subscribers.RequireStreams ? attach : 0;
     }
 
     /// <summary>Sends a command item and takes over its reference. Completes when there is capacity for more.</summary>
@@ -55,15 +55,15 @@ internal sealed class ReplicaStreams(
             Begin(replica, silo, attach);
         if (replica.Link is null)
             return replica.Commands.OnNextAsync(item);
-        if (!subscribers.AreThere)
+        if (!subscribers.RequireStreams)
             return replica.Link.SendAsync(item);
         item.Release();
-        return Task.FromException(new InvalidOperationException("the command streams now have other subscribers, so the link must switch to them"));
+        return Task.FromException(new InvalidOperationException("the link must switch to the command stream, which a setting or a subscriber now requires"));
     }
 
     /// <summary>Returns a link that uses pair calls, on which items can be sent outside a turn. Call under the copy's lock.</summary>
     public CommandLink? FindPairLink(string silo, long attach) =>
-        _ofSilo.TryGetValue(silo, out Replica? replica) && replica.Attach == attach && !subscribers.AreThere ? replica.Link : null;
+        _ofSilo.TryGetValue(silo, out Replica? replica) && replica.Attach == attach && !subscribers.RequireStreams ? replica.Link : null;
 
     /// <summary>
     /// The flush control for pair calls. Notify it of turns, and flush it after each turn that may have sent items, outside the copy's

@@ -1,7 +1,6 @@
 using Grid.Formats.Operations;
 using Grid.Silo;
 using Grid.Silo.Pairs;
-using Grid.Silo.Shards;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
@@ -47,9 +46,9 @@ public sealed class PairTests
         Assert.Equal(attaches, cluster.Counters["grid.replication.attaches"]);
     }
 
-    /// <summary>Simulates an upgrade: one silo neither accepts nor makes shared calls until it is replaced.</summary>
+    /// <summary>With the setting, a silo neither accepts nor makes shared calls, like one of an earlier version.</summary>
     [Fact]
-    public async Task Beside_a_silo_that_knows_only_the_streams_they_are_used_both_ways_without_a_full_sync()
+    public async Task A_silo_switches_to_the_command_streams_in_both_directions_and_back_without_a_full_sync()
     {
         await using GridCluster cluster = await StartAsync();
 
@@ -59,18 +58,18 @@ public sealed class PairTests
         await cluster.UntilWholeAsync(copies: 2);
         await WriteAsync(cluster, "before");
         long full = cluster.Counters.Syncs("full", "completed");
-        InProcessSiloHandle earlier = cluster.Silos[0];
-        CommandSubscribers subscribers = cluster.ServicesOf(earlier).GetRequiredService<CommandSubscribers>();
-        subscribers.IsAssumed = true;
-        await AttachAnewAsync(cluster, earlier);
+        InProcessSiloHandle chosen = cluster.Silos[0];
+        GridSettings settings = cluster.ServicesOf(chosen).GetRequiredService<GridSettings>();
+        Assert.Empty(settings.Change(static options => options.ReplicateOverStreams = true));
+        await AttachAnewAsync(cluster, chosen);
         await WriteAsync(cluster, "beside");
         await Until.TrueAsync("the streams carry the mutations from and to that silo", () => cluster.Silos.All(silo => CommandStreamsOf(cluster, silo).Length > 0));
         await cluster.UntilWholeAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
 
-        subscribers.IsAssumed = false;
+        Assert.Empty(settings.Change(static options => options.ReplicateOverStreams = false));
         long calls = Carried(cluster).Calls;
-        await AttachAnewAsync(cluster, earlier);
+        await AttachAnewAsync(cluster, chosen);
         await WriteAsync(cluster, "after");
         await Until.TrueAsync("calls carry them again", () => Carried(cluster).Calls > calls);
         await cluster.UntilWholeAsync(copies: 2);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Grid.Silo;
 using Grid.Silo.Shards;
+using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 using Orleans.Streams;
 using Xunit;
@@ -17,13 +18,16 @@ public sealed class CommandSubscribersTests
     public void Others_than_replicas_that_subscribe_to_the_name_count(string grain, string streams, bool others)
     {
         Manifests manifests = new();
-        CommandSubscribers subscribers = new(new GrainBindingsResolver(manifests), [new DefaultStreamNamespacePredicateProvider()]);
-        Assert.False(subscribers.AreThere);
+        CommandSubscribers subscribers = Create(manifests);
+        Assert.False(subscribers.RequireStreams);
 
         // A silo with such a grain class joins.
         manifests.Current = Manifests.With(grain, new ImplicitStreamSubscriptionAttribute(streams));
-        Assert.Equal(others, subscribers.AreThere);
+        Assert.Equal(others, subscribers.RequireStreams);
     }
+
+    internal static CommandSubscribers Create(Manifests manifests) =>
+        new(new GrainBindingsResolver(manifests), [new DefaultStreamNamespacePredicateProvider()], new(Options.Create(new GridOptions())));
 
     internal sealed class Manifests : IClusterManifestProvider
     {

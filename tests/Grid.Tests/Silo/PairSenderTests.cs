@@ -15,7 +15,6 @@ using Grid.Tests.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using Orleans.Metadata;
 using Orleans.Streams;
 using Xunit;
 
@@ -78,7 +77,7 @@ public sealed class PairSenderTests : IDisposable
     [Fact]
     public async Task An_attach_call_that_arrives_late_does_not_move_the_newer_link_to_the_stream()
     {
-        CommandSubscribers none = new(new GrainBindingsResolver(new CommandSubscribersTests.Manifests()), []);
+        CommandSubscribers none = CommandSubscribersTests.Create(new());
         ReplicaStreams streams = new(3, new NoStreams(), null!, _sender, _flush, none, static (_, _, reason) => Assert.Fail(reason));
         streams.OnAttach(Other, attach: 2, takesPairCalls: true);
         streams.OnAttach(Other, attach: 1, takesPairCalls: true);
