@@ -87,7 +87,7 @@ internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
         Values("grid.copy.epoch", "{epoch}", "The primary's epoch, or the highest epoch that the replica has seen.", look => One(look.Epoch, Of(look), Role(look)));
         Values("grid.copy.faulted", "{copy}", "1 after three consecutive corrupt payloads until the fault clears, otherwise 0.", look => One(look.Faulted ? 1 : 0, Of(look)));
         Counts("grid.backlog.usage", "By", "Recent mutations that the copy keeps for partial resyncs.", look => One(look.BacklogBytes, Of(look), Role(look)));
-        _meter.CreateObservableUpDownCounter("grid.backlog.limit", () => _settings.Current.BacklogBytes, "By", "Size limit of a copy's backlog while it is not pinned.");
+        _meter.CreateObservableUpDownCounter("grid.backlog.limit", () => _settings.Current.BacklogBytes, "By", "Backlog size that each copy is guaranteed.");
         _meter.CreateObservableGauge("grid.replication.lag.time", LagTimes, "s", "Maximum staleness of the replica's data.");
     }
 

@@ -45,6 +45,7 @@ public sealed class LogRetentionTests : IDisposable
     public void The_backlog_goes_when_it_is_old()
     {
         LogRetention retention = Keep(new PrimaryOptions { BacklogMsMax = 1000 });
+        _log.Readers.NotePosition(0);
         retention.TrimByAge(committed: 18, nowMs: 0);
         retention.TrimByAge(committed: 18, nowMs: 999);
         Assert.Equal(1, _log.FirstOffset);
