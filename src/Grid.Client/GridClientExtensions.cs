@@ -163,7 +163,8 @@ public static partial class GridClientExtensions
             section.Bind(security);
     }
 
-    private static GridClient Make(IServiceProvider provider)
+    /// <summary>Creates the client. Without the services of <c>AddGridClient()</c>, it uses only grain calls.</summary>
+    internal static GridClient Make(IServiceProvider provider)
     {
         GridClientOptions options = provider.GetRequiredService<IOptions<GridClientOptions>>().Value;
         TimeProvider time = provider.GetService<TimeProvider>() ?? TimeProvider.System;
@@ -171,7 +172,7 @@ public static partial class GridClientExtensions
         OwnClient? own = ClientStart.NeedsOwnClient(provider) ? provider.GetRequiredService<OwnClient>() : null;
         IServiceProvider orleans = own?.Services ?? provider;
         IGridTransport? local = provider.GetService<IGridTransport>();
-        GatewayWatch? watch = local is null ? orleans.GetRequiredService<GatewayWatch>() : null;
+        GatewayWatch? watch = local is null ? GatewayWatch.Find(orleans) : null;
         IGridTransport transport = local ?? Through(provider, own, options.BundlesInFlightMax, work, time);
         ILogger? logger = provider.GetService<ILogger<IGrid>>();
         OperationDispatcher dispatcher = new(
@@ -196,9 +197,9 @@ public static partial class GridClientExtensions
             maxBundles,
             work,
             time,
-            provider.GetRequiredService<GatewayLossSignal>(),
-            new GatewayConnector(orleans, work, time),
-            orleans.GetRequiredService<GatewayWatch>());
+            provider.GetService<GatewayLossSignal>(),
+            orleans.GetService<ClusterSecurity>() is null ? null : new GatewayConnector(orleans, work, time),
+            GatewayWatch.Find(orleans));
         return own is null ? fronts : new OwnTransport(own, fronts);
     }
 

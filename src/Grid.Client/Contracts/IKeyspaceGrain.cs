@@ -8,7 +8,8 @@ namespace Grid.Client.Contracts;
 /// </summary>
 /// <remarks>
 /// Limits, results and exceptions are the same as for <see cref="IKeyspace"/>. Concurrent calls can be reordered. If order matters, await
-/// each call before starting the next.
+/// each call before starting the next. For collections, batches, procedures and queries over grain calls, use
+/// <see cref="GridClusterClientExtensions.GetGrid"/>.
 /// </remarks>
 [Alias("Grid.IKeyspaceGrain")]
 public interface IKeyspaceGrain : IGrainWithStringKey

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Client.Security;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace Grid.Client.Routes;
@@ -34,12 +35,18 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
             new GatewayWatch(provider.GetRequiredService<GatewayConnections>(), provider.GetRequiredService<IGrainFactory>, TimeOf(provider)));
         services.ConfigureLast<ClientConnectionOptions>(static options => options.ConfigureConnection(static builder =>
         {
+            if (Find(builder.ApplicationServices) is null)
+                return;
             GatewayConnections connections = builder.ApplicationServices.GetRequiredService<GatewayConnections>();
             builder.Use(next => context => connections.RunAsync(context, next));
         }));
 
         static TimeProvider TimeOf(IServiceProvider provider) => provider.GetService<TimeProvider>() ?? TimeProvider.System;
     }
+
+    /// <summary>Returns the watch of an Orleans client, or null if it has none or the application has turned it off.</summary>
+    public static GatewayWatch? Find(IServiceProvider services) =>
+        services.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport ? null : services.GetService<GatewayWatch>();
 
     /// <summary>Waits for a call that has just been started.</summary>
     /// <param name="call">The call.</param>

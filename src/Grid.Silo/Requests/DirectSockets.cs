@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Client;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,7 +14,10 @@ namespace Grid.Silo.Requests;
 /// Listens on the silo and gateway ports, and connects to other silos, with sockets that need no thread switch between the network and the
 /// code that handles a message. They also receive a snapshot in far fewer system calls than Orleans' sockets, which read 4 KiB at a time.
 /// </summary>
-/// <remarks>Only Orleans' default socket transport is replaced. Any other transport that the application has registered stays.</remarks>
+/// <remarks>
+/// Only Orleans' default socket transport is replaced, unless <see cref="GridTransportOptions.KeepOrleansTransport"/> is set. Any other
+/// transport that the application has registered stays.
+/// </remarks>
 internal sealed partial class DirectSockets(SocketConnectionOptions options, SocketLoops loops, PortGuards guards, EndpointOptions ports)
     : IConnectionListenerFactory, IConnectionFactory
 {
@@ -58,6 +62,7 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
 
     private static object Replace(object factory, IServiceProvider provider) =>
         factory.GetType().Assembly == typeof(SocketConnectionOptions).Assembly
+        && !provider.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport
             ? new DirectSockets(
                 provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value,
                 provider.GetRequiredService<SocketLoops>(),

@@ -139,6 +139,11 @@ public sealed class UserTests : IAsyncLifetime
         Assert.Equal(1, (await raw.GetStatisticsAsync(new CallRequest())).Entries);
         await DeniedAsync(() => EmbeddedHost.GridOf(host).GetKeyspace("logs").GetStatisticsAsync(cancellationToken: Token).AsTask());
         await DeniedAsync(() => grains.GetGrain<IKeyspaceGrain>("logs").GetStatisticsAsync(new CallRequest()).AsTask());
+        IGrid plain = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IClusterClient>().GetGrid();
+        CallOptions patient = new() { Timeout = Until.Limit };
+        Assert.Equal(0, await plain.GetKeyspace(Keyspace).GetList<int>("list").CountAsync(patient, Token));
+        await DeniedAsync(() => plain.GetKeyspace(Keyspace).GetList<int>("list").PushAsync(1, options: patient, cancellationToken: Token).AsTask());
+        await DeniedAsync(() => plain.GetKeyspace("logs").GetList<int>("list").CountAsync(patient, Token).AsTask());
         IGridOperatorGrain grid = grains.GetGrain<IGridOperatorGrain>(0);
         await DeniedAsync(() => grid.GetStatusAsync());
         await DeniedAsync(() => grid.DropReplicaAsync(0, "silo"));
