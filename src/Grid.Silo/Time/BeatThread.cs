@@ -26,6 +26,16 @@ internal static class BeatThread
         return timer;
     }
 
+    /// <summary>
+    /// Returns when a timer first fires. A periodic timer shortens its first period to end on a multiple of the period, so that timers with
+    /// the same period share one wake-up. Lengthening it would look like a stall.
+    /// </summary>
+    internal static long FirstDueAtMs(TimeSpan dueTime, TimeSpan period, long nowMs)
+    {
+        long dueMs = (long)Math.Ceiling(dueTime.TotalMilliseconds);
+        return dueTime == period && dueMs > 0 ? nowMs + dueMs - (nowMs % dueMs) : nowMs + dueMs;
+    }
+
     private static void Run()
     {
         while (true)
@@ -85,7 +95,7 @@ internal static class BeatThread
                 if (!Timers.Contains(this))
                     return false;
                 _periodMs = (long)period.TotalMilliseconds;
-                DueAtMs = dueTime < TimeSpan.Zero ? Never : Environment.TickCount64 + (long)Math.Ceiling(dueTime.TotalMilliseconds);
+                DueAtMs = dueTime < TimeSpan.Zero ? Never : FirstDueAtMs(dueTime, period, Environment.TickCount64);
             }
 
             Sooner.Set();

@@ -8,6 +8,15 @@ public sealed class BeatThreadTests
 {
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
+    [Theory]
+    [InlineData(100, 100, 1030, 1100)]
+    [InlineData(100, 100, 1099, 1100)]
+    [InlineData(100, 100, 1100, 1200)]
+    [InlineData(100, -1, 1030, 1130)]
+    [InlineData(0, 0, 1030, 1030)]
+    public void Periodic_timers_share_their_ticks_and_none_starts_late(int dueMs, int periodMs, long nowMs, long expectedMs) =>
+        Assert.Equal(expectedMs, BeatThread.FirstDueAtMs(TimeSpan.FromMilliseconds(dueMs), TimeSpan.FromMilliseconds(periodMs), nowMs));
+
     [Fact]
     public async Task Timers_fire_in_turn_until_they_are_disposed_all_on_the_same_thread()
     {
