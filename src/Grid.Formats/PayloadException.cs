@@ -1,6 +1,7 @@
 namespace Grid.Formats;
 
 /// <summary>Classifies a payload error by how the caller should handle it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PayloadFault
 {
     /// <summary>The payload has a version, kind or feature that this reader does not support.</summary>
@@ -17,6 +18,7 @@ public enum PayloadFault
 }
 
 /// <summary>The base class for payload errors. The payload readers throw no other exception for any input.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class PayloadException : Exception
 {
     /// <summary>Creates the exception for a fault found at a byte position.</summary>

@@ -15,6 +15,7 @@ namespace Grid.Storage;
 /// value is its packed items, hashed with its type as the seed, so its layout in memory does not matter. This definition is part of the
 /// protocol between copies.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ContentDigest : ISnapshotSink
 {
     private ulong _nameHash;

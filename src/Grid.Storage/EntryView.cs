@@ -8,6 +8,7 @@ namespace Grid.Storage;
 
 /// <summary>A zero-copy view of a stored entry.</summary>
 /// <remarks>Valid until the next mutation of the same <see cref="ShardStore"/>; use it on the writer's thread only.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct EntryView
 {
     private readonly bool _isCollection;
@@ -56,6 +57,7 @@ public readonly ref struct EntryView
 }
 
 /// <summary>The result of a lookup.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum EntryState
 {
     /// <summary>The entry does not exist.</summary>
@@ -69,6 +71,7 @@ public enum EntryState
 }
 
 /// <summary>The result of a lookup from a thread other than the writer's.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SharedReadStatus
 {
     /// <summary>The entry does not exist or has expired.</summary>
@@ -83,6 +86,7 @@ public enum SharedReadStatus
 
 /// <summary>An entry that <see cref="Keyspace.Load"/> added and that has no version yet.</summary>
 /// <remarks>Valid until the next mutation of the keyspace other than <see cref="Keyspace.Load"/> and <see cref="Keyspace.SetVersion"/>.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct EntryHandle
 {
     internal EntryHandle(ulong address) => Address = address;

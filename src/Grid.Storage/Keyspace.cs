@@ -13,6 +13,7 @@ namespace Grid.Storage;
 /// <para>Only the store's writer can use this type, except for <see cref="TryReadShared"/>, <see cref="Id"/>, <see cref="Name"/>, the
 /// shared prefetch hints and <see cref="Statistics"/>. Other threads do not see the statistics atomically.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class Keyspace
 {
     private readonly ShardStore _store;

@@ -1,6 +1,7 @@
 namespace Grid.Storage;
 
 /// <summary>The sizes and counters of a keyspace. Counters start at zero when the copy is created.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KeyspaceStatistics
 {
     /// <summary>The number of entries, including expired entries that have not been deleted yet.</summary>

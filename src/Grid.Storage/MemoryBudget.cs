@@ -3,6 +3,7 @@ using Grid.Storage.Eviction;
 namespace Grid.Storage;
 
 /// <summary>How close a process is to its memory limit for data.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MemoryPressure
 {
     /// <summary>Usage is well below the limit, or there is no limit.</summary>
@@ -20,6 +21,7 @@ public enum MemoryPressure
 /// operation. The budget never rejects an allocation, because a replica must apply what its primary decided.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemoryBudget
 {
     private const int CrowdedFromLastPartOf = 64;

@@ -19,6 +19,7 @@ namespace Grid.Storage;
 /// </para>
 /// <para>Thread safety: all members may be called from any thread.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider time)
 {
     internal const int SlabLog2 = 24;

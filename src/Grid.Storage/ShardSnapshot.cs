@@ -19,6 +19,7 @@ namespace Grid.Storage;
 /// </para>
 /// <para>Thread safety: the store's writer only.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardSnapshot : IDisposable
 {
     private const int SegmentCostEntries = 4;

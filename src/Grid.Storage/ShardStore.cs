@@ -13,6 +13,7 @@ namespace Grid.Storage;
 /// still in use.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ShardStore : IDisposable
 {
     private const int PagesReclaimedPerWrite = 4;

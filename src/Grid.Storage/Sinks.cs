@@ -3,6 +3,7 @@ using Grid.Formats.Collections;
 namespace Grid.Storage;
 
 /// <summary>Receives the entries of a scan. It must not mutate the store that calls it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IEntrySink
 {
     /// <summary>Receives an entry. The spans are valid only during the call.</summary>
@@ -10,6 +11,7 @@ public interface IEntrySink
 }
 
 /// <summary>Receives expired keys. It must not mutate the store that calls it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IExpiredSink
 {
     /// <summary>Receives an expired entry. The span is valid only during the call.</summary>
@@ -18,6 +20,7 @@ public interface IExpiredSink
 }
 
 /// <summary>Receives the contents of a snapshot in hash order. It must not mutate the store that calls it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotSink
 {
     /// <summary>Selects the keyspace of the following entries. It is also called for empty keyspaces.</summary>

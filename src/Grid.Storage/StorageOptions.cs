@@ -1,6 +1,7 @@
 namespace Grid.Storage;
 
 /// <summary>The options of a <see cref="ShardStore"/>. The defaults suit most workloads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StorageOptions
 {
     /// <summary>
@@ -33,6 +34,7 @@ public sealed record StorageOptions
 }
 
 /// <summary>The size limits of the record layout.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StorageLimits
 {
     /// <summary>The maximum key size in bytes: 64 KiB.</summary>

@@ -1,6 +1,7 @@
 namespace Grid.Formats.Aof;
 
 /// <summary>Thrown when an append-only file or its manifest cannot be read.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AofFormatException : PayloadException
 {
     /// <summary>Creates the exception. <paramref name="offset"/> is the number of bytes read from the file.</summary>

@@ -9,6 +9,7 @@ namespace Grid.Formats.Aof;
 /// The manifest of a multi-part append-only log of Redis 7 or Valkey. Each line has the form <c>file NAME seq NUMBER type b|i|h</c>.
 /// </summary>
 /// <param name="Files">The base file, if any, and then the incremental files, in reading order. History files are omitted.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial record AofManifest(IReadOnlyList<string> Files)
 {
     private const int LineLengthMax = 1024;

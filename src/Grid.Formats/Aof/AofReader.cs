@@ -8,6 +8,7 @@ namespace Grid.Formats.Aof;
 /// Memory grows only as data arrives. Arguments over the limits are counted but not stored. After an error, every call throws it again. Not
 /// thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AofReader
 {
     private const long CountMax = int.MaxValue;

@@ -4,6 +4,7 @@ using System.Text;
 namespace Grid.Formats.Aof;
 
 /// <summary>A logged command: a name and arguments, as bytes. The reader owns it and reuses it for the next command.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoggedCommand
 {
     /// <summary>The maximum number of stored arguments. Further arguments are only counted.</summary>

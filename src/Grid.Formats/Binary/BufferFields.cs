@@ -7,6 +7,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Formats.Binary;
 
 /// <summary>Appends little-endian fields and varints to a <see cref="PooledBuffer"/>. <see cref="SpanReader"/> reads them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class BufferFields
 {
     /// <summary>The maximum size of a varint, in bytes.</summary>

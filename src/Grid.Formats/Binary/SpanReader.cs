@@ -7,6 +7,7 @@ namespace Grid.Formats.Binary;
 /// Reads little-endian fields and varints from a span. Every length is checked, and invalid data throws a <see cref="MalformedException"/>
 /// that includes the offset.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct SpanReader(ReadOnlySpan<byte> data)
 {
     private readonly ReadOnlySpan<byte> _data = data;
@@ -95,4 +96,5 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
 }
 
 /// <summary>Thrown when data does not match its layout, because it is corrupt or was written by another version.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MalformedException(string message) : FormatException(message);

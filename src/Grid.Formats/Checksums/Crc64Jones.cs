@@ -15,6 +15,7 @@ namespace Grid.Formats.Checksums;
 /// PCLMULQDQ Instruction", Intel 2009). Otherwise, lookup tables process 16 bytes at a time. All constants are derived from the polynomial.
 /// Thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc64Jones
 {
     private const ulong ReflectedPolynomial = 0x95AC9329AC4BC9B5;

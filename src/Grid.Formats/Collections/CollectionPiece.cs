@@ -7,6 +7,7 @@ namespace Grid.Formats.Collections;
 /// Consecutive items of a collection in a snapshot. The pieces of one entry follow each other without other entries between them. A small
 /// collection has one piece.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct CollectionPiece
 {
     private const byte FirstBit = 1;

@@ -7,6 +7,7 @@ namespace Grid.Formats.Journal;
 /// <param name="WallAheadMs">The wall clock's lead over the expiry clock, in milliseconds.</param>
 /// <param name="MonotonicMs">The monotonic time since the machine booted, in milliseconds.</param>
 /// <param name="MachineRun">The machine's boot ID, or empty if it has none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ClockMoment(long UnixMs, long WallAheadMs, long MonotonicMs, Guid MachineRun)
 {
     /// <summary>The serialized size, in bytes.</summary>

@@ -4,6 +4,7 @@ using System.IO.Hashing;
 namespace Grid.Formats.Journal;
 
 /// <summary>The type of a journal record. The values are persisted; never reuse one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum JournalRecordKind : byte
 {
     /// <summary>The number of segment bytes that had been flushed when the following records were written (8 bytes).</summary>
@@ -26,6 +27,7 @@ public enum JournalRecordKind : byte
 /// A record header: <c>"GLR" kind(1) shard(4) length(4) body checksum(8) header checksum(4)</c>. Both checksums are XxHash3, seeded with
 /// the record's position, so a record is valid only where it was written.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct JournalFrame
 {
     /// <summary>The header size, in bytes.</summary>

@@ -6,6 +6,7 @@ using Grid.Formats.Mutations;
 namespace Grid.Formats.Journal;
 
 /// <summary>The format of the checkpoint that precedes a copy's log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum BaseKind : byte
 {
     /// <summary>No checkpoint. The log starts at the first mutation.</summary>
@@ -22,6 +23,7 @@ public enum BaseKind : byte
 /// <param name="Epoch">The highest epoch.</param>
 /// <param name="RecordVersion">The highest version of the shard record.</param>
 /// <param name="Committed">The offset of the last committed mutation that the copy holds.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CopySeen(long Epoch, long RecordVersion, long Committed)
 {
     /// <summary>The maximum serialized size, excluding the record number.</summary>
@@ -60,6 +62,7 @@ public readonly record struct CopySeen(long Epoch, long RecordVersion, long Comm
 }
 
 /// <summary>The state of a copy at one point in the journal. Later records build on it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JournalState
 {
     /// <summary>The copy's random id.</summary>

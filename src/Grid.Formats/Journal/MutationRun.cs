@@ -7,6 +7,7 @@ namespace Grid.Formats.Journal;
 /// <param name="Epoch">The epoch of all mutations in the run.</param>
 /// <param name="FirstOffset">The offset of the first mutation.</param>
 /// <param name="Count">The number of mutations, or 0 if the record only truncates the log.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MutationRun(long Number, long Epoch, long FirstOffset, int Count)
 {
     /// <summary>The maximum record size, excluding the mutations.</summary>

@@ -11,6 +11,7 @@ namespace Grid.Formats.Journal;
 /// crash cannot corrupt them. The magic number, version, length and checksum have the same positions in all versions, so a corrupt version
 /// is not mistaken for a later one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SegmentHeader
 {
     /// <summary>The current format version.</summary>

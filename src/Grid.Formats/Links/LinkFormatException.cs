@@ -1,6 +1,7 @@
 namespace Grid.Formats.Links;
 
 /// <summary>Thrown when an item of a command or snapshot stream arrived intact, but this version cannot read it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LinkFormatException : PayloadException
 {
     /// <summary>Creates the exception. <paramref name="detail"/> is a complete sentence.</summary>

@@ -6,6 +6,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Formats.Links;
 
 /// <summary>The type of an item in a command or snapshot stream. The values are part of the wire format; never reuse one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LinkItemKind : byte
 {
     /// <summary>
@@ -45,6 +46,7 @@ public enum LinkItemKind : byte
 }
 
 /// <summary>The features negotiated for a link and announced in its first item. The bits are part of the wire format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 [Flags]
 public enum LinkTraits : long
 {
@@ -85,6 +87,7 @@ public enum LinkTraits : long
 /// Layout, little-endian: <c>[version] [kind] [flags] [0] [checksum u32] [attach] [sequence] [epoch] [committed] [A] [B] [C]</c>
 /// with 64 bits each, then the body. The checksum covers all other bytes and uses the low 32 bits of XxHash3.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LinkItem(
     LinkItemKind Kind, long Attach, long Sequence, long Epoch, long Committed, long A, long B, long C)
 {

@@ -8,6 +8,7 @@ namespace Grid.Formats.Lz4;
 /// </summary>
 /// <param name="BlockChecksum">Whether each block is followed by its xxHash32.</param>
 /// <param name="ContentChecksum">Whether the frame ends with the xxHash32 of all its content.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Lz4FrameSettings(bool BlockChecksum, bool ContentChecksum)
 {
     /// <summary>The settings for snapshots: both checksums.</summary>

@@ -1,6 +1,7 @@
 namespace Grid.Formats.Mutations;
 
 /// <summary>The reason that an entry was removed. The values are part of the wire format; never reuse one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum EntryRemoval : byte
 {
     /// <summary>A client deleted the entry, or an earlier version removed it without recording a reason.</summary>

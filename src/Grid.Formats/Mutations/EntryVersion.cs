@@ -5,6 +5,7 @@ namespace Grid.Formats.Mutations;
 /// every mutation, and serves as a compare-and-set token.
 /// </summary>
 /// <remarks>Epochs are not consecutive: a shard that resumes from disk skips some, in case the disk is a restored snapshot.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class EntryVersion
 {
     /// <summary>The number of offset bits.</summary>

@@ -3,6 +3,7 @@ namespace Grid.Formats.Mutations;
 /// <summary>A position in a shard's log: the offset of a mutation and its epoch.</summary>
 /// <param name="Epoch">Epoch in which the mutation was first appended; 0 only before the first mutation.</param>
 /// <param name="Offset">Sequence number of the mutation, from 1; 0 before the first mutation.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogPosition(long Epoch, long Offset) : IComparable<LogPosition>
 {
     /// <summary>The position before the first mutation.</summary>
@@ -39,6 +40,7 @@ public readonly record struct LogPosition(long Epoch, long Offset) : IComparable
 /// </summary>
 /// <param name="Epoch">The epoch.</param>
 /// <param name="FirstOffset">Offset of the epoch's first mutation, its barrier.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct EpochStart(long Epoch, long FirstOffset)
 {
     /// <inheritdoc/>

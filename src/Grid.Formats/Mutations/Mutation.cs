@@ -6,6 +6,7 @@ using Grid.Formats.Binary;
 namespace Grid.Formats.Mutations;
 
 /// <summary>The type of a mutation. The values are part of the wire format; never reuse one. The maximum is 63.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MutationKind : byte
 {
     /// <summary>Begins an epoch; changes no data.</summary>
@@ -44,6 +45,7 @@ public enum MutationKind : byte
 /// Layout: <c>[kind] [origin] [keyspace varint] [key length varint] [value length varint] [expiry i64] [key] [value]</c>. Each kind
 /// includes only the fields that it needs; see src/docs/reference/formats.md. The spans point into the log.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct Mutation
 {
     internal const byte OriginBit = 0x80;

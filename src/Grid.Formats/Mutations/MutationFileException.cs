@@ -1,6 +1,7 @@
 namespace Grid.Formats.Mutations;
 
 /// <summary>Thrown when a mutation file cannot be read.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MutationFileException : PayloadException
 {
     /// <summary>Creates the exception. <paramref name="offset"/> refers to the uncompressed file.</summary>

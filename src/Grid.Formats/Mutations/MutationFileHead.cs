@@ -6,6 +6,7 @@ namespace Grid.Formats.Mutations;
 /// <param name="Shard">The shard's number, 0 or more.</param>
 /// <param name="Lineage">The lineage of the data.</param>
 /// <param name="After">The position that the mutations follow.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MutationFileHead(int Shard, Guid Lineage, LogPosition After)
 {
     /// <summary>The serialized size, in bytes.</summary>

@@ -7,6 +7,7 @@ using Grid.Formats.Vcs;
 namespace Grid.Formats.Mutations;
 
 /// <summary>Receives a mutation and its position. The spans are valid only during the call.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public delegate void OnFileMutation(in Mutation mutation, LogPosition at);
 
 /// <summary>Incrementally reads a mutation file, either plain or in a VCS frame.</summary>
@@ -14,6 +15,7 @@ public delegate void OnFileMutation(in Mutation mutation, LogPosition at);
 /// The file is verified only when <see cref="Complete"/> returns. After an error, discard all mutations received. Every format error is a
 /// <see cref="PayloadException"/>. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MutationFileReader : IDisposable
 {
     private const int RunBytesMax = 128 << 20;

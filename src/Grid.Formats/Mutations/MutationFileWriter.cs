@@ -13,6 +13,7 @@ namespace Grid.Formats.Mutations;
 /// Call <see cref="Begin"/>, then <see cref="Write"/> for each run of one epoch, then <see cref="End"/>. Each call takes its own target, so
 /// the file can be sent in pieces. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MutationFileWriter : IDisposable
 {
     /// <summary>The size of the epoch, count and length that precede each run and the final checksum.</summary>

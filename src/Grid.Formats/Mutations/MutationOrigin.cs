@@ -7,6 +7,7 @@ namespace Grid.Formats.Mutations;
 /// <param name="Session">The session ID that <see cref="MutationKind.OpenSession"/> assigned.</param>
 /// <param name="Number">The client's operation number for the shard, starting at 1; 0 for an operation that is never retried.</param>
 /// <param name="Floor">The session can discard operations below this number. At most <paramref name="Number"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MutationOrigin(int Session, long Number, long Floor)
 {
     /// <summary>The maximum serialized size, including a result.</summary>

@@ -6,6 +6,7 @@ using Grid.Formats.Mutations;
 namespace Grid.Formats.Operations;
 
 /// <summary>A change to an entry, or the clearing of a keyspace in one shard. The spans point into the page.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct EntryChange
 {
     /// <summary><see cref="MutationKind.Set"/>, <see cref="MutationKind.Delete"/>, <see cref="MutationKind.Expire"/> or <see cref="MutationKind.Clear"/>.</summary>
@@ -39,6 +40,7 @@ public readonly ref struct EntryChange
 /// [version u64] [key varint count, bytes]</c>, followed by <c>[expiry i64]</c> for Set and Expire and, with values, <c>[value varint
 /// count, bytes]</c> for Set.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChangePageWriter
 {
     /// <summary>The header size, in bytes.</summary>
@@ -97,6 +99,7 @@ public sealed class ChangePageWriter
 }
 
 /// <summary>Reads a page of changes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ChangePageReader
 {
     private readonly bool _withValues;

@@ -13,6 +13,7 @@ namespace Grid.Formats.Operations;
 /// and limits, as the kind requires; see src/docs/reference/formats.md. The most recent <c>keyspace</c> mark sets the keyspace, so a batch
 /// for one keyspace names it once. Operation numbers are consecutive unless a <c>number</c> mark skips some.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct Operation
 {
     /// <summary>The mark that sets the keyspace of the following operations.</summary>
@@ -92,6 +93,7 @@ public ref struct Operation
 
 /// <summary>Writes operations after the header of a request blob.</summary>
 /// <remarks>Not thread-safe. The caller keeps ownership of the buffer.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct OperationWriter(PooledBuffer buffer)
 {
     private string? _keyspace;
@@ -199,6 +201,7 @@ public struct OperationWriter(PooledBuffer buffer)
 
 /// <summary>Reads the operations of a request blob in order.</summary>
 /// <remarks>The blob must outlive the reader.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct OperationReader
 {
     private readonly int _count;

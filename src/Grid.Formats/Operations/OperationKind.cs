@@ -1,6 +1,7 @@
 namespace Grid.Formats.Operations;
 
 /// <summary>The type of an operation. The values are part of the wire format; never reuse one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum OperationKind : byte
 {
     /// <summary>Reads an entry: value, version, expiry.</summary>
@@ -47,6 +48,7 @@ public enum OperationKind : byte
 }
 
 /// <summary>The condition under which a write is applied.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WriteCondition : byte
 {
     /// <summary>Always.</summary>
@@ -63,6 +65,7 @@ public enum WriteCondition : byte
 }
 
 /// <summary>Bits that modify an operation.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 [Flags]
 public enum OperationFlags : byte
 {
@@ -98,6 +101,7 @@ public enum OperationFlags : byte
 }
 
 /// <summary>The outcome of an operation.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum OperationStatus : byte
 {
     /// <summary>The operation succeeded. The entry or result follows.</summary>
@@ -162,6 +166,7 @@ public enum OperationStatus : byte
 }
 
 /// <summary>The outcome of a batch as a whole.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum BatchStatus : byte
 {
     /// <summary>Executed; one result for each operation follows.</summary>
@@ -199,6 +204,7 @@ public enum BatchStatus : byte
 }
 
 /// <summary>The guarantee that an acknowledged write provides.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WriteDurability : byte
 {
     /// <summary>Every member of the in-sync set has the mutation.</summary>

@@ -13,6 +13,7 @@ namespace Grid.Formats.Operations;
 /// (<see cref="BatchStatus.ShardCountChanged"/>), or the shard's lineage, if given (<see cref="BatchStatus.EpochChanged"/>). Otherwise
 /// 0.</param>
 /// <param name="Count">The number of results that follow.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplyHeader(BatchStatus Status, long Epoch, long Argument, int Count)
 {
     /// <summary>The version of the layout.</summary>
@@ -88,6 +89,7 @@ public readonly record struct ReplyHeader(BatchStatus Status, long Epoch, long A
 /// Layout: <c>[status] [fields]</c>, then the fields that are present: value (with a varint length prefix), version, expiry and number. See
 /// src/docs/reference/formats.md.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct OperationResult
 {
     private const byte ValueField = 1;

@@ -14,6 +14,7 @@ namespace Grid.Formats.Operations;
 /// <param name="TimeoutMs">The time remaining until the caller's deadline, in milliseconds. At least 1.</param>
 /// <param name="Durability">The guarantee that an acknowledged write provides.</param>
 /// <param name="Committed">True when reads need no lease (<c>ReadMode.Primary</c>); false for linearizable ones.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RequestHeader(
     int Shard,
     ulong Client,

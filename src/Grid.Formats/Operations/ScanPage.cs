@@ -9,6 +9,7 @@ namespace Grid.Formats.Operations;
 /// Layout: <c>[cursor u64] [done u8] [flags u8: 1 keys only, 2 with types] [count u32]</c>. Each entry has a key and a value with varint
 /// length prefixes, a version (u64) and an expiry (i64). A keys-only scan omits the value and expiry. With types, a type byte comes first.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ScanPageWriter
 {
     /// <summary>The header size, in bytes.</summary>
@@ -67,6 +68,7 @@ public sealed class ScanPageWriter
 }
 
 /// <summary>Reads a page of a scan.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ScanPageReader
 {
     private readonly bool _keysOnly;

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Grid.Formats.Operations;
 
 /// <summary>The W3C trace ID, span ID and flags of a batch's sender. They occupy the last 25 bytes of a traced batch.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct TraceContext
 {
     /// <summary>The serialized size, in bytes.</summary>

@@ -6,6 +6,7 @@ namespace Grid.Formats.Rdb;
 /// Receives the contents of an RDB file from an <see cref="RdbReader"/>, in file order. Spans are valid only during the call.
 /// </summary>
 /// <remarks>The checksum is at the end of the file. If an error occurs before <see cref="OnEnd"/>, discard everything received.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRdbHandler
 {
     /// <summary>Receives the format version: 1 to 17 for Redis, or 80 and later for Valkey.</summary>

@@ -1,6 +1,7 @@
 namespace Grid.Formats.Rdb;
 
 /// <summary>The type of an error in an RDB file.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RdbError
 {
     /// <summary>The input is not an RDB file or violates the format.</summary>
@@ -20,6 +21,7 @@ public enum RdbError
 }
 
 /// <summary>Thrown when an RDB file cannot be read. See <see cref="RdbError"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RdbFormatException : PayloadException
 {
     /// <summary>Creates the exception. <paramref name="offset"/> is the number of bytes read from the file.</summary>

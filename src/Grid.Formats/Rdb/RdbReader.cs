@@ -19,6 +19,7 @@ namespace Grid.Formats.Rdb;
 /// <see cref="InvalidOperationException"/>. The reader does not allocate per element. Not thread-safe.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RdbReader : IDisposable
 {
     private readonly IRdbHandler _handler;

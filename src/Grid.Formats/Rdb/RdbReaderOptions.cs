@@ -1,6 +1,7 @@
 namespace Grid.Formats.Rdb;
 
 /// <summary>The options of an <see cref="RdbReader"/>. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RdbReaderOptions
 {
     /// <summary>Keys up to 64 KiB, values and AUX fields up to 64 MiB, checksum verified.</summary>

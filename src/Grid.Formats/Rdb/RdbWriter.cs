@@ -8,6 +8,7 @@ namespace Grid.Formats.Rdb;
 /// Writes the elements of an RDB file to a buffer. The caller computes the final checksum; see <see cref="WriteChecksum"/>.
 /// </summary>
 /// <remarks>Allocates nothing. Not thread-safe.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RdbWriter
 {
     // An expiry, a type and two lengths.

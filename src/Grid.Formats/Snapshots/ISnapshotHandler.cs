@@ -6,6 +6,7 @@ namespace Grid.Formats.Snapshots;
 /// Receives the contents of a snapshot from a <see cref="SnapshotReader"/>, in order. Spans are valid only during the call.
 /// </summary>
 /// <remarks>If an error occurs before <see cref="OnEnd"/>, discard everything received.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotHandler
 {
     /// <summary>Receives the metadata. Called once, before any other method.</summary>

@@ -1,6 +1,7 @@
 namespace Grid.Formats.Snapshots;
 
 /// <summary>Thrown when a valid RDB file is not a Grid snapshot or is inconsistent.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotFormatException : PayloadException
 {
     /// <summary>Creates the exception. <paramref name="offset"/> refers to the uncompressed file.</summary>

@@ -3,6 +3,7 @@ using Grid.Formats.Mutations;
 namespace Grid.Formats.Snapshots;
 
 /// <summary>Identifies the shard and position of a snapshot. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotMetadata
 {
     /// <summary>The current snapshot format version.</summary>
@@ -24,9 +25,11 @@ public sealed record SnapshotMetadata
 /// <summary>The size of a snapshot.</summary>
 /// <param name="Entries">The number of entries in all keyspaces.</param>
 /// <param name="RawBytes">The length of the uncompressed RDB file in bytes, checksum included.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotTotals(long Entries, long RawBytes);
 
 /// <summary>The compression of a snapshot's RDB file.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotCodec
 {
     /// <summary>No compression.</summary>

@@ -16,6 +16,7 @@ namespace Grid.Formats.Snapshots;
 /// A plain payload ends with the RDB CRC-64. The CRC is zero if checksums are disabled, and in a VCS frame, which has its own checksums.
 /// Only pooled chunks are allocated. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotPayloadEncoder : IDisposable
 {
     /// <summary>The minimum chunk size. It fits a whole block and leaves space for a header within a power of two.</summary>

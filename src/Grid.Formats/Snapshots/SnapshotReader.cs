@@ -10,6 +10,7 @@ namespace Grid.Formats.Snapshots;
 /// <see cref="ISnapshotHandler.OnEnd"/>. Every format error is a <see cref="PayloadException"/>, and later calls throw it again. Not
 /// thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotReader : IDisposable
 {
     private readonly SnapshotReaderOptions _options;

@@ -4,6 +4,7 @@ using Grid.Formats.Vcs;
 namespace Grid.Formats.Snapshots;
 
 /// <summary>The options of a <see cref="SnapshotReader"/>. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotReaderOptions
 {
     /// <summary>Keys up to 64 KiB, values up to 64 MiB, no total limit, checksums verified.</summary>

@@ -16,6 +16,7 @@ namespace Grid.Formats.Snapshots;
 /// Extra fields can go anywhere in between. Use <see cref="Redirect"/> to give each slice its own buffer. The writer does not allocate per
 /// entry. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotWriter
 {
     private const int GroupEntries = 1024;

@@ -1,6 +1,7 @@
 namespace Grid.Formats.Vcs;
 
 /// <summary>The type of an error in a VCS payload.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum VcsError
 {
     /// <summary>The envelope is truncated, has an invalid version, codec, reserved byte or kind, or is required but missing.</summary>
@@ -17,6 +18,7 @@ public enum VcsError
 }
 
 /// <summary>Thrown when a VCS payload cannot be read. See <see cref="VcsError"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VcsFormatException : PayloadException
 {
     /// <summary>Creates the exception. <paramref name="offset"/> is the number of payload bytes consumed.</summary>

@@ -19,6 +19,7 @@ namespace Grid.Formats.Vcs;
 /// <para>After an error, every call throws it again. Buffers grow only as data arrives, and blocks are limited to 4 MiB. Not
 /// thread-safe.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VcsFrameReader : IDisposable
 {
     private readonly VcsStreamKind _expectedKind;

@@ -19,6 +19,7 @@ namespace Grid.Formats.Vcs;
 /// <see cref="InvalidOperationException"/>. The writer does not allocate per call. Not thread-safe.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VcsFrameWriter : IDisposable
 {
     private static readonly int BlockRoom =

@@ -1,6 +1,7 @@
 namespace Grid.Formats.Vcs;
 
 /// <summary>The result of <see cref="VcsFrameReader.Read"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum VcsReadStatus
 {
     /// <summary>All input was consumed, and more is needed.</summary>
@@ -14,6 +15,7 @@ public enum VcsReadStatus
 }
 
 /// <summary>The detected encoding of a payload.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum VcsEncoding
 {
     /// <summary>Too few bytes have been read to detect the encoding.</summary>

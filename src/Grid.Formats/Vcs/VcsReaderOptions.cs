@@ -1,6 +1,7 @@
 namespace Grid.Formats.Vcs;
 
 /// <summary>The options of a <see cref="VcsFrameReader"/>. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record VcsReaderOptions
 {
     /// <summary>Plain payloads allowed, checksums verified, no output limit.</summary>

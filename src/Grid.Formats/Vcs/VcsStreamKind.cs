@@ -1,6 +1,7 @@
 namespace Grid.Formats.Vcs;
 
 /// <summary>The content type of a VCS payload (envelope byte 6).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum VcsStreamKind : byte
 {
     /// <summary>A snapshot: an RDB file.</summary>

@@ -9,6 +9,7 @@ namespace Grid.Replication.Copies;
 /// The reason why the copy is incomplete, or null if it has everything that reached the disk. A flawed copy holds the data before the flaw.
 /// It can resync from there or be used for an accepted loss.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DiskOrigin(Guid CopyId, string? Flaw = null)
 {
     /// <summary>Whether the copy is intact, so it can take over once all in-memory copies are gone.</summary>

@@ -6,6 +6,7 @@ namespace Grid.Replication.Copies;
 /// Encodes the removal of an empty keyspace as a delete of the empty key, which no entry can have. Earlier versions find nothing to delete
 /// and keep the empty keyspace.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyspaceRemoval
 {
     /// <summary>Writes the mutation and returns its length.</summary>

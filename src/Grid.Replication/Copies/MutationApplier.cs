@@ -10,6 +10,7 @@ namespace Grid.Replication.Copies;
 /// <summary>
 /// Applies mutations to a copy's data and sessions. It is deterministic, reads no clock, and is the same for primaries and replicas.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MutationApplier
 {
     /// <summary>The number of mutations that are prefetched together.</summary>

@@ -7,6 +7,7 @@ using Grid.Storage;
 namespace Grid.Replication.Copies;
 
 /// <summary>The completeness of a copy.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CopyState
 {
     /// <summary>The copy holds no data. It cannot be adopted or be in the in-sync set.</summary>
@@ -27,6 +28,7 @@ public enum CopyState
 /// All access except the shared reads of <see cref="Store"/> requires <see cref="Gate"/>, because the previous owner may still be in a turn
 /// when the next owner takes the copy.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardCopy : IDisposable
 {
     private readonly PagePool _pages;

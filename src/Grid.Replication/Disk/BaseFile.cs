@@ -13,6 +13,7 @@ namespace Grid.Replication.Disk;
 /// <param name="Tag">A random number that makes the name unique.</param>
 /// <param name="Packed">True for a VCS frame, false for a plain RDB file.</param>
 /// <param name="Bytes">The file length.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BaseFile(int Shard, Guid CopyId, long Offset, long Tag, bool Packed, long Bytes)
 {
     private const string Prefix = "base-";

@@ -2,6 +2,7 @@ namespace Grid.Replication.Disk;
 
 /// <summary>Writes a checkpoint under a temporary name and renames it once it is on disk. An incomplete checkpoint is deleted.</summary>
 /// <remarks>Several writers can run concurrently with the journal, each on one thread.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BaseWriter : IDisposable
 {
     /// <summary>The suffix of incomplete files, which the next start deletes.</summary>

@@ -18,6 +18,7 @@ namespace Grid.Replication.Disk;
 /// </para>
 /// <para>Not thread-safe unless stated otherwise. The files are described in src/docs/internals/persistence.md.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class CopyJournal : IDisposable
 {
     private readonly IDiskFolder _folder;

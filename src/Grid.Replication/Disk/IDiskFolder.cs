@@ -7,6 +7,7 @@ namespace Grid.Replication.Disk;
 /// <remarks>
 /// All failures are reported as <see cref="IOException"/>. Any thread can read files; the caller must order all other calls.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IDiskFolder
 {
     /// <summary>The free bytes available to this process, or null if that is unknown.</summary>
@@ -49,6 +50,7 @@ public interface IDiskFolder
 }
 
 /// <summary>A file that is being written.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IDiskFile : IDisposable
 {
     /// <summary>The number of bytes written.</summary>

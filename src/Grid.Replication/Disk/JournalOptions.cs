@@ -3,6 +3,7 @@ using Grid.Formats.Journal;
 namespace Grid.Replication.Disk;
 
 /// <summary>The settings of a silo's journal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JournalOptions
 {
     /// <summary>The cluster that owns the data. A folder of another cluster is rejected.</summary>
@@ -42,6 +43,7 @@ public sealed record JournalOptions
 }
 
 /// <summary>A snapshot of a journal's statistics.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JournalCounts
 {
     /// <summary>The number of bytes written to segments.</summary>
@@ -63,4 +65,5 @@ public sealed record JournalCounts
 /// <summary>
 /// The exception that is thrown when a folder belongs to another cluster or was written by a later release. Nothing in it was changed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournalRefusedException(string message) : Exception(message);

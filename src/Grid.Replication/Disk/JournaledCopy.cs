@@ -14,6 +14,7 @@ namespace Grid.Replication.Disk;
 
 /// <summary>A copy that was found in the journal.</summary>
 /// <remarks>Copies can be restored concurrently with each other and with the journal, each on one thread.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledCopy
 {
     private readonly IDiskFolder _folder;

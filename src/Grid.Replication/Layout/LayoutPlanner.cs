@@ -16,6 +16,7 @@ namespace Grid.Replication.Layout;
 /// </para>
 /// <para>A primary that an operator has pinned stays in place, and the rest is balanced around it.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LayoutPlanner
 {
     /// <summary>Plans a layout.</summary>

@@ -5,6 +5,7 @@ namespace Grid.Replication.Layout;
 /// <param name="Zone">The failure zone. A silo with an empty zone is its own zone.</param>
 /// <param name="Weight">The silo's relative share of copies and primaries. It must be positive.</param>
 /// <param name="Draining">Whether the silo should hold no copies.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, bool Draining)
 {
     /// <summary>The zone, or a unique name if the silo has none.</summary>
@@ -35,6 +36,7 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
 /// <param name="Primary">The primary's silo, or empty if there is none.</param>
 /// <param name="Copies">The silos with a copy, including the primary's, in any order.</param>
 /// <param name="Pinned">Whether an operator pinned the primary. It stays unless its silo drains or leaves.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardPlaces(string Primary, IReadOnlyList<string> Copies, bool Pinned = false)
 {
     /// <summary>The silos of the replicas.</summary>

@@ -1,6 +1,7 @@
 namespace Grid.Replication.Layout;
 
 /// <summary>The reason for moving a shard, in order of decreasing urgency.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MoveReason
 {
     /// <summary>No in-sync copy is on a silo that stays, so the data would be lost when the others leave.</summary>
@@ -17,6 +18,7 @@ public enum MoveReason
 /// <param name="Reason">The reason for the move.</param>
 /// <param name="Target">The desired placement.</param>
 /// <param name="SinceMs">The time when the move got its slot.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardMove(MoveReason Reason, ShardPlaces Target, long SinceMs);
 
 /// <summary>
@@ -34,6 +36,7 @@ public sealed record ShardMove(MoveReason Reason, ShardPlaces Target, long Since
 /// </para>
 /// <para>Planning treats running moves as complete, so that a new plan does not reverse them.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MoveSchedule
 {
     /// <summary>The time in milliseconds that an urgent move holds its slot. The silos limit concurrent full syncs themselves.</summary>

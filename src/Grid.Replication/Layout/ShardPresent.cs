@@ -8,6 +8,7 @@ namespace Grid.Replication.Layout;
 /// <param name="Wanted">The desired replica placement known to the primary, or null if none is set.</param>
 /// <param name="DataBytes">The size of one copy.</param>
 /// <param name="Pinned">Whether an operator pinned the primary.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardPresent(
     int Shard, string Primary, IReadOnlyCollection<string> InSync, IReadOnlyCollection<string> Linked, IReadOnlyCollection<string>? Wanted, long DataBytes, bool Pinned = false)
 {
@@ -34,6 +35,7 @@ public sealed record ShardPresent(
 /// <summary>One step toward a shard's desired placement.</summary>
 /// <param name="Want">The replica placement to send to the primary, or null if it already has it.</param>
 /// <param name="HandOverTo">The silo to hand the shard over to, or null for no handover.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardStep(IReadOnlyList<string>? Want, string? HandOverTo)
 {
     /// <summary>

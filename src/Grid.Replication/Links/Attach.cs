@@ -5,6 +5,7 @@ using Grid.Storage;
 namespace Grid.Replication.Links;
 
 /// <summary>The features that a replica supports and that its settings enable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 [Flags]
 public enum ReplicaCapabilities
 {
@@ -32,6 +33,7 @@ public enum LoadMode
 }
 
 /// <summary>A replica's request to follow its primary, with the state that the primary needs to choose the kind of sync.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AttachRequest
 {
     /// <summary>The shard number.</summary>
@@ -78,6 +80,7 @@ public sealed record AttachRequest
 }
 
 /// <summary>A primary's response to an attach request. The sync itself follows on the command stream.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AttachAnswer
 {
     /// <summary>The primary will send <c>Continue</c> or <c>FullSync</c> on the command stream.</summary>
@@ -102,6 +105,7 @@ public enum AttachAnswer
 /// <param name="Applied">The last applied offset.</param>
 /// <param name="Kept">The mutation bytes buffered during a load, for status reports.</param>
 /// <param name="SentAtMs">The send time on the replica's monotonic clock. The primary echoes it to show how fresh the copy is.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Acknowledgement(int Shard, CopyName Copy, long Epoch, long Attach, long Offset, long Applied, long Kept, long SentAtMs = 0)
 {
     /// <summary>The offset up to which the copy is persisted, or -1 if it is not persisted.</summary>

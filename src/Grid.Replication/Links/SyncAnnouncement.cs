@@ -15,6 +15,7 @@ namespace Grid.Replication.Links;
 /// <param name="Compressed">Whether the snapshot is a VCS frame.</param>
 /// <param name="Lineage">The shard's lineage.</param>
 /// <param name="History">The epoch history up to the base offset.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SyncAnnouncement(long SnapshotId, long BaseOffset, bool Compressed, Guid Lineage, IReadOnlyList<EpochStart> History)
 {
     /// <summary>The codec of the VCS frame.</summary>

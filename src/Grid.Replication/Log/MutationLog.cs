@@ -5,6 +5,7 @@ using Grid.Storage;
 namespace Grid.Replication.Log;
 
 /// <summary>A contiguous run of encoded mutations from one epoch.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct LogSlice
 {
     /// <summary>The epoch in which the mutations were appended.</summary>
@@ -28,6 +29,7 @@ public readonly ref struct LogSlice
 /// Mutations are stored in chunks: blocks from the entries' page pool, or arrays for larger mutations. A chunk holds one epoch, and a
 /// mutation never spans chunks. The owner limits the size with <see cref="DropBefore"/>. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MutationLog : IDisposable
 {
     private const int ChunkBytes = PagePool.BlockBytes;

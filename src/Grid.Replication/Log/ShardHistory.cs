@@ -9,6 +9,7 @@ namespace Grid.Replication.Log;
 /// <remarks>
 /// Only the latest <see cref="EpochsMax"/> epochs are kept. A position in an older epoch requires a full sync. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardHistory
 {
     /// <summary>The maximum number of epochs that are kept.</summary>

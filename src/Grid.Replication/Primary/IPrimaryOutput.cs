@@ -11,6 +11,7 @@ namespace Grid.Replication.Primary;
 /// The effects requested by a <see cref="ShardPrimary"/>. The host performs them in call order and must not call back into the state
 /// machine from within one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPrimaryOutput
 {
     /// <summary>
@@ -146,6 +147,7 @@ public interface IPrimaryOutput
 }
 
 /// <summary>The reason why a primary closed a link.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LinkEndReason
 {
     /// <summary>The replica attached again.</summary>
@@ -177,6 +179,7 @@ public enum LinkEndReason
 }
 
 /// <summary>An event that is logged, counted and added to the event log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PrimaryEvent
 {
     /// <summary>The term began.</summary>
@@ -232,6 +235,7 @@ public enum PrimaryEvent
 /// <param name="Transport">Whether the snapshot is sent directly or written to a file first.</param>
 /// <param name="Checksums">Whether the payload includes checksums.</param>
 /// <param name="Reason">The reason for the choice of codec.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotPlan(
     SyncAnnouncement Announcement,
     long BaseEpoch,
@@ -250,6 +254,7 @@ public sealed record SnapshotPlan(
 }
 
 /// <summary>The reason why a snapshot is or is not compressed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CodecReason
 {
     /// <summary>Compressed: compression is on and every member of the cohort can decode it.</summary>
@@ -265,10 +270,12 @@ public enum CodecReason
 /// <summary>A snapshot whose file is complete.</summary>
 /// <param name="Announcement">The announcement sent to its members, including the length.</param>
 /// <param name="Entries">The number of entries.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SavedSnapshot(SyncAnnouncement Announcement, long Entries);
 
 /// <summary>A member of a cohort.</summary>
 /// <param name="Silo">The replica's silo.</param>
 /// <param name="Attach">The link's attach number.</param>
 /// <param name="DualChannel">Whether the snapshot uses a separate stream instead of the command stream.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotMember(string Silo, long Attach, bool DualChannel);

@@ -3,6 +3,7 @@ using Grid.Storage;
 namespace Grid.Replication.Primary;
 
 /// <summary>The limits and eviction policy of a keyspace. The limits apply to all of its shards together.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeyspaceBounds
 {
     /// <summary>The maximum number of entries.</summary>

@@ -8,6 +8,7 @@ namespace Grid.Replication.Primary;
 /// <param name="Number">The request's sequence number.</param>
 /// <param name="LeaseMs">The duration of the grant in milliseconds, measured from when the copy receives the request.</param>
 /// <param name="RecordVersion">The version of the shard record known to the primary.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LeaseRequest(int Shard, long Epoch, long Number, int LeaseMs, long RecordVersion);
 
 /// <summary>

@@ -17,6 +17,7 @@ namespace Grid.Replication.Primary;
 /// <param name="PinBudgetBytes">The limit on pinned bytes.</param>
 /// <param name="KeptBytes">The bytes that the replica buffers until it has loaded the snapshot.</param>
 /// <param name="CannotKeepUp">Whether the link has exceeded the maximum budget.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LinkView(
     string Silo,
     LinkPhase Phase,

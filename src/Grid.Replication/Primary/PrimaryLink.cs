@@ -4,6 +4,7 @@ using Grid.Replication.Records;
 namespace Grid.Replication.Primary;
 
 /// <summary>The lifecycle phase of a link to a replica.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LinkPhase
 {
     /// <summary>The link waits until the shard record no longer lists the copy that the full sync will discard.</summary>

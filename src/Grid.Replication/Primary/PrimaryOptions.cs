@@ -28,6 +28,7 @@ public enum MixedCohort
 }
 
 /// <summary>The settings of a primary. The caller validates them. See the Grid section of the configuration reference.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PrimaryOptions
 {
     /// <summary>The desired number of replicas, from 0 to 6.</summary>

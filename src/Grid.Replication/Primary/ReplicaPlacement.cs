@@ -4,6 +4,7 @@ using System.Text;
 namespace Grid.Replication.Primary;
 
 /// <summary>The default placement of a shard's copies.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReplicaPlacement
 {
     /// <summary>

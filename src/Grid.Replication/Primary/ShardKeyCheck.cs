@@ -5,6 +5,7 @@ using Grid.Formats.Operations;
 namespace Grid.Replication.Primary;
 
 /// <summary>Returns the shard of a key in a cluster with the given number of shards.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public delegate int ShardOfKey(ReadOnlySpan<byte> key, int shardCount);
 
 /// <summary>

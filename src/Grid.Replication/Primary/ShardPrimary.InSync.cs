@@ -4,6 +4,7 @@ using Grid.Replication.Time;
 namespace Grid.Replication.Primary;
 
 /// <summary>The outcome of a shard record write.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RecordOutcome
 {
     /// <summary>The proposed record was stored.</summary>

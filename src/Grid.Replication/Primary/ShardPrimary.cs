@@ -28,6 +28,7 @@ namespace Grid.Replication.Primary;
 /// </para>
 /// <para>Not thread-safe. The caller serializes all calls and holds the copy's lock during each.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ShardPrimary
 {
     private readonly ShardCopy _copy;

@@ -7,6 +7,7 @@ namespace Grid.Replication.Primary;
 /// <remarks>
 /// Thread-safe. Holds only the silos that were alive at the last <see cref="MajorityAtMs"/> and those that responded since.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SiloContacts
 {
     private readonly Dictionary<string, long> _answered = new(StringComparer.Ordinal);

@@ -7,6 +7,7 @@ namespace Grid.Replication.Primary;
 /// <param name="LeftForNext">The waiting silos that get the next snapshot, because of <see cref="MixedCohort.Split"/> or
 /// <see cref="PrimaryOptions.MaxCohort"/>.</param>
 /// <param name="Text">A description that also gives the base offset, the transport and the channel.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WindowDecision(
     CodecReason Reason, IReadOnlyList<string> Members, IReadOnlyList<string> CannotDecode, IReadOnlyList<string> LeftForNext, string Text)
 {

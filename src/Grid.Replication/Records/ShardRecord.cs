@@ -5,6 +5,7 @@ namespace Grid.Replication.Records;
 /// <summary>Uniquely identifies a copy by its silo incarnation and a random id.</summary>
 /// <param name="Silo">The silo's address and generation, which changes when the silo restarts.</param>
 /// <param name="CopyId">A random id. A copy gets a new one when it is emptied or reloaded.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CopyName(string Silo, Guid CopyId)
 {
     /// <inheritdoc/>
@@ -12,6 +13,7 @@ public readonly record struct CopyName(string Silo, Guid CopyId)
 }
 
 /// <summary>Records a shard's primary and in-sync set. It is kept in the metadata store and changed only by compare-and-set.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardRecord
 {
     /// <summary>The shard number.</summary>

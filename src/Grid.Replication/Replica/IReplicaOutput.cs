@@ -7,6 +7,7 @@ namespace Grid.Replication.Replica;
 /// The effects requested by a <see cref="ShardReplica"/>. The host performs them in call order and must not call back into the state
 /// machine from within one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaOutput
 {
     /// <summary>Sends an attach request to the shard's primary. The host reports <see cref="ShardReplica.OnAttachAnswered"/>.</summary>
@@ -43,6 +44,7 @@ public interface IReplicaOutput
 }
 
 /// <summary>An event that is logged, counted and added to the event log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplicaEvent
 {
     /// <summary>The replica sent an attach request.</summary>
@@ -116,6 +118,7 @@ public enum ReplicaEvent
 }
 
 /// <summary>Extension methods for <see cref="ReplicaEvent"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReplicaEvents
 {
     /// <summary>Returns whether the event is a failed load, as opposed to one that was dropped.</summary>

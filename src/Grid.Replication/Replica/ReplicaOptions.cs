@@ -4,6 +4,7 @@ using Grid.Replication.Log;
 namespace Grid.Replication.Replica;
 
 /// <summary>The settings of a replica. The caller validates them. See the Grid section of the configuration reference.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaOptions
 {
     /// <summary>The capabilities that the replica advertises.</summary>

@@ -7,6 +7,7 @@ using Grid.Replication.Time;
 namespace Grid.Replication.Replica;
 
 /// <summary>The lifecycle phase of a replica.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplicaPhase
 {
     /// <summary>The replica is waiting for its next attach attempt.</summary>
@@ -37,6 +38,7 @@ public enum ReplicaPhase
 /// <para>A snapshot is loaded into a new copy, which is used only after it is fully verified, so a failed load is never visible.</para>
 /// <para>Not thread-safe. The caller serializes all calls and holds the lock of <see cref="Copy"/> during each.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ShardReplica : IDisposable
 {
     private BacklogAge _backlogAge = new();

@@ -11,6 +11,7 @@ namespace Grid.Replication.Replica;
 
 /// <summary>Loads a snapshot into a copy piece by piece, and verifies it against its announcement.</summary>
 /// <remarks>Not thread-safe.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotLoad : ISnapshotHandler, IDisposable
 {
     private readonly ShardCopy _target;

@@ -7,6 +7,7 @@ namespace Grid.Replication.Replica;
 /// The piece keeps the loading copy alive even if the load is dropped. <see cref="ShardReplica.BeginSnapshotItem"/> creates it and
 /// <see cref="ShardReplica.EndPiece"/> disposes it. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotPiece : IDisposable
 {
     private bool _disposed;

@@ -6,6 +6,7 @@ namespace Grid.Replication.Sessions;
 /// An immutable view of a session table. Creating it takes time proportional to the number of sessions. It can then be encoded and hashed
 /// on any thread while the table changes, because frozen entries are never overwritten.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FrozenSessions
 {
     private readonly FrozenSession[] _sessions;

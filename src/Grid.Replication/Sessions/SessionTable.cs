@@ -20,6 +20,7 @@ namespace Grid.Replication.Sessions;
 /// </para>
 /// <para>Not thread-safe. Only the copy's owner uses it.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionTable
 {
     /// <summary>The maximum session id.</summary>

@@ -12,6 +12,7 @@ namespace Grid.Replication.Takeover;
 /// <param name="Best">The copy to continue from, or null if none survived.</param>
 /// <param name="Epoch">The new epoch, which is above every epoch seen.</param>
 /// <param name="VersionSeen">The highest record version that any copy has seen, or may have seen if the record is lost.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LossPlan(string? Obstacle, IReadOnlyList<CopyName> Lost, PolledCopy? Best, long Epoch, long VersionSeen)
 {
     /// <summary>

@@ -15,6 +15,7 @@ namespace Grid.Replication.Takeover;
 /// <param name="Entries">The number of entries, for operators.</param>
 /// <param name="Unapplied">The number of unapplied mutations in its tail, for operators.</param>
 /// <param name="RecordVersionSeen">The highest shard record version that it has seen.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PolledCopy(
     CopyName Name,
     CopyState State,
@@ -43,9 +44,11 @@ public readonly record struct PolledCopy(
 /// <summary>A term that ended with a handover.</summary>
 /// <param name="Epoch">The term's epoch.</param>
 /// <param name="Receiver">The copy that should take over.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SurrenderedReign(long Epoch, CopyName Receiver);
 
 /// <summary>The action to take for a shard that has no known primary.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TakeoverVerdict
 {
     /// <summary>The shard never had a primary or was never written. Create an empty copy and make it primary.</summary>
@@ -78,6 +81,7 @@ public enum TakeoverVerdict
 /// An epoch whose primary confirmed that it stopped serving, so its lease need not be waited out, or 0. It is not enough that its silo
 /// knows of no primary, because a lost activation may still be running.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TakeoverPlan(
     TakeoverVerdict Verdict, string Silo, CopyName Copy, long Epoch, IReadOnlyList<CopyName> InSync, string Reason, long EndedEpoch = 0)
 {

@@ -10,6 +10,7 @@ namespace Grid.Replication.Time;
 /// The clock starts at the wall clock's time, advances steadily and slews toward the wall clock, so that silos eventually agree. While it
 /// slews, durations differ by at most 10%. The caller supplies all clock readings. Thread-safe, and reads take no lock.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GridTime
 {
     /// <summary>The maximum slew rate, as one part in this many.</summary>

@@ -1,6 +1,7 @@
 namespace Grid.Replication.Time;
 
 /// <summary>The source of randomness for the state machines. It is seeded in the simulation and strong in a silo.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IEntropy
 {
     /// <summary>Returns a nonzero random number.</summary>

@@ -3,6 +3,7 @@ namespace Grid.Replication.Time;
 /// <summary>The current time, passed in by the caller because the state machines never read a clock.</summary>
 /// <param name="MonotonicMs">Milliseconds on a monotonic clock that includes suspension. Used for timeouts.</param>
 /// <param name="UnixMs">Unix milliseconds on a clock that does not jump (<see cref="GridTime"/>). Used for expiry.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Instant(long MonotonicMs, long UnixMs)
 {
     /// <summary>

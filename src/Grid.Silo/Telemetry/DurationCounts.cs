@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Numerics;
 
 namespace Grid.Silo.Telemetry;
@@ -6,6 +7,7 @@ namespace Grid.Silo.Telemetry;
 /// A cumulative latency histogram since the silo started. Subtract an earlier instance to get the latencies of an interval.
 /// </summary>
 /// <remarks>There are four buckets per power of two microseconds, so a reported value is at most a fifth too high.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct DurationCounts
 {
     /// <summary>The number of buckets, which cover more than two hours.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
@@ -14,6 +15,7 @@ namespace Grid.Silo.Telemetry;
 /// Thread-safe. Recording costs a few atomic additions per batch and group of equal operations, and does not allocate. Counters are read at
 /// collection time; the histogram is updated per batch, and only while it has a listener.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OperationMeter
 {
     private const int Stripes = 8;

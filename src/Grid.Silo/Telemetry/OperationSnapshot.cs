@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Grid.Formats.Operations;
 
 namespace Grid.Silo.Telemetry;
 
 /// <summary>The cumulative operation counts of a silo's primaries at one point in time. Compare two snapshots to compute rates.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct OperationSnapshot
 {
     private readonly long[]? _counts;

@@ -1,0 +1,2 @@
+// Public engine types carry [EditorBrowsable(EditorBrowsableState.Never)], so that applications do not see them in IntelliSense.
+global using System.ComponentModel;
