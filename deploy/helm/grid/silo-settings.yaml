@@ -50,6 +50,7 @@ Grid:CompressionEffort: reload
 Grid:MixedCohort: reload
 Grid:Checksums: reload
 Grid:DualChannel: reload
+Grid:ReplicateOverStreams: reload
 Grid:SyncTransport: reload
 Grid:SnapshotDirectory: restart
 Grid:SavedSnapshotMs: reload
@@ -60,6 +61,7 @@ Grid:SnapshotsPerSiloMax: reload
 Grid:SyncBytesPerSecondMax: reload
 Grid:SnapshotChunkBytes: reload
 Grid:MemoryMax: reload
+Grid:MaxBacklogMemory: reload
 Grid:BacklogBytesMax: reload
 Grid:BacklogMsMax: reload
 Grid:SyncPinBytes: reload
