@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
 using Grid.Kubernetes.Tests.Agent;
 using Grid.Kubernetes.Tests.ControlPlane;
-using Xunit;
 
 namespace Grid.Kubernetes.Tests;
 
 /// <summary>A Kubernetes cluster: the real control plane, and the agent with one node in each of three zones.</summary>
-public sealed class TestCluster : IAsyncLifetime
+internal sealed class TestCluster : IAsyncDisposable
 {
     private static readonly TimeSpan SyncPeriod = TimeSpan.FromMilliseconds(200);
 
@@ -14,21 +13,22 @@ public sealed class TestCluster : IAsyncLifetime
     private readonly ConcurrentDictionary<string, TestNode> _nodes = [];
     private readonly BackgroundTasks _tasks;
     private AgentContext? _context;
+    private int _lastNode;
 
     public TestCluster() => _tasks = new BackgroundTasks(Log.AddProblem);
 
-    internal EventLog Log { get; } = new();
+    public EventLog Log { get; } = new();
 
-    internal ClusterState State => _context!.State;
+    public ClusterState State => _context!.State;
 
-    /// <summary>The nodes that have not been removed, ordered by name.</summary>
-    internal IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.Where(static node => node.IsOn).OrderBy(static node => node.Name, StringComparer.Ordinal)];
+    /// <summary>The nodes, ordered by name.</summary>
+    public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(static node => node.Name, StringComparer.Ordinal)];
 
     public async ValueTask InitializeAsync()
     {
         await _controlPlane.StartAsync();
         _context = new AgentContext(_controlPlane.Api, new ClusterState(_controlPlane.Api, _tasks), Log);
-        VolumeProvisioner provisioner = new(_context, node => _nodes[node].Zone);
+        VolumeProvisioner provisioner = new(_context, node => _nodes.GetValueOrDefault(node)?.Zone);
         ServiceProxy proxy = new(State, _tasks);
         _tasks.Repeat(SyncPeriod, _ => provisioner.SyncAsync());
         _tasks.Repeat(SyncPeriod, _ => proxy.SyncAsync());
@@ -46,18 +46,26 @@ public sealed class TestCluster : IAsyncLifetime
         await _controlPlane.DisposeAsync();
     }
 
-    internal Task AddNodeAsync(string zone)
+    /// <summary>Deletes a node that has lost power, and adds a new one to its zone.</summary>
+    public async Task ReplaceAsync(TestNode node)
     {
-        TestNode node = new($"node-{_nodes.Count + 1}", zone, _context!);
+        await Command.RunAsync("kubectl", "delete", "node", node.Name);
+        _nodes.TryRemove(node.Name, out _);
+        await AddNodeAsync(node.Zone);
+    }
+
+    public TestNode NodeOf(string @namespace, string pod) => _nodes[State.Pods.Find(@namespace, pod)!.Spec.NodeName];
+
+    public Container ContainerOf(string @namespace, string pod) => _context!.Containers[(@namespace, pod)];
+
+    /// <summary>Returns the containers of a namespace whose process is running.</summary>
+    public IEnumerable<Container> RunningIn(string @namespace) =>
+        _context!.Containers.Where(pod => pod.Key.Namespace == @namespace && !pod.Value.Exit.IsCompleted).Select(static pod => pod.Value);
+
+    private Task AddNodeAsync(string zone)
+    {
+        TestNode node = new($"node-{++_lastNode}", zone, _context!);
         _nodes[node.Name] = node;
         return node.PowerOnAsync();
     }
-
-    internal TestNode NodeOf(string @namespace, string pod) => _nodes[State.Pods.Find(@namespace, pod)!.Spec.NodeName];
-
-    internal Container ContainerOf(string @namespace, string pod) => _context!.Containers[(@namespace, pod)];
-
-    /// <summary>Returns the containers of a namespace whose process is running.</summary>
-    internal IEnumerable<Container> RunningIn(string @namespace) =>
-        _context!.Containers.Where(pod => pod.Key.Namespace == @namespace && !pod.Value.Exit.IsCompleted).Select(static pod => pod.Value);
 }

@@ -3,8 +3,7 @@ using System.Net;
 using System.Net.WebSockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using k8s;
-using k8s.Models;
+using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -31,10 +30,24 @@ internal sealed class KubeletServer(AgentContext context, string certificateFile
             .ConfigureKestrel(server => server.Listen(IPAddress.Loopback, Port, listener => listener.UseHttps(certificate)));
         await using WebApplication app = builder.Build();
         app.UseWebSockets();
+        app.Use(ReportFailureAsync);
         app.Map("/containerLogs/{namespace}/{pod}/{container}", WriteLogAsync);
         app.Map("/exec/{namespace}/{pod}/{container}", ExecAsync);
         await app.StartAsync(stop);
         await Task.Delay(Timeout.Infinite, stop);
+    }
+
+    private async Task ReportFailureAsync(HttpContext http, RequestDelegate next)
+    {
+        try
+        {
+            await next(http);
+        }
+        catch (Exception failure) when (!http.RequestAborted.IsCancellationRequested)
+        {
+            context.Log.AddProblem(failure);
+            throw;
+        }
     }
 
     private Container ContainerOf(HttpContext http) =>
@@ -57,11 +70,12 @@ internal sealed class KubeletServer(AgentContext context, string certificateFile
         // Receive meanwhile, because that answers the pings of kubectl.
         Task closed = socket.ReceiveAsync(new byte[1], http.RequestAborted);
         CommandResult result = await Command.TryRunAsync(start);
-        V1Status status = result.ExitCode == 0
-            ? new() { Status = "Success" }
-            : new() { Status = "Failure", Reason = "NonZeroExitCode", Details = new() { Causes = [new() { Reason = "ExitCode", Message = $"{result.ExitCode}" }] } };
-        (byte, string)[] messages = [(OutputStream, result.Output), (ErrorStream, result.Errors), (StatusStream, KubernetesJson.Serialize(status))];
-        foreach ((byte stream, string text) in messages.Where(static message => message.Item2.Length > 0))
+        object cause = new { reason = "ExitCode", message = $"{result.ExitCode}" };
+        string status = JsonSerializer.Serialize<object>(result.ExitCode == 0
+            ? new { status = "Success" }
+            : new { status = "Failure", reason = "NonZeroExitCode", details = new { causes = new[] { cause } } });
+        (byte Stream, string Text)[] messages = [(OutputStream, result.Output), (ErrorStream, result.Errors), (StatusStream, status)];
+        foreach ((byte stream, string text) in messages.Where(static message => message.Text.Length > 0))
             await socket.SendAsync((byte[])[stream, .. Encoding.UTF8.GetBytes(text)], WebSocketMessageType.Binary, true, http.RequestAborted);
         await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, http.RequestAborted);
         await closed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

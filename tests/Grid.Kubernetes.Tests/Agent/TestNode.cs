@@ -15,8 +15,6 @@ internal sealed class TestNode(string name, string zone, AgentContext context) :
 
     public string Zone => zone;
 
-    public bool IsOn => _running is not null;
-
     /// <summary>Starts the node, or restarts it with the pods that are still bound to it.</summary>
     public async Task PowerOnAsync()
     {

@@ -5,7 +5,7 @@ namespace Grid.Kubernetes.Tests.Agent;
 /// <summary>
 /// Creates a folder and a volume for each claim, in the zone that the scheduler chose. Expands and deletes volumes, as a storage driver does.
 /// </summary>
-internal sealed class VolumeProvisioner(AgentContext context, Func<string, string> zoneOfNode)
+internal sealed class VolumeProvisioner(AgentContext context, Func<string, string?> zoneOfNode)
 {
     private const string Volumes = "/api/v1/persistentvolumes";
 
@@ -15,8 +15,8 @@ internal sealed class VolumeProvisioner(AgentContext context, Func<string, strin
         {
             if (claim.Status.Phase == "Bound")
                 await ExpandAsync(claim);
-            else if (claim.GetAnnotation("volume.kubernetes.io/selected-node") is { } node)
-                await CreateAsync(claim, zoneOfNode(node));
+            else if (claim.GetAnnotation("volume.kubernetes.io/selected-node") is { } node && zoneOfNode(node) is { } zone)
+                await CreateAsync(claim, zone);
         }
 
         foreach (V1PersistentVolume volume in context.State.Volumes.All.Where(static volume => volume.Status.Phase == "Released"))

@@ -1,0 +1,68 @@
+using Grid.Kubernetes.Tests.Agent;
+using Grid.Kubernetes.Tests.ControlPlane;
+using k8s.Models;
+using Xunit;
+
+namespace Grid.Kubernetes.Tests.Scenarios;
+
+/// <summary>The test cluster and the Grid that is installed in it. Scenarios share both, one scenario at a time.</summary>
+[CollectionDefinition(DisableParallelization = true)]
+public sealed class Installation : ICollectionFixture<Installation>, IAsyncLifetime
+{
+    /// <summary>The namespace that the guide uses.</summary>
+    public const string Namespace = "grid";
+
+    private bool _isUsed;
+
+    public Installation() => Shell = new OperatorShell(Cluster.Log);
+
+    internal TestCluster Cluster { get; } = new();
+
+    internal OperatorShell Shell { get; }
+
+    /// <summary>Whether a healthy release with the default values is installed, which the next scenario can use.</summary>
+    internal bool HasDefaultRelease { get; set; }
+
+    /// <summary>The pods of the silos, ordered by name.</summary>
+    internal IReadOnlyList<V1Pod> Silos =>
+    [
+        .. Cluster.State.Pods.In(Namespace).Where(static pod => pod.GetLabel("app.kubernetes.io/component") == "silo")
+            .OrderBy(static pod => pod.Name(), StringComparer.Ordinal),
+    ];
+
+    internal int ReadySilos => Silos.Count(static pod => pod.IsReady() && !pod.IsTerminating());
+
+    public ValueTask InitializeAsync() => Cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => Cluster.DisposeAsync();
+
+    /// <summary>Returns why the StatefulSet does not have this many current and ready pods, or null if it has.</summary>
+    internal string? FindPendingRollout(int silos)
+    {
+        V1StatefulSet? set = Cluster.State.StatefulSets.In(Namespace).SingleOrDefault();
+        bool isComplete = set is not null && set.Status.ObservedGeneration == set.Generation() && set.Status.UpdatedReplicas == silos
+            && set.Status.AvailableReplicas == silos && Silos.Count == silos && ReadySilos == silos;
+        return isComplete ? null : $"{ReadySilos} of {Silos.Count} pods are ready and {set?.Status.UpdatedReplicas} are updated; expected {silos}.";
+    }
+
+    /// <summary>Removes everything that earlier scenarios installed or broke, without waiting for silos to stop.</summary>
+    internal async Task ResetAsync()
+    {
+        HasDefaultRelease = false;
+        await Shell.ResetAsync();
+        if (_isUsed)
+        {
+            await Task.WhenAll(Cluster.Nodes.Select(static node => node.PowerOffAsync()));
+            await Shell.RunAsync(
+                $"kubectl -n {Namespace} delete statefulsets,jobs --all",
+                $"kubectl -n {Namespace} delete pods --all --force",
+                $"kubectl -n {Namespace} delete pvc --all",
+                $"kubectl delete namespace {Namespace} --ignore-not-found --wait=false");
+            foreach (TestNode node in Cluster.Nodes)
+                await node.PowerOnAsync();
+            await Shell.RunAsync("kubectl uncordon $(kubectl get nodes -o name)", $"kubectl wait --for=delete namespace/{Namespace} --timeout 4m");
+        }
+
+        _isUsed = true;
+    }
+}

@@ -1,0 +1,136 @@
+using System.Diagnostics;
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Harness;
+using Grid.Kubernetes.Tests.Agent;
+using Grid.Kubernetes.Tests.Measurement;
+using k8s.Models;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+
+namespace Grid.Kubernetes.Tests.Scenarios;
+
+/// <summary>The base of tests that install Grid and operate it under load.</summary>
+[Collection<Installation>]
+public abstract class Scenario(Installation installation) : IAsyncLifetime
+{
+    private protected const string Namespace = Installation.Namespace;
+
+    /// <summary>The start of the guide's command for changing values.</summary>
+    private protected const string HelmUpgrade = "helm -n grid upgrade grid deploy/helm/grid --reset-then-reuse-values";
+
+    /// <summary>Saves time in scenarios with several rolling updates, and leaves clients less time to notice that a pod stops.</summary>
+    private protected const string ShortPreStop = "--set preStopSeconds=1";
+
+    private protected Installation Installation => installation;
+
+    private protected TestCluster Cluster => installation.Cluster;
+
+    private protected OperatorShell Shell => installation.Shell;
+
+    /// <summary>The configuration of the clients that connect from now on.</summary>
+    private protected Dictionary<string, string?> ClientSettings { get; } = new() { ["ConnectionStrings:grid"] = "grid.grid:30000" };
+
+    public ValueTask InitializeAsync()
+    {
+        Cluster.Log.Write($"=== {TestContext.Current.Test?.TestDisplayName}");
+        return ValueTask.CompletedTask;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        string[] problems = Cluster.Log.TakeProblems();
+        if (problems.Length > 0 || TestContext.Current.TestState?.Result == TestResult.Failed)
+        {
+            installation.HasDefaultRelease = false;
+            await Shell.TryRunAsync("kubectl -n grid get nodes,pods,pvc,statefulsets,jobs -o wide; kubectl -n grid events");
+        }
+
+        Assert.True(problems.Length == 0, string.Join('\n', problems));
+    }
+
+    /// <summary>Installs the chart in a new namespace with the guide's commands.</summary>
+    /// <param name="arguments">Further arguments for <c>helm install</c>.</param>
+    /// <param name="preparation">Commands to run before it.</param>
+    private protected async Task InstallAsync(string arguments, params string[] preparation)
+    {
+        string[] commands = Guide.Read("Install", 5);
+        await installation.ResetAsync();
+        await Shell.RunAsync([commands[0], commands[1], .. preparation, $"{commands[2]} {arguments}"]);
+    }
+
+    /// <summary>Provides three silos with the default values. The scenario must leave them in that state.</summary>
+    private protected async Task ShareDefaultReleaseAsync()
+    {
+        if (!installation.HasDefaultRelease)
+            await InstallAsync("");
+        installation.HasDefaultRelease = true;
+    }
+
+    /// <summary>Provides three silos with the default values, which no later scenario uses.</summary>
+    private protected async Task TakeDefaultReleaseAsync()
+    {
+        await ShareDefaultReleaseAsync();
+        installation.HasDefaultRelease = false;
+    }
+
+    /// <summary>Connects as an application does: with the default options, through the service's DNS name.</summary>
+    private protected Task<HarnessClient> ConnectAsync()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddInMemoryCollection(ClientSettings);
+        builder.AddGridClient();
+        return HarnessClient.StartAsync(builder, CancellationToken.None);
+    }
+
+    private protected Task<Outcome> UnderLoadAsync(string name, int silos, params string[] commands) =>
+        UnderLoadAsync(name, Disruption.Planned, silos, _ => Shell.RunAsync(commands));
+
+    /// <summary>Runs an operation under load, waits until the cluster has recovered, and checks and reports what clients observed.</summary>
+    /// <param name="name">The name in the table of results.</param>
+    /// <param name="kind">What the operation may do to clients.</param>
+    /// <param name="silos">The number of silos afterward.</param>
+    /// <param name="operation">The operation.</param>
+    private protected async Task<Outcome> UnderLoadAsync(string name, Disruption kind, int silos, Func<CopyMonitor, Task> operation)
+    {
+        await using HarnessClient client = await ConnectAsync();
+        await using CopyMonitor monitor = new(installation, client);
+        await using ClientLoad load = await ClientLoad.StartAsync(client);
+        await Wait.UntilAsync("the cluster is healthy", () => Task.FromResult(monitor.FindObstacle(installation.Silos.Count)));
+
+        Cluster.Log.Write($"--- {name}");
+        Stopwatch elapsed = Stopwatch.StartNew();
+        await operation(monitor);
+        await Wait.UntilAsync("the cluster has recovered", () => Task.FromResult(monitor.FindObstacle(silos)));
+        elapsed.Stop();
+
+        LoadReport report = await load.StopAsync();
+        string row = ResultTable.Add(name, kind, elapsed.Elapsed, report, monitor.LongestDegraded);
+        TestContext.Current.SendDiagnosticMessage(row);
+        Cluster.Log.Write(string.Join('\n', report.Failures.Take(20).Prepend(row)));
+        Assert.True(report.Violations.Count == 0, string.Join('\n', report.Violations.Take(5)));
+        Assert.True(kind != Disruption.Planned || report.Failures.Count == 0, $"Calls failed:\n{string.Join('\n', report.Failures.Take(5))}");
+        return new Outcome(monitor.Status!, monitor.MinReadySilos);
+    }
+
+    private protected Container ContainerOf(string pod) => Cluster.ContainerOf(Namespace, pod);
+
+    /// <summary>Returns the silos' containers. A silo that restarts has a new one.</summary>
+    private protected Container[] Containers() => [.. installation.Silos.Select(pod => ContainerOf(pod.Name()))];
+
+    /// <summary>Runs commands that must replace all three pods, one at a time and starting with the last.</summary>
+    private protected async Task RollingUpdateAsync(string name, params string[] commands)
+    {
+        Container[] before = Containers();
+        Outcome outcome = await UnderLoadAsync(name, before.Length, commands);
+        Container[] after = Containers();
+        Assert.Empty(after.Intersect(before));
+        Assert.Equal(after.OrderByDescending(static container => container.StartedAt), after);
+        Assert.Equal(before.Length - 1, outcome.MinReadySilos);
+    }
+
+    /// <summary>The state after an operation, and the smallest number of ready silos during it.</summary>
+    private protected sealed record Outcome(ClusterStatus Status, int MinReadySilos);
+}
