@@ -1,6 +1,7 @@
 using System.Net;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
 using Grid.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -29,7 +30,8 @@ internal sealed class HarnessClient : IAsyncDisposable
 
     public IGrid Grid => _host.Services.GetRequiredService<IGrid>();
 
-    public IGrainFactory Grains => _host.Services.GetRequiredService<IGrainFactory>();
+    public IGrainFactory Grains =>
+        _host.Services.GetService<IGrainFactory>() ?? _host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>();
 
     public IGridOperatorGrain Operator => Grains.GetGrain<IGridOperatorGrain>(0);
 
@@ -65,6 +67,13 @@ internal sealed class HarnessClient : IAsyncDisposable
             });
             configure(client);
         });
+        return await StartAsync(builder, cancellation);
+    }
+
+    /// <summary>Starts a host that has a Grid client, which connects to its cluster.</summary>
+    /// <exception cref="CommandException">No silo responded in time.</exception>
+    public static async Task<HarnessClient> StartAsync(HostApplicationBuilder builder, CancellationToken cancellation)
+    {
         IHost host = builder.Build();
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(ConnectTimeout);
