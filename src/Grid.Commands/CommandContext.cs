@@ -8,11 +8,17 @@ namespace Grid.Commands;
 
 /// <summary>Runs commands in a transaction, and gives their handlers access to keys, the reply and other commands.</summary>
 /// <remarks>Reusable and not thread-safe.</remarks>
-internal sealed class CommandContext(Transaction transaction)
+internal sealed class CommandContext(Transaction transaction) : IWorkObserver
 {
     private const int MaxDepth = 4;
     private const int MaxRetainedArguments = 1024;
     private const int MaxKeyspaceNameBytes = 256;
+
+    /// <summary>The work that any command counts as.</summary>
+    private const int StepsPerCommand = 16;
+
+    /// <summary>A call that announces this much work at once does not start it on a shared thread.</summary>
+    private const int LongWorkSteps = 1 << 16;
 
     private readonly List<(int Start, int Length)>?[] _arguments = new List<(int, int)>?[MaxDepth];
     private CommandCall _call;
@@ -20,6 +26,10 @@ internal sealed class CommandContext(Transaction transaction)
     private int _commands;
     private ulong _random;
     private LimitExemption? _exemption;
+
+    /// <summary>Whether user code is running without the shard's lock.</summary>
+    private bool _isOutsideShard;
+    private bool _hasExitedShard;
 
     public Transaction Transaction => transaction;
 
@@ -55,6 +65,7 @@ internal sealed class CommandContext(Transaction transaction)
         _exemption = null;
         (transaction.Limits, HasYielded) = (call.Host.Limits(), false);
         _random += (ulong)seed;
+        transaction.Observer = this;
         try
         {
             Call(call.Keyspace, command, reply);
@@ -72,7 +83,13 @@ internal sealed class CommandContext(Transaction transaction)
         }
         finally
         {
+            // The next call checks the time first, unless this one is known to have been short.
+            if (_hasExitedShard || transaction.HasScanned)
+                transaction.RequestProgress();
+            (transaction.Observer, _hasExitedShard) = (null, false);
             transaction.EndEvaluation();
+            if (HasYielded)
+                call.Host.Thread.OnYielded();
         }
     }
 
@@ -80,33 +97,20 @@ internal sealed class CommandContext(Transaction transaction)
     /// <exception cref="CommandException">The command failed. Its reply and its writes may be incomplete, so the call must fail too.</exception>
     public void Call(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
     {
-        if (_depth == MaxDepth)
-            throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
-        if (++_commands > transaction.Limits.MaxCommands)
-            throw CommandException.Limit($"a call can run at most {transaction.Limits.MaxCommands} commands; split it, or raise Grid:MaxCallCommands");
-        (string outerKeyspace, RespWriter outerReply) = (Keyspace, Reply);
-        List<(int, int)> ranges = _arguments[_depth] ??= [];
-        _depth++;
+        if (!_isOutsideShard)
+        {
+            CallInShard(keyspace, command, reply);
+            return;
+        }
+
         try
         {
-            CommandArguments arguments = CommandArguments.Parse(command, ranges);
-            CommandSpec spec = _call.Host.Commands().Find(arguments[0])
-                ?? throw new CommandException($"ERR unknown command '{CommandException.Quote(arguments[0])}'");
-            if (!spec.Accepts(arguments.Count))
-                throw CommandException.WrongArity(spec.Name);
-            Demand(keyspace, spec.Access);
-            if (spec.FormatLevel != 0)
-                DemandFormatLevel(spec.FormatLevel, spec.Name);
-            (Keyspace, Reply) = (keyspace, reply);
-            long written = transaction.WrittenBytes;
-            spec.Handler(this, arguments);
-            if ((spec.Access & (KeyAccess.Write | KeyAccess.Delete)) != 0)
-                _exemption = LimitExemptions.After(_exemption, spec.Exemption, hasWritten: transaction.WrittenBytes != written);
+            EndUserCode();
+            CallInShard(keyspace, command, reply);
         }
         finally
         {
-            (Keyspace, Reply) = (outerKeyspace, outerReply);
-            _arguments[--_depth] = ranges.Capacity > MaxRetainedArguments ? null : ranges;
+            BeginUserCode();
         }
     }
 
@@ -129,14 +133,47 @@ internal sealed class CommandContext(Transaction transaction)
         }
     }
 
-    /// <summary>Ends the call if <see cref="CommandHost.MustYield"/> says so. A handler that can run for long calls this regularly.</summary>
+    /// <summary>Ends the call if it has kept a shared thread for too long. A handler that computes for long calls this regularly.</summary>
     /// <exception cref="CommandException">The call must run again.</exception>
     public void YieldIfNeeded()
     {
-        if (!_call.Host.MustYield())
+        if (_call.Host.Thread is { IsShared: true, IsSliceOver: true })
+            throw Yield();
+    }
+
+    /// <summary>Ends the call if its thread is shared. A handler that can block calls this first, and returns if the result is true.</summary>
+    /// <exception cref="CommandException">The command is nested, and the whole call must run again.</exception>
+    public bool YieldIfShared()
+    {
+        if (!_call.Host.Thread.IsShared)
+            return false;
+
+        // An exception would cost more than a typical procedure.
+        return _depth == 1 ? HasYielded = true : throw Yield();
+    }
+
+    /// <summary>
+    /// Releases the shard's lock until <see cref="EndUserCode"/>, unless the thread is shared. In the meantime, the handler can reach the
+    /// store only through nested commands.
+    /// </summary>
+    public void BeginUserCode()
+    {
+        if (_call.Host.Thread.IsShared)
             return;
-        HasYielded = true;
-        throw new CommandException("TRYAGAIN The call must run on another thread") { IsFatal = true };
+        _isOutsideShard = _hasExitedShard = true;
+        _call.Host.Thread.ExitShard();
+    }
+
+    /// <summary>Takes the shard's lock again. Call this in a finally block.</summary>
+    /// <exception cref="CommandException">The transaction was aborted.</exception>
+    public void EndUserCode()
+    {
+        if (!_isOutsideShard)
+            return;
+        _call.Host.Thread.EnterShard();
+        _isOutsideShard = false;
+        if (transaction.IsAborted)
+            throw new CommandException("TRYAGAIN The shard lost its primary during the call") { IsFatal = true };
     }
 
     /// <summary>Returns the entry for a key of the current keyspace.</summary>
@@ -191,6 +228,60 @@ internal sealed class CommandContext(Transaction transaction)
         bits = (bits ^ (bits >> 30)) * 0xBF58476D1CE4E5B9;
         bits = (bits ^ (bits >> 27)) * 0x94D049BB133111EB;
         return (long)Math.BigMul(bits ^ (bits >> 31), (ulong)bound, out _);
+    }
+
+    /// <summary>A long call leaves a shared thread. On a worker it lets the shard's upkeep run, and other steps between two calls.</summary>
+    void IWorkObserver.OnProgress(long nextSteps)
+    {
+        ICallThread thread = _call.Host.Thread;
+        if (thread.IsShared || _depth == 0)
+        {
+            if (nextSteps >= LongWorkSteps || thread.IsSliceOver)
+                throw Yield();
+            return;
+        }
+
+        BeginUserCode();
+        EndUserCode();
+    }
+
+    private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
+    {
+        transaction.NoteWork(StepsPerCommand);
+        if (_depth == MaxDepth)
+            throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
+        if (++_commands > transaction.Limits.MaxCommands)
+            throw CommandException.Limit($"a call can run at most {transaction.Limits.MaxCommands} commands; split it, or raise Grid:MaxCallCommands");
+        (string outerKeyspace, RespWriter outerReply) = (Keyspace, Reply);
+        List<(int, int)> ranges = _arguments[_depth] ??= [];
+        _depth++;
+        try
+        {
+            CommandArguments arguments = CommandArguments.Parse(command, ranges);
+            CommandSpec spec = _call.Host.Commands().Find(arguments[0])
+                ?? throw new CommandException($"ERR unknown command '{CommandException.Quote(arguments[0])}'");
+            if (!spec.Accepts(arguments.Count))
+                throw CommandException.WrongArity(spec.Name);
+            Demand(keyspace, spec.Access);
+            if (spec.FormatLevel != 0)
+                DemandFormatLevel(spec.FormatLevel, spec.Name);
+            (Keyspace, Reply) = (keyspace, reply);
+            long written = transaction.WrittenBytes;
+            spec.Handler(this, arguments);
+            if ((spec.Access & (KeyAccess.Write | KeyAccess.Delete)) != 0)
+                _exemption = LimitExemptions.After(_exemption, spec.Exemption, hasWritten: transaction.WrittenBytes != written);
+        }
+        finally
+        {
+            (Keyspace, Reply) = (outerKeyspace, outerReply);
+            _arguments[--_depth] = ranges.Capacity > MaxRetainedArguments ? null : ranges;
+        }
+    }
+
+    private CommandException Yield()
+    {
+        HasYielded = true;
+        return new CommandException("TRYAGAIN The call must run on another thread") { IsFatal = true };
     }
 
     /// <returns>Null if the cluster has the level, and otherwise the reason why it cannot be raised.</returns>

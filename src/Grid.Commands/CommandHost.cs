@@ -15,11 +15,8 @@ internal sealed record CommandHost
     /// <summary>Returns the limits for the next call.</summary>
     public Func<CallLimits> Limits { get; init; } = static () => CallLimits.Default;
 
-    /// <summary>
-    /// Returns whether the running call has occupied its thread for too long. The call then ends without an effect, and the host must run it
-    /// again on a thread that can wait.
-    /// </summary>
-    public Func<bool> MustYield { get; init; } = static () => false;
+    /// <summary>The thread that runs the calls.</summary>
+    public ICallThread Thread { get; init; } = new DedicatedThread();
 
     /// <summary>Returns the permissions of a principal other than 0 on a keyspace.</summary>
     public Func<ulong, string, KeyAccess> Permissions { get; init; } = static (_, _) => KeyAccess.All;
@@ -32,6 +29,8 @@ internal sealed record CommandHost
 
     /// <summary>Starts raising the format level in the background. Returns why the last attempt needs an operator, or null.</summary>
     public Func<int, string?> RequestFormatLevel { get; init; } = static _ => null;
+
+    private sealed class DedicatedThread : ICallThread;
 }
 
 /// <summary>The origin of a call to the engine.</summary>

@@ -133,13 +133,16 @@ internal sealed class Collection(Transaction transaction, Entry entry)
             throw new ArgumentOutOfRangeException(nameof(edit), $"An edit at rank {edit.Rank} does not fit a collection of {Count} items.");
         if (edit.Item.Key.Length > MaxKeyBytes || edit.Item.Value.Length > Item.MaxValueBytes)
             throw CommandException.Limit($"a field or member can have at most {Item.MaxMemberBytes >> 20} MiB, and a value {Item.MaxValueBytes >> 20} MiB");
+        transaction.NoteWork(1);
         Entry.AddEdit(edit);
     }
 
     private OpenCollection Current()
     {
+        transaction.NoteWork(1);
         for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
         {
+            transaction.NoteWork(1);
             int start = edits.Position;
             ItemEdit edit = ItemEdit.Read(ref edits);
             _draft.Prepare(edit);

@@ -26,12 +26,14 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     /// <summary>The number of entries up to which a linear search is faster than an index.</summary>
     private const int MaxUnindexedEntries = 8;
     private const int MaxPooledEntries = 16;
+    private const int StepsPerProgress = 4096;
 
     private readonly Stack<Entry> _pool = new();
     private readonly List<(Entry Source, Entry Destination, long Expiry)> _moves = [];
     private Dictionary<ulong, Entry>? _index;
     private long _createdBytes;
     private long _steps;
+    private long _stepsUntilProgress = StepsPerProgress;
     private long _clockMs;
     private long _wallAheadMs;
 
@@ -64,6 +66,12 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     public long RemainingSteps => (IsReplay ? long.MaxValue : Limits.MaxSteps) - _steps;
 
     public CallLimits Limits { get; set; } = CallLimits.Default;
+
+    /// <summary>Is notified of the work of the running call.</summary>
+    public IWorkObserver? Observer { get; set; }
+
+    /// <summary>Whether the store may have changed or been freed, so that this instance can no longer be used.</summary>
+    public bool IsAborted { get; private set; }
 
     public Scratch Scratch { get; } = new();
 
@@ -151,7 +159,21 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
         if (steps > RemainingSteps)
             throw CommandException.Limit($"a call can take at most {Limits.MaxSteps} steps; use smaller inputs, or raise Grid:MaxCallSteps");
         _steps += steps;
+        NoteWork(steps);
     }
+
+    /// <summary>Reports work to the <see cref="Observer"/> without counting it toward a limit. The count continues across calls.</summary>
+    /// <exception cref="CommandException">The call must end.</exception>
+    public void NoteWork(long steps)
+    {
+        if ((_stepsUntilProgress -= steps) > 0)
+            return;
+        _stepsUntilProgress = StepsPerProgress;
+        Observer?.OnProgress(steps);
+    }
+
+    /// <summary>Makes the next <see cref="NoteWork"/> notify the observer.</summary>
+    public void RequestProgress() => _stepsUntilProgress = 0;
 
     /// <summary>Estimates the bytes and entries that the changes add to a keyspace.</summary>
     public (long Bytes, int Entries) GrowthOf(string keyspace)
@@ -169,7 +191,18 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     }
 
     /// <summary>Frees the drafts of trees. Collections can no longer be read afterward, and the store may change.</summary>
-    public void EndEvaluation() => store.Nodes.DiscardDrafts();
+    public void EndEvaluation()
+    {
+        if (!IsAborted)
+            store.Nodes.DiscardDrafts();
+    }
+
+    /// <summary>Gives up the store in the middle of a call.</summary>
+    public void Abort()
+    {
+        EndEvaluation();
+        IsAborted = true;
+    }
 
     /// <summary>Drops all changes. The entries stay listed, because an error reply depends on them too.</summary>
     public void Rollback()

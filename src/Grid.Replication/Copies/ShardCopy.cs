@@ -141,9 +141,17 @@ public sealed class ShardCopy : IDisposable
     /// <summary>The position of the end of the log, which determines the best copy.</summary>
     public LogPosition Position => new(History.EpochAt(Log.EndOffset), Log.EndOffset);
 
+    /// <summary>Whether a call has released the lock with its transaction open. The store may then be read, but not changed.</summary>
+    internal bool HasOpenCall => AbortOpenCall is not null;
+
+    /// <summary>Aborts the open call, so that the store can change. Null if there is none.</summary>
+    internal Action? AbortOpenCall { get; set; }
+
     /// <summary>Returns a new owner token and invalidates all earlier ones.</summary>
     public long TakeOwnership()
     {
+        AbortOpenCall?.Invoke();
+        AbortOpenCall = null;
         VouchedUntilMs = long.MinValue;
         return ++_owner;
     }

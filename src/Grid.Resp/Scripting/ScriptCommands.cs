@@ -19,13 +19,10 @@ internal sealed class ScriptCommands
     /// <param name="time">The clock for the time limit.</param>
     /// <param name="options">Returns the current settings.</param>
     public ScriptCommands(ILogger logger, TimeProvider time, Func<IRespSettings> options) =>
-        _engine = new(() => new ScriptEngine(logger, time, options, Topics, OnLongRun));
+        _engine = new(() => new ScriptEngine(logger, time, options, Topics));
 
     /// <summary>The topics that scripts publish to, or null if they cannot publish.</summary>
     public ScriptTopics? Topics { get; init; }
-
-    /// <summary>Called repeatedly on the thread of a script that has run for a long time.</summary>
-    public Action? OnLongRun { get; init; }
 
     public IEnumerable<CommandSpec> Commands => [Define("EVAL", canWrite: true), Define("EVAL_RO", canWrite: false)];
 

@@ -11,7 +11,7 @@ namespace Grid.Resp.Scripting;
 
 /// <summary>Runs scripts, each in the sandbox of the calling thread.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IRespSettings> options, ScriptTopics? topics, Action? onLongRun)
+internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IRespSettings> options, ScriptTopics? topics)
 {
     private const int MaxErrorLength = 8192;
 
@@ -36,7 +36,8 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         context.YieldIfNeeded();
         Sandbox sandbox = _sandbox ??= CreateSandbox();
         using ScriptCall call = new(context, topics, logger);
-        sandbox.Begin(call, options(), time, onLongRun);
+        sandbox.Begin(call, options(), time);
+        context.BeginUserCode();
         try
         {
             CompiledScript script = _scripts.Get(source);
@@ -54,6 +55,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         finally
         {
             sandbox.End();
+            context.EndUserCode();
         }
     }
 

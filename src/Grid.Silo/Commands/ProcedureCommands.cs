@@ -67,12 +67,15 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
     private void Call(CommandContext context, CommandArguments arguments)
     {
         InstalledProcedure installed = Find(arguments[1]);
+        if (context.YieldIfShared())
+            return;
         GridKey key = new(context.Open(arguments[2]).Key);
         GridOptions options = settings.Current;
         (ReusableBuffer replies, ReusableBuffer result) = _buffers ?? (new(), new());
         _buffers = null;
         ProcedureCall call = new(context, options, replies.Buffer);
         long started = Stopwatch.GetTimestamp();
+        context.BeginUserCode();
         try
         {
             ProcedureContext procedureContext = new(new ShardChannel(call, context.Keyspace, installed.Serializer), key);
@@ -85,6 +88,7 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
             replies.Clear();
             result.Clear();
             _buffers = (replies, result);
+            context.EndUserCode();
             long elapsedMs = (long)Stopwatch.GetElapsedTime(started).TotalMilliseconds;
             if (options.SlowProcedureMs > 0 && elapsedMs >= options.SlowProcedureMs && ShouldLog(installed.Procedure.Name, isSlow: true))
                 LogSlowProcedure(installed.Procedure.Name, elapsedMs, context.Keyspace);

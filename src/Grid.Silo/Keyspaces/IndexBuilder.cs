@@ -41,16 +41,24 @@ internal sealed class IndexBuilder(ClusterKeyspaces keyspaces, CopyHost host, Ti
     private bool BuildForAWhile()
     {
         long start = time.GetTimestamp();
+        bool hasSkipped = false;
         foreach (HostedCopy hosted in host.All)
         {
             // Without definitions there is nothing to build, so one pass drops the indexes of all copies.
-            while (hosted.Use(copy => !hosted.IsFreed && copy.State == CopyState.Complete && copy.Store.UpdateIndexes(_definitions, SliceEntries)))
+            while (hosted.Use(copy => !hosted.IsFreed && BuildSlice(copy)))
             {
                 if (time.GetElapsedTime(start) >= WorkTime)
                     return true;
             }
         }
 
-        return false;
+        return hasSkipped;
+
+        // Indexes share their tree nodes with the drafts of an open call.
+        bool BuildSlice(ShardCopy copy)
+        {
+            hasSkipped |= copy.HasOpenCall;
+            return !copy.HasOpenCall && copy.State == CopyState.Complete && copy.Store.UpdateIndexes(_definitions, SliceEntries);
+        }
     }
 }

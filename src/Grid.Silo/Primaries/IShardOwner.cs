@@ -29,9 +29,6 @@ internal interface IShardOwner : IPrimaryOutput
     /// <summary>Called after each step, with whether the primary needs only infrequent ticks.</summary>
     void SetIdle(bool isIdle);
 
-    /// <summary>Schedules a tick.</summary>
-    void RequestTick();
-
     /// <summary>Called on any thread when a turn for queued requests is scheduled.</summary>
     /// <returns>True if <see cref="Links"/> waits for that turn, so that the host must call <see cref="EndTurn"/> after it.</returns>
     bool ExpectTurn() => false;

@@ -21,29 +21,31 @@ namespace Grid.Silo.Primaries;
 /// Each call to the primary is a step, and runs under the copy's lock. A common step (a batch, an acknowledgement, a grant, a tick) runs
 /// inline, on the thread that brings it, because a thread switch would cost more than the step. Inline steps never wait for the lock. If
 /// the shard is busy, they are queued for a turn, where all other steps run too. A step that throws ends the term.
+/// User code and long commands continue on a <see cref="ShardWorker"/>, which blocks the shard's other steps but none of their threads.
 /// </para>
-/// <para>Thread-safe, except for <see cref="Run"/>.</para>
+/// <para>Thread-safe, except for the members that must be called on a turn or under the lock.</para>
 /// </remarks>
 internal sealed class ShardHost
 {
     private const int MaxWorkPerTurn = 64;
 
-    /// <summary>How long a script may keep a thread that other connections or copies need.</summary>
-    private const int MaxInlineMs = 20;
+    /// <summary>How long a turn waits for a worker to release the lock, so that it can execute the effects that keep the links alive.</summary>
+    private const int MaxUpkeepWaitMs = 1;
 
     private readonly IShardOwner _owner;
     private readonly ShardScheduling _scheduling;
     private readonly ShardEffects _effects;
     private readonly ShardInbox _inbox;
+    private readonly ShardWorker _worker;
 
     // Used on turns only.
     private readonly List<ShardWork> _work = [];
+    private bool _isTickParked;
     private bool _hasEnded;
 
     // Guarded by the copy's lock.
     private readonly TakenItems _taken = new();
     private bool _isReportScheduled;
-    private long _inlineSinceMs;
 
     /// <summary>An exception thrown outside a turn, which ends the term on the next turn.</summary>
     private Exception? _defect;
@@ -55,14 +57,21 @@ internal sealed class ShardHost
         (Copy, _owner, _scheduling) = (copy, owner, scheduling);
         _effects = new ShardEffects(owner, RequestTurn);
         _inbox = new ShardInbox(ScheduleInbox);
+        _worker = new ShardWorker(this, scheduling);
         Primary = createPrimary(_effects);
-        Primary.CommandHost = commands with { MustYield = MustYield };
+        Primary.CommandHost = commands with { Thread = _worker };
     }
 
     public ShardCopy Copy { get; }
 
     /// <summary>The primary. Call it only in a step.</summary>
     public ShardPrimary Primary { get; }
+
+    /// <summary>Whether a step would be parked, because of a long call. Read this on a turn.</summary>
+    public bool IsBlocked => _worker.Parked is { IsBlocked: true, IsRunning: false };
+
+    /// <summary>Whether a step has thrown outside a turn. Read this under the lock.</summary>
+    internal bool HasDefect => _defect is not null;
 
     /// <summary>Executes a batch on the calling thread if the token allows that and the shard is free. Otherwise queues it.</summary>
     /// <param name="token">Receives the reply, possibly before this method returns and under the copy's lock.</param>
@@ -91,7 +100,7 @@ internal sealed class ShardHost
     /// <summary>Delivers a replica's acknowledgement.</summary>
     public void Acknowledge(in Acknowledgement acknowledgement)
     {
-        if (!TryInline(Deliver, (_owner, acknowledgement)))
+        if (!TryInline(Deliver, (_owner, acknowledgement)) && !TryDuringCall(Deliver, (_owner, acknowledgement)))
             _inbox.Add(new ShardWork(null, null, new(acknowledgement)));
 
         static bool Deliver(ShardPrimary primary, (IShardOwner Owner, Acknowledgement Acknowledgement) call, Instant now)
@@ -104,7 +113,7 @@ internal sealed class ShardHost
     /// <summary>Delivers a lease grant. Grants from an earlier term are ignored, because each term numbers its own requests.</summary>
     public void Grant(LeaseRequest request, CopyName copy)
     {
-        if (request.Epoch == Primary.Epoch && !TryInline(Deliver, (copy, request.Number)))
+        if (request.Epoch == Primary.Epoch && !TryInline(Deliver, (copy, request.Number)) && !TryDuringCall(Extend, (copy, request.Number)))
             Post(static (primary, grant, now) => primary.OnGranted(grant.copy, grant.Number, now), (copy, request.Number));
 
         static bool Deliver(ShardPrimary primary, (CopyName Copy, long Number) grant, Instant now)
@@ -114,13 +123,60 @@ internal sealed class ShardHost
             primary.OnGranted(grant.Copy, grant.Number, now);
             return true;
         }
+
+        static bool Extend(ShardPrimary primary, (CopyName Copy, long Number) grant, Instant now)
+        {
+            primary.ExtendLease(grant.Copy, grant.Number, now);
+            return true;
+        }
     }
 
     /// <summary>Reports that more of the copy is on disk, or that the disk has failed.</summary>
     public void Persisted()
     {
-        if (!TryInline(static (primary, _, now) => primary.TryPersisted(now), 0))
+        if (!TryInline(Deliver, 0) && !TryDuringCall(Deliver, 0))
             Post(static (primary, _, now) => primary.OnPersisted(now), 0);
+
+        static bool Deliver(ShardPrimary primary, int unused, Instant now) => primary.TryPersisted(now);
+    }
+
+    /// <summary>Renews the lease and sends heartbeats. Call this on a turn, in place of a tick, while <see cref="IsBlocked"/>.</summary>
+    public void KeepAlive(long majorityAtMs)
+    {
+        _worker.AddUpkeep((primary, now) => primary.KeepAlive(majorityAtMs, now));
+        if (Copy.Gate.IsHeldByCurrentThread || !Copy.Gate.TryEnter(MaxUpkeepWaitMs))
+            return;
+        try
+        {
+            _effects.IsOnTurn = true;
+            RunLocked(
+                static (primary, host, now) =>
+                {
+                    host._effects.RunDeferred();
+                    return host._worker.RunUpkeep(primary, now);
+                },
+                this);
+        }
+        finally
+        {
+            _effects.IsOnTurn = false;
+            Copy.Gate.Exit();
+        }
+
+        _owner.Links.Flush();
+    }
+
+    /// <summary>Runs a tick when the shard is no longer blocked, unless one is already waiting for that. Call this on a turn.</summary>
+    public void ParkTick(Action tick)
+    {
+        if (_isTickParked)
+            return;
+        _isTickParked = true;
+        Park(() =>
+        {
+            _isTickParked = false;
+            tick();
+        });
     }
 
     /// <summary>Reports an item that its link accepted immediately. The owner calls this from its send methods.</summary>
@@ -130,61 +186,38 @@ internal sealed class ShardHost
     /// <returns>False if the shard is busy or the step declined; the caller then leaves the step to a turn.</returns>
     public bool TryInline<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
     {
-        Lock gate = Copy.Gate;
-        if (gate.IsHeldByCurrentThread || !gate.TryEnter())
+        if (_worker.Parked.IsBlocked || !TryEnterLock())
             return false;
-        bool hasSent;
         try
         {
-            if (_defect is not null || _effects.HasDeferred || Primary.IsDown)
-                return false;
-            Instant now = _scheduling.Now();
-            _inlineSinceMs = now.MonotonicMs;
-            if (!step(Primary, argument, now))
-                return false;
-            EndStep(now);
-        }
-        catch (Exception defect)
-        {
-            _defect = defect;
-            RequestTurn();
+            return !_worker.Parked.IsBlocked && !_effects.HasDeferred && RunLocked(step, argument);
         }
         finally
         {
-            hasSent = _effects.TakeHasSent();
-            gate.Exit();
+            ExitLock();
         }
-
-        if (hasSent && !FlushScope.TryDefer(_owner.Links))
-            _owner.Links.Flush();
-        return true;
     }
 
     /// <summary>Schedules a step on a turn.</summary>
-    public void Post<T>(Action<ShardPrimary, T, Instant> step, T argument) => _scheduling.Turns.Queue(new ActionWork(() => Run(step, argument)));
+    public void Post<T>(Action<ShardPrimary, T, Instant> step, T argument) => _scheduling.QueueTurn(() => Run(step, argument));
 
-    /// <summary>Runs a step and its effects. Call this on a turn. Does nothing after the term has ended.</summary>
+    /// <summary>
+    /// Runs a step and its effects, or parks it while <see cref="IsBlocked"/>. Call this on a turn. Does nothing after the term has ended.
+    /// </summary>
     public void Run<T>(Action<ShardPrimary, T, Instant> step, T argument)
     {
-        if (_hasEnded)
-            return;
-        lock (Copy.Gate)
-        {
-            _effects.IsOnTurn = true;
-            try
-            {
-                // With an earlier time, a lease that has expired could release the reply to a batch that ran inline in the meantime.
-                RunOnTurn(step, argument, _scheduling.Now());
-            }
-            finally
-            {
-                _effects.IsOnTurn = false;
-            }
-        }
+        if (!TryRun(step, argument))
+            ParkStep(step, argument);
+    }
 
-        _owner.Links.Flush();
-        if (_effects.DownReason is { } reason)
-            End(reason);
+    /// <summary>Like <see cref="Run"/>, but completes when the step has run or the term has ended.</summary>
+    public Task RunAsync<T>(Action<ShardPrimary, T, Instant> step, T argument)
+    {
+        if (TryRun(step, argument))
+            return Task.CompletedTask;
+        TaskCompletionSource<Task> retry = new();
+        Park(() => retry.SetResult(RunAsync(step, argument)));
+        return retry.Task.Unwrap();
     }
 
     /// <summary>Ends the term if the primary has stepped down in a turn that did not complete. Call this on a turn.</summary>
@@ -200,6 +233,102 @@ internal sealed class ShardHost
         return _hasEnded;
     }
 
+    /// <summary>Runs a step under the lock, which the caller holds. An exception ends the term on the next turn.</summary>
+    /// <returns>False if the term is ending or the step declined.</returns>
+    internal bool RunLocked<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
+    {
+        if (_defect is not null || Primary.IsDown)
+            return false;
+        try
+        {
+            Instant now = _scheduling.Now();
+            _worker.BeginStep(now);
+            if (!step(Primary, argument, now))
+                return false;
+            EndStep(now);
+        }
+        catch (Exception defect)
+        {
+            _defect = defect;
+            RequestTurn();
+        }
+
+        return true;
+    }
+
+    /// <summary>Releases the lock outside a turn, and flushes the items that were sent under it.</summary>
+    internal void ExitLock()
+    {
+        bool hasSent = _effects.TakeHasSent();
+        Copy.Gate.Exit();
+        if (hasSent && !FlushScope.TryDefer(_owner.Links))
+            _owner.Links.Flush();
+    }
+
+    private bool TryEnterLock() => !Copy.Gate.IsHeldByCurrentThread && Copy.Gate.TryEnter();
+
+    /// <summary>Runs an upkeep step while the shard is blocked. If the worker holds the lock, it runs the step when it releases the lock.</summary>
+    /// <returns>False if the caller must also deliver the event as an ordinary step, so it must be harmless to deliver it twice.</returns>
+    private bool TryDuringCall<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
+    {
+        if (!_worker.Parked.IsBlocked)
+            return false;
+        if (!TryEnterLock())
+        {
+            AddUpkeep(step, argument);
+            return false;
+        }
+
+        try
+        {
+            return Primary.OwnsCopy && RunLocked(step, argument);
+        }
+        finally
+        {
+            ExitLock();
+        }
+    }
+
+    private void AddUpkeep<T>(Func<ShardPrimary, T, Instant, bool> step, T argument) =>
+        _worker.AddUpkeep((primary, now) => step(primary, argument, now));
+
+    /// <returns>False if the shard is blocked and the step has not run.</returns>
+    private bool TryRun<T>(Action<ShardPrimary, T, Instant> step, T argument)
+    {
+        if (_hasEnded)
+            return true;
+        if (IsBlocked)
+            return false;
+        lock (Copy.Gate)
+        {
+            if (IsBlocked)
+                return false;
+            _effects.IsOnTurn = true;
+            try
+            {
+                // With an earlier time, a lease that has expired could release the reply to a batch that ran inline in the meantime.
+                RunOnTurn(step, argument, _scheduling.Now());
+            }
+            finally
+            {
+                _effects.IsOnTurn = false;
+            }
+        }
+
+        _owner.Links.Flush();
+        if (_effects.DownReason is { } reason)
+            End(reason);
+        return true;
+    }
+
+    private void ParkStep<T>(Action<ShardPrimary, T, Instant> step, T argument) => Park(() => Run(step, argument));
+
+    private void Park(Action retry)
+    {
+        if (!_worker.Parked.TryPark(retry))
+            retry();
+    }
+
     private void RunOnTurn<T>(Action<ShardPrimary, T, Instant> step, T argument, Instant now)
     {
         try
@@ -207,6 +336,7 @@ internal sealed class ShardHost
             _effects.RunDeferred();
             if (_defect is { } earlier)
                 ExceptionDispatchInfo.Throw(earlier);
+            _worker.BeginStep(now);
             step(Primary, argument, now);
             EndStep(now);
         }
@@ -229,6 +359,7 @@ internal sealed class ShardHost
         }
 
         _owner.SetIdle(Primary.Rests);
+        _worker.StartIfYielded();
     }
 
     private void End(string reason)
@@ -267,7 +398,7 @@ internal sealed class ShardHost
     private void ScheduleInbox()
     {
         bool isExpected = _owner.ExpectTurn();
-        _scheduling.Turns.Queue(new ActionWork(() =>
+        _scheduling.QueueTurn(() =>
         {
             try
             {
@@ -278,14 +409,18 @@ internal sealed class ShardHost
                 if (isExpected)
                     _owner.EndTurn();
             }
-        }));
+        });
     }
 
     /// <summary>Executes queued work under one acquisition of the lock, and flushes the links once.</summary>
     private void RunInbox()
     {
-        _inbox.Take(_work, MaxWorkPerTurn);
-        Run(static (_, host, now) => host.ExecuteWork(now), this);
+        if (!TryRun(static (_, host, now) => host.ExecuteWork(now), this))
+        {
+            Park(RunInbox);
+            return;
+        }
+
         foreach (ShardWork work in _work)
         {
             // Stepping down answers only the waiting requests. A call that never completes would block the grain's deactivation.
@@ -300,6 +435,7 @@ internal sealed class ShardHost
 
     private void ExecuteWork(Instant now)
     {
+        _inbox.Take(_work, MaxWorkPerTurn);
         foreach (ShardWork work in _work)
         {
             if (work.Request is not null)
@@ -328,19 +464,5 @@ internal sealed class ShardHost
     {
         if (!token.IsAnswered)
             _owner.Reply(token, ReplyHeader.Refusal(BatchStatus.Indeterminate, 0, $"Shard {Copy.Shard} lost its primary during the request."));
-    }
-
-    /// <summary>Makes a slow script start over in a turn. Its batch waits until the tick that this schedules.</summary>
-    private bool MustYield()
-    {
-        if (_effects.IsOnTurn || _scheduling.Now().MonotonicMs - _inlineSinceMs < MaxInlineMs)
-            return false;
-        _owner.RequestTick();
-        return true;
-    }
-
-    private sealed class ActionWork(Action action) : IThreadPoolWorkItem
-    {
-        public void Execute() => action();
     }
 }

@@ -7,4 +7,12 @@ namespace Grid.Silo.Primaries;
 /// <param name="Now">Returns the current time.</param>
 /// <param name="Turns">Runs one item at a time, in the context that the owner's effects need.</param>
 /// <param name="Workers">Runs items that can take any amount of time, without delaying each other or anything else.</param>
-internal sealed record ShardScheduling(Func<Instant> Now, IWorkQueue Turns, IWorkQueue Workers);
+internal sealed record ShardScheduling(Func<Instant> Now, IWorkQueue Turns, IWorkQueue Workers)
+{
+    public void QueueTurn(Action turn) => Turns.Queue(new ActionWork(turn));
+
+    private sealed class ActionWork(Action action) : IThreadPoolWorkItem
+    {
+        public void Execute() => action();
+    }
+}

@@ -6,7 +6,6 @@ using Grid.Resp.Scripting.Runtime;
 using Grid.Resp.Sessions;
 using Grid.Silo.Commands;
 using Grid.Silo.Resp.Data;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -38,7 +37,6 @@ internal static class RespServices
         return new ScriptCommands(provider.GetRequiredService<ILogger<ScriptCommands>>(), TimeProvider.System, () => host.Settings)
         {
             Topics = new ScriptTopics(host),
-            OnLongRun = ThreadPoolGuard.NoteLongWork,
         };
     }
 

@@ -35,6 +35,9 @@ internal sealed class ClusterChanges(
         _ => "the silo is leaving the cluster",
     };
 
+    /// <summary>The time since which a majority of silos has responded.</summary>
+    public long MajorityAtMs => heartbeat.MajorityAtMs(time.NowMs);
+
     /// <summary>Starts a primary's term.</summary>
     public void Start(ShardPrimary primary, IPrimaryTurns turns)
     {

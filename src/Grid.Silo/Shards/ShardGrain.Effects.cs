@@ -65,8 +65,6 @@ internal sealed partial class ShardGrain : IShardOwner
 
     void IShardOwner.SetIdle(bool isIdle) => _wakes!.Rests = isIdle;
 
-    void IShardOwner.RequestTick() => _wakes!.Wake();
-
     bool IShardOwner.ExpectTurn() => _streams!.Calls.ExpectTurn();
 
     void IShardOwner.EndTurn() => _streams!.Calls.EndTurn();

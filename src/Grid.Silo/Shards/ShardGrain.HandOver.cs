@@ -24,7 +24,7 @@ internal sealed partial class ShardGrain
         TaskCompletionSource<string?> outcome = _handOver = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _handOverSince = Stopwatch.GetTimestamp();
         string? obstacle = $"Shard {_shard} has just lost its primary.";
-        Run(
+        await _host!.RunAsync(
             (primary, receiver, now) =>
             {
                 obstacle = primary.HandOver(receiver, now);

@@ -7,7 +7,6 @@ using Grid.Silo.Primaries;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
 using Grid.Silo.Time;
-using Grid.Transport;
 
 namespace Grid.Silo.Grains;
 
@@ -40,7 +39,7 @@ internal sealed partial class ShardGrain
                 output => new ShardPrimary(copy, token, stored.Record, settings.Current.ToPrimaryOptions(), SiloEntropy.Instance, output),
                 this,
                 commands.Host,
-                new ShardScheduling(() => time.Now, new GrainTurns(_turns), ThreadPoolWorkQueue.Instance));
+                new ShardScheduling(() => time.Now, new GrainTurns(_turns), WorkerThreads.Instance));
             _primary = _host.Primary;
             _record = new PrimaryRecord(_primary, this, records, stored.ETag, reports, time);
             _snapshots = new PrimarySnapshots(_shard, _primary, this, new CopyTurns(copy, _turns), _streams!, syncs, settings, reports, time);

@@ -121,7 +121,7 @@ internal sealed partial class ShardGrain(
             return AttachAnswer.Later;
         AttachAnswer answer = AttachAnswer.NotPrimary;
         bool isDual = settings.Current.DualChannel && ((ReplicaCapabilities)call.Capabilities).HasFlag(ReplicaCapabilities.DualChannel);
-        Run(
+        await _host!.RunAsync(
             (primary, request, now) =>
             {
                 _snapshots!.OnAttach(call.Silo, call.TraceParent);
@@ -163,7 +163,15 @@ internal sealed partial class ShardGrain(
             return;
         }
 
-        if (_host!.EndIfDown())
+        if (_host!.IsBlocked)
+        {
+            if (cluster.WhyInactive is null)
+                _host.KeepAlive(cluster.MajorityAtMs);
+            _host.ParkTick(OnTick);
+            return;
+        }
+
+        if (_host.EndIfDown())
             return;
 
         // A leaving silo must not remove replicas whose links its own shutdown breaks, or it would take the only in-sync copy with it.
@@ -173,13 +181,15 @@ internal sealed partial class ShardGrain(
             return;
         }
 
-        cluster.Tick(_primary, this);
         disk.KeepUp(_hosted!);
+        cluster.Tick(_primary, this);
     }
 
-    private bool TryTick()
+    private bool TryTick() => _host?.TryInline(static (primary, grain, now) => grain.TryTick(primary, now), this) is true;
+
+    private bool TryTick(ShardPrimary primary, Instant now)
     {
-        if (_host?.TryInline(static (primary, cluster, now) => primary.IsSteady && cluster.TryTick(primary, now), cluster) is not true)
+        if (!primary.IsSteady || !cluster.TryTick(primary, now))
             return false;
         disk.KeepUp(_hosted!);
         return true;

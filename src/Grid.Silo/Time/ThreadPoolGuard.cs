@@ -14,8 +14,6 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
     /// <summary>The silos of a process share its pool, so only one of them guards it at a time.</summary>
     private static readonly SemaphoreSlim Turn = new(1);
 
-    private static volatile bool _hasLongWork;
-
     private readonly Lock _gate = new();
     private readonly ThreadBoost _boost = new();
     private volatile bool _isProbeQueued;
@@ -27,12 +25,6 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
-
-    /// <summary>
-    /// Reports, until the next tick, that a pool thread computes for long while others may wait for its lock. A stalled pool then needs more
-    /// threads even though the process is using its CPUs.
-    /// </summary>
-    public static void NoteLongWork() => _hasLongWork = true;
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
@@ -64,8 +56,7 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
             int before = _boost.Threads;
             bool isStalled = _isProbeQueued;
             double cpuShare = isStalled ? TakeCpuTime() / Period / Environment.ProcessorCount : 0;
-            _boost.OnTick(isStalled, _hasLongWork ? 0 : cpuShare, ThreadPool.ThreadCount);
-            _hasLongWork = false;
+            _boost.OnTick(isStalled, cpuShare, ThreadPool.ThreadCount);
             if (_boost.Threads != before)
                 SetMinimum(_boost.Threads);
 

@@ -33,7 +33,7 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
             output => new ShardPrimary(Copy, Copy.TakeOwnership(), record, options, new SimRandom(1), output),
             this,
             commands ?? CommandHost.Default,
-            new ShardScheduling(() => new Instant(NowMs, 1_700_000_000_000 + NowMs), Turns, Workers));
+            new ShardScheduling(() => Now, Turns, Workers));
         if (starts)
             Start(replicas);
     }
@@ -47,6 +47,11 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
     public StepQueue Workers { get; } = new();
 
     public long NowMs { get; set; } = 1000;
+
+    /// <summary>How far the clock advances whenever it is read, which makes all work seem slow.</summary>
+    public int MsPerClockRead { get; set; }
+
+    public Instant Now => new(NowMs += MsPerClockRead, 1_700_000_000_000 + NowMs);
 
     /// <summary>Whether items can be sent outside a turn.</summary>
     public bool SendsInline { get; set; } = true;
@@ -117,8 +122,6 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
     void IShardOwner.SetIdle(bool isIdle)
     {
     }
-
-    void IShardOwner.RequestTick() => Host.Post(static (primary, _, now) => primary.Tick(now), 0);
 
     void IShardOwner.OnDefect(Exception defect, Instant now) => Defect = defect;
 

@@ -74,11 +74,12 @@ internal sealed partial class BatchExecutor
             Waiting.Add(token, request, run);
     }
 
-    /// <summary>Continues the batches that wait for room.</summary>
+    /// <summary>Continues the batches that wait for room or for another thread.</summary>
     public void ContinueWaiting(Instant now) => Waiting.Continue(
         (object token, PooledBuffer request, ref BatchRun run) =>
         {
             (run.Now, run.MustWait, run.Appended, run.EnoughToWrite, run.HidesExpired) = (now, false, false, null, false);
+            run.HasYielded = false;
             try
             {
                 return TryFinish(token, request, RequestHeader.ReadCount(request.Span), ref run);

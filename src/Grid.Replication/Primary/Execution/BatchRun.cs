@@ -21,6 +21,9 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether the current operation has no result yet and had no effect. It runs again later, and the batch continues there.</summary>
     public bool MustWait;
 
+    /// <summary>Whether the current operation waits only for another thread.</summary>
+    public bool HasYielded;
+
     /// <summary>The format level that the current command waits for, or 0.</summary>
     public int AwaitedFormatLevel;
 

@@ -32,6 +32,9 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
 
     public ShardKeyCheck? KeyCheck { get; set; }
 
+    /// <summary>Aborts the running call. <see cref="Execute"/> then throws <see cref="OperationCanceledException"/>.</summary>
+    public void Abort() => _context?.Transaction.Abort();
+
     public void Execute(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
         if (run.AwaitedFormatLevel != 0 && AwaitsFormatLevel(ref run, run.AwaitedFormatLevel))
@@ -49,8 +52,10 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
             };
             RespWriter reply = new(_reply.Buffer, isResp3: !operation.Flags.HasFlag(OperationFlags.Resp2));
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
+            if (transaction.IsAborted)
+                throw new OperationCanceledException("The call was aborted.");
             if (context.HasYielded)
-                run.MustWait = true;
+                run.MustWait = run.HasYielded = true;
             else if (context.AwaitedFormatLevel != 0 && !run.IsOverdue)
                 (run.MustWait, run.AwaitedFormatLevel) = (true, context.AwaitedFormatLevel);
             else if (!ObserveReads(ref run, transaction))

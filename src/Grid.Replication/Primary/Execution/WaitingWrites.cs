@@ -3,7 +3,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Replication.Primary.Execution;
 
-/// <summary>The batches that have stopped at a write that waits for room, and the later batches of the same clients, in order.</summary>
+/// <summary>The batches whose next operation waits for room or for a worker thread, and the later batches of the same clients.</summary>
 internal sealed class WaitingWrites(PrimaryTerm term)
 {
     /// <summary>How long a client's writes wait without progress before they are rejected.</summary>
@@ -32,7 +32,8 @@ internal sealed class WaitingWrites(PrimaryTerm term)
         line.Batches.Enqueue(new Batch(token, request.Retain()) { Run = run with { Round = term.Ledger.NextRound } });
         _batches++;
         _bytes += request.Length;
-        term.Ledger.AwaitRoom(term.Account);
+        if (AwaitsRoom(line))
+            term.Ledger.AwaitRoom(term.Account);
     }
 
     /// <summary>Continues the batches of each client until one must wait again.</summary>
@@ -45,7 +46,7 @@ internal sealed class WaitingWrites(PrimaryTerm term)
         _lines.Add(_lines[0]);
         _lines.RemoveAt(0);
         _lines.RemoveAll(static line => line.Batches.Count == 0);
-        if (!IsEmpty)
+        if (_lines.Exists(AwaitsRoom))
             term.Ledger.AwaitRoom(term.Account);
     }
 
@@ -64,6 +65,8 @@ internal sealed class WaitingWrites(PrimaryTerm term)
         _lines.Clear();
         (_batches, _bytes) = (0, 0);
     }
+
+    private static bool AwaitsRoom(Line line) => !line.Batches.Peek().Run.HasYielded;
 
     private void Continue(Line line, Continuation next, long nowMs)
     {

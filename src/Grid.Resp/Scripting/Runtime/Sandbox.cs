@@ -50,10 +50,10 @@ internal sealed class Sandbox
         return library;
     }
 
-    public void Begin(ScriptCall call, IRespSettings limits, TimeProvider time, Action? onLongRun)
+    public void Begin(ScriptCall call, IRespSettings limits, TimeProvider time)
     {
         (_current, Run) = (this, call);
-        Budget.Start(call.Context, limits, time, onLongRun);
+        Budget.Start(call.Context, limits, time);
     }
 
     /// <summary>Runs a script and returns its first result.</summary>

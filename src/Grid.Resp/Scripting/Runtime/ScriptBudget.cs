@@ -14,13 +14,11 @@ internal sealed class ScriptBudget
     private const int StepsPerCheck = 4096;
     private const int BytesPerStep = 32;
     private const int LongText = 256;
-    private static readonly TimeSpan LongRun = TimeSpan.FromMilliseconds(20);
 
     private CommandContext? _context;
     private int _maxMs;
     private long _maxBytes;
     private TimeProvider? _time;
-    private Action? _onLongRun;
     private long _allocatedBefore;
     private long _startedAt;
     private TimeSpan _longestInterval;
@@ -36,9 +34,9 @@ internal sealed class ScriptBudget
             Sandbox.Current.Budget.Spend(length / BytesPerStep);
     }
 
-    public void Start(CommandContext context, IRespSettings limits, TimeProvider time, Action? onLongRun)
+    public void Start(CommandContext context, IRespSettings limits, TimeProvider time)
     {
-        (_context, _maxMs, _maxBytes, _onLongRun) = (context, limits.MaxScriptMs, limits.MaxScriptBytes, onLongRun);
+        (_context, _maxMs, _maxBytes) = (context, limits.MaxScriptMs, limits.MaxScriptBytes);
         (_time, _steps, Elapsed, _longestInterval) = (time, 0, TimeSpan.Zero, TimeSpan.Zero);
         (_allocatedBefore, _startedAt) = (GC.GetAllocatedBytesForCurrentThread(), time.GetTimestamp());
     }
@@ -74,8 +72,6 @@ internal sealed class ScriptBudget
         if ((elapsed - _longestInterval).TotalMilliseconds > _maxMs)
             throw Exceeded($"run for at most {_maxMs} ms", nameof(IRespSettings.MaxScriptMs));
         _context!.YieldIfNeeded();
-        if (elapsed > LongRun)
-            _onLongRun?.Invoke();
     }
 
     private static CommandException Exceeded(string limit, string setting) =>
