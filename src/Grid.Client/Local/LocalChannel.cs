@@ -10,9 +10,13 @@ namespace Grid.Client.Local;
 /// replies that have arrived, and resumes their callers together. Replies arrive under a shard's lock or on a socket thread, where the
 /// application's code must not run.
 /// </remarks>
-internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work) : ILocalReplies, IThreadPoolWorkItem
+/// <param name="shards">The primaries.</param>
+/// <param name="work">Runs the work item.</param>
+/// <param name="lanes">The number of channels that the shards are divided among, and so of threads that can execute batches at once.</param>
+internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1) : ILocalReplies, IThreadPoolWorkItem
 {
     private readonly Lock _lock = new();
+    private readonly LocalChannel[] _otherLanes = [.. Enumerable.Range(1, lanes - 1).Select(_ => new LocalChannel(shards, work))];
     private Round _waiting = new();
 
     /// <summary>Used only by the thread that runs the work item.</summary>
@@ -20,6 +24,9 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work) : ILoca
     private bool _isScheduled;
 
     public ILocalShards Shards => shards;
+
+    /// <summary>Returns the channel that queues the batches of a shard.</summary>
+    public LocalChannel LaneOf(int shard) => shard % (_otherLanes.Length + 1) is > 0 and var lane ? _otherLanes[lane - 1] : this;
 
     /// <summary>Executes a batch on the calling thread, unless the shard is busy.</summary>
     /// <returns>The callers to resume if the reply was ready at once, or null.</returns>

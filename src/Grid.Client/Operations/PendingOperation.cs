@@ -34,6 +34,9 @@ internal abstract class PendingOperation
     /// <remarks>True for a call that only resumes its awaiter. False for one whose callbacks take locks or start other calls.</remarks>
     public virtual bool CanCompleteInline => false;
 
+    /// <summary>Whether the thread that starts a get may read a local primary, which completes no other call.</summary>
+    public virtual bool CanReadLocally => CanCompleteInline;
+
     /// <summary>Whether the call has several keys. False for a call on all shards.</summary>
     public bool IsOfManyKeys { get; private set; }
 

@@ -22,6 +22,10 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
     public static bool Allows(PendingOperation operation) =>
         operation is { Kind: OperationKind.Get or OperationKind.Peek, Span: null, CanCompleteInline: true };
 
+    /// <summary>The same for a read of a primary in this process.</summary>
+    public static bool AllowsLocally(PendingOperation operation) =>
+        operation is { Kind: OperationKind.Get or OperationKind.Peek, Span: null, CanReadLocally: true };
+
     /// <summary>Starts an operation whose capacity is reserved. Returns false if it must use the shard's pipeline.</summary>
     public bool TryStart(int shard, PendingOperation operation, int index, in Operation data)
     {

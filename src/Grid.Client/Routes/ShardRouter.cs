@@ -55,7 +55,7 @@ internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = n
         {
             if (mode == SendMode.Inline && !isLarge)
                 return local!.Execute(shard, request, receiver);
-            local!.Enqueue(shard, request, receiver, isShort: mode == SendMode.Queued && !isLarge);
+            local!.LaneOf(shard).Enqueue(shard, request, receiver, isShort: mode == SendMode.Queued && !isLarge);
         }
         else if (isLarge || routes is null || !routes.TrySend(shard, request, receiver, mode == SendMode.Inline))
         {

@@ -59,8 +59,8 @@ internal sealed class SiloTransport : IGridTransport
     /// <summary>Calls the shard grains. A batch from another silo is forwarded this way, so that outdated routes cannot form a loop.</summary>
     public IShardTransport Plain => _grains;
 
-    /// <summary>Creates a router that executes the batches of local primaries on the given queue.</summary>
-    public ShardRouter CreateRouter(IWorkQueue work) => new(_grains, _own.Table, new LocalChannel(_shards, work));
+    /// <summary>Creates a router that executes the batches of local primaries on up to <paramref name="lanes"/> threads of a queue.</summary>
+    public ShardRouter CreateRouter(IWorkQueue work, int lanes = 1) => new(_grains, _own.Table, new LocalChannel(_shards, work, lanes));
 
     public ValueTask<ClusterInfo> GetAsync() => _grains.GetAsync();
 

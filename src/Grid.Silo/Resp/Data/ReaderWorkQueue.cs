@@ -13,6 +13,9 @@ internal sealed class ReaderWorkQueue : IWorkQueue
     /// <summary>Other threads can keep a pipeline supplied with batches, so a reader hands the work over after this many rounds.</summary>
     private const int MaxRounds = 16;
 
+    /// <summary>Replies are written when no other work is left, so that a connection gets them in one write, but at least this often.</summary>
+    private const int RoundsPerSend = 8;
+
     [ThreadStatic]
     private static Run? _run;
 
@@ -68,8 +71,8 @@ internal sealed class ReaderWorkQueue : IWorkQueue
             IsRunning = true;
             try
             {
-                for (int round = 0; round < MaxRounds && Waiting.Count + Sending.Count > 0; round++)
-                    Execute(Waiting.Count > 0 ? Waiting : Sending);
+                for (int round = 1; round <= MaxRounds && Waiting.Count + Sending.Count > 0; round++)
+                    Execute(Waiting.Count == 0 || (Sending.Count > 0 && round % RoundsPerSend == 0) ? Sending : Waiting);
             }
             finally
             {

@@ -57,7 +57,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
             Durability = application.Value.Durability == Durability.Persisted ? Durability.Persisted : Durability.Replicated,
             OperationsOutstandingMax = MaxOperations,
         };
-        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo, time, Work, new Random())
+        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work, Environment.ProcessorCount), silo, time, Work, new Random())
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };

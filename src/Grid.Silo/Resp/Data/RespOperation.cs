@@ -17,6 +17,9 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
 
     public override IRecipient? Recipient => call.Recipient;
 
+    /// <summary>The starting thread holds the session's lock, so it may complete this call, but not those of other sessions.</summary>
+    public override bool CanReadLocally => true;
+
     public override bool Accept(int index, int shard, in OperationResult result)
     {
         if (!TryClaim())
