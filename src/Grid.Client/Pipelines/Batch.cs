@@ -143,8 +143,13 @@ internal sealed class Batch
         _writer.Write(operation.Keyspace, data, number);
         if (Count == 0)
             FirstOperation = number;
+        bool continuesCall = index > 0 && Count > 0 && Entries[Count - 1].Operation == operation;
         Entries[Count++] = new BatchEntry(operation, index);
         Bytes += SizeOf(data);
+
+        // The operations of one call agree in everything below.
+        if (continuesCall)
+            return;
         LargestCall = Math.Max(LargestCall, operation.OperationCount);
         IsTraced |= operation.Span is not null;
         HasWrites |= operation.IsWrite;
