@@ -176,7 +176,8 @@ public static partial class GridClientExtensions
         IGridTransport transport = local ?? Through(provider, own, options.BundlesInFlightMax, work, time);
         ILogger? logger = provider.GetService<ILogger<IGrid>>();
         OperationDispatcher dispatcher = new(
-            options, transport, transport, time, work, new Random(), localCopies: provider.GetService<ILocalCopies>(), meter: new ClientMeter(provider.GetService<IMeterFactory>()))
+            options, transport.Router, transport, time, work, new Random(),
+            provider.GetService<ILocalCopies>(), new ClientMeter(provider.GetService<IMeterFactory>()))
         {
             OnElementsLost = logger is null ? null : (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };
@@ -189,18 +190,20 @@ public static partial class GridClientExtensions
         };
     }
 
-    private static IGridTransport Through(IServiceProvider provider, OwnClient? own, int maxBundles, IWorkQueue work, TimeProvider time)
+    private static FrontTransport Through(IServiceProvider provider, OwnClient? own, int maxBundles, IWorkQueue work, TimeProvider time)
     {
         IServiceProvider orleans = own?.Services ?? provider;
-        FrontTransport fronts = new(
+        return new FrontTransport(
             orleans.GetRequiredService<IGrainFactory>(),
             maxBundles,
             work,
             time,
             provider.GetService<GatewayLossSignal>(),
             orleans.GetService<ClusterSecurity>() is null ? null : new GatewayConnector(orleans, work, time),
-            GatewayWatch.Find(orleans));
-        return own is null ? fronts : new OwnTransport(own, fronts);
+            GatewayWatch.Find(orleans))
+        {
+            OwnClient = own,
+        };
     }
 
     [LoggerMessage(EventId = 1207, Level = LogLevel.Warning,

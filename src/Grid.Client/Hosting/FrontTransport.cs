@@ -6,8 +6,8 @@ using Grid.Transport.Connections;
 namespace Grid.Client.Hosting;
 
 /// <summary>
-/// The transport of an external client. Sends batches to the silos of their primaries (<see cref="SiloRoute"/>), or calls the shard grains
-/// while no route is known. Discovers the silos' fronts in the background while it is in use.
+/// Provides the router of an external client, and keeps its routes current by discovering the silos' fronts in the background while the
+/// client is in use.
 /// </summary>
 /// <remarks>
 /// Orleans pins each front key to a gateway of its choice, so this class probes keys until every silo with a gateway has one. Batches for
@@ -56,7 +56,7 @@ internal sealed class FrontTransport : IGridTransport
         _maxBundles = maxBundles;
         _work = work;
         _clock = new MonotonicClock(time);
-        _calls = new GrainCalls(grains, watch is null ? null : new GatewayCallWatch(watch));
+        _calls = new GrainCalls(grains, watch);
         Router = new ShardRouter(_calls, _routes);
     }
 
@@ -65,6 +65,9 @@ internal sealed class FrontTransport : IGridTransport
 
     public ShardRouter Router { get; }
 
+    /// <summary>Grid's own Orleans client, which must connect before the first call, or null if the application provides one.</summary>
+    public OwnClient? OwnClient { private get; init; }
+
     /// <summary>Whether some silo has no front and there are keys left to try.</summary>
     private bool IsProbing => !_complete && _nextKey < _keysEnd;
 
@@ -72,6 +75,8 @@ internal sealed class FrontTransport : IGridTransport
 
     public async ValueTask<ClusterInfo> GetAsync()
     {
+        if (OwnClient is not null)
+            await OwnClient.ConnectForCallAsync().ConfigureAwait(false);
         ClusterInfo info = await _calls.GetAsync().ConfigureAwait(false);
         _calls.UsesFronts = info.HasUsers;
         if (_maxBundles > 0 && Interlocked.Exchange(ref _isRefreshing, 1) == 0)

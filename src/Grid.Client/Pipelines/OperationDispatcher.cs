@@ -18,13 +18,6 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     private volatile bool _isClosed;
 
     public OperationDispatcher(
-        GridClientOptions options, IGridTransport transport, IClusterInfoSource source, TimeProvider time, IWorkQueue work, Random random,
-        ILocalCopies? localCopies = null, ClientMeter? meter = null)
-        : this(options, transport.Router, source, time, work, random, localCopies, meter)
-    {
-    }
-
-    public OperationDispatcher(
         GridClientOptions options,
         ShardRouter router,
         IClusterInfoSource source,

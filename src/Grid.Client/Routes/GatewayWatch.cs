@@ -13,7 +13,7 @@ namespace Grid.Client.Routes;
 /// connections of the silent ones, and fails the call if it may have been lost. Orleans does not reveal which connection a call uses, so
 /// any lost connection counts.
 /// </remarks>
-internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFactory> grains, TimeProvider time)
+internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFactory> grains, TimeProvider time) : ICallWatch
 {
     /// <summary>Orleans assigns unused keys to the gateways in turn. The range limits the activations that probes create.</summary>
     private const int ProbeKeys = 8192;
@@ -47,6 +47,8 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
     /// <summary>Returns the watch of an Orleans client, or null if it has none or the application has turned it off.</summary>
     public static GatewayWatch? Find(IServiceProvider services) =>
         services.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport ? null : services.GetService<GatewayWatch>();
+
+    ValueTask<T> ICallWatch.CallAsync<T>(Func<ValueTask<T>> call, TimeSpan holdTime) => new(call().AsTask().WatchedBy(this, holdTime));
 
     /// <summary>Waits for a call that has just been started.</summary>
     /// <param name="call">The call.</param>
