@@ -29,6 +29,9 @@ internal sealed class GridProcesses : IAsyncDisposable
     /// </summary>
     public const string NobodyFreezes = "--Grid:ProbesMissedMax=10";
 
+    /// <summary>Ports are reserved for this many silos, or for one more than the cluster starts with.</summary>
+    private const int MinCapacity = 6;
+
     private static readonly TimeSpan CommandTime = TimeSpan.FromMinutes(5);
 
     private readonly List<ChildProcess> _silos = [];
@@ -52,7 +55,7 @@ internal sealed class GridProcesses : IAsyncDisposable
     /// <summary>Starts silos and runs further setup. If the setup fails, all processes are stopped.</summary>
     public static async Task<GridProcesses> StartAsync(string directory, int silos, string[] overrides, Func<GridProcesses, Task> then)
     {
-        GridProcesses cluster = new(directory, silos + 1, overrides);
+        GridProcesses cluster = new(directory, Math.Max(silos + 1, MinCapacity), overrides);
         try
         {
             for (int i = 0; i < silos; i++)
