@@ -59,7 +59,7 @@ public sealed partial class GridOptions
     public int MinInSync { get; set; }
 
     /// <summary>The number of silos that a new cluster waits for before it creates and distributes its shards.</summary>
-    [Setting(Least = 1, Most = 1000, FixedBecause = "it is read when the silo starts")]
+    [Setting(Least = 1, Most = 1000)]
     public int BootstrapSilos { get; set; } = 1;
 
     /// <summary>

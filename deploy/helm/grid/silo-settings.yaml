@@ -44,7 +44,7 @@ Grid:MaxCallSteps: reload
 Grid:ShardCount: restart
 Grid:Replicas: reload
 Grid:MinInSync: reload
-Grid:BootstrapSilos: restart
+Grid:BootstrapSilos: reload
 Grid:Compression: reload
 Grid:CompressionEffort: reload
 Grid:MixedCohort: reload

@@ -11,7 +11,6 @@ using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Orleans.Storage;
 
 namespace Grid.Silo.Metadata;
@@ -32,7 +31,7 @@ internal sealed partial class ClusterBootstrap(
     ShardRecordStore records,
     SiloMembership membership,
     CopyHost host,
-    IOptions<GridOptions> options,
+    GridSettings settings,
     EventRing events,
     ILogger<ClusterBootstrap> logger,
     TimeProvider time)
@@ -41,9 +40,9 @@ internal sealed partial class ClusterBootstrap(
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
     private readonly ClusterStateStore _store = new(
-        services, options.Value.RecordStorage, new SiloFormat(options.Value.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies")));
+        services, settings.Current.RecordStorage, new SiloFormat(settings.Current.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies")));
     private readonly ClusterOwner _owner = new(services);
-    private readonly ClusterMark _mark = new(options.Value, SiloAddress.FromParsableString(membership.Local));
+    private readonly ClusterMark _mark = new(settings.Current, SiloAddress.FromParsableString(membership.Local));
     private volatile string? _refusal;
     private ClusterState? _known;
     private long _knownSinceMs;
@@ -141,7 +140,7 @@ internal sealed partial class ClusterBootstrap(
             return null;
         if (_refusal is { } refusal)
             return refusal;
-        int wanted = options.Value.BootstrapSilos, active = membership.Current.Active.Count;
+        int wanted = settings.Current.BootstrapSilos, active = membership.Current.Active.Count;
         return active < wanted
             ? string.Create(CultureInfo.InvariantCulture, $"the new cluster is waiting for {wanted} silos ({GridConstants.ConfigurationSection}:{nameof(GridOptions.BootstrapSilos)}), {active} so far")
             : "the new cluster's shards are being created";
@@ -151,9 +150,9 @@ internal sealed partial class ClusterBootstrap(
     private void CheckUnusedFolders(bool isBootstrapped)
     {
         IPEndPoint silo = SiloAddress.FromParsableString(membership.Local).Endpoint;
-        foreach (UnusedSiloFolder unused in UnusedSiloFolder.Find(options.Value, silo, _owner.ClusterId, _mark))
+        foreach (UnusedSiloFolder unused in UnusedSiloFolder.Find(settings.Current, silo, _owner.ClusterId, _mark))
         {
-            string found = unused.Describe(options.Value.FolderOf(silo, "")!);
+            string found = unused.Describe(settings.Current.FolderOf(silo, "")!);
             if (!isBootstrapped && _mark.Founding.Length == 0)
                 throw new OrleansConfigurationException($"{found} To start an empty cluster, use another data directory.");
             LogUnusedFolder(found);
@@ -161,9 +160,9 @@ internal sealed partial class ClusterBootstrap(
         }
     }
 
-    private string? WhyOtherShards(StoredCluster state) => !state.IsThere || state.State.ShardCount == options.Value.ShardCount
+    private string? WhyOtherShards(StoredCluster state) => !state.IsThere || state.State.ShardCount == settings.Current.ShardCount
         ? null
-        : $"{GridConstants.ConfigurationSection}:{nameof(GridOptions.ShardCount)} is {options.Value.ShardCount}, but this cluster was created with {state.State.ShardCount} shards, and the count cannot be changed. Set it to {state.State.ShardCount}.";
+        : $"{GridConstants.ConfigurationSection}:{nameof(GridOptions.ShardCount)} is {settings.Current.ShardCount}, but this cluster was created with {state.State.ShardCount} shards, and the count cannot be changed. Set it to {state.State.ShardCount}.";
 
     private async Task<bool> TryBootstrapAsync()
     {
@@ -203,16 +202,16 @@ internal sealed partial class ClusterBootstrap(
         }
 
         int active = membership.Current.Active.Count;
-        if (active < options.Value.BootstrapSilos)
+        if (active < settings.Current.BootstrapSilos)
         {
             if (active != _waitedWith)
-                LogWaiting(active, options.Value.BootstrapSilos);
+                LogWaiting(active, settings.Current.BootstrapSilos);
             _waitedWith = active;
             return false;
         }
 
         if (!state.IsThere)
-            await _store.WriteAsync(state, _owner.Sign(new ClusterState { ShardCount = options.Value.ShardCount }));
+            await _store.WriteAsync(state, _owner.Sign(new ClusterState { ShardCount = settings.Current.ShardCount }));
         if (!_store.IsOfSilos)
         {
             if (!HasStood(state))
@@ -222,22 +221,22 @@ internal sealed partial class ClusterBootstrap(
                 return false;
         }
 
-        for (int shard = 0; shard < options.Value.ShardCount; shard++)
+        for (int shard = 0; shard < settings.Current.ShardCount; shard++)
             await records.CreateAsync(ShardRecord.Fresh(shard, Guid.NewGuid(), Guid.NewGuid()));
         ClusterState made = _owner.Sign(new ClusterState { ShardCount = state.State.ShardCount, Bootstrapped = true, Founding = Guid.NewGuid().ToString("N") });
         await _store.WriteAsync(state, made);
         Known = made;
-        LogBootstrapped(options.Value.ShardCount);
-        events.Add(EventKind.ClusterCreated, EventSeverity.Info, $"bootstrapped a new cluster with {options.Value.ShardCount} shards");
+        LogBootstrapped(settings.Current.ShardCount);
+        events.Add(EventKind.ClusterCreated, EventSeverity.Info, $"bootstrapped a new cluster with {settings.Current.ShardCount} shards");
         return true;
     }
 
     /// <summary>Recreates the metadata from this silo's copies, if the options allow it and nothing points to other silos.</summary>
     private async Task<bool> TryResumeAsync(StoredCluster state)
     {
-        int shardCount = options.Value.ShardCount;
-        bool isAlone = options.Value.BootstrapSilos <= 1 && membership.Current.Alive.All(silo => silo == membership.Local);
-        if (!options.Value.ResumesWithoutMetadata || !isAlone || RecordsFromCopies.Plan(host, shardCount) is not { } planned)
+        int shardCount = settings.Current.ShardCount;
+        bool isAlone = settings.Current.BootstrapSilos <= 1 && membership.Current.Alive.All(silo => silo == membership.Local);
+        if (!settings.Current.ResumesWithoutMetadata || !isAlone || RecordsFromCopies.Plan(host, shardCount) is not { } planned)
             return false;
         foreach (ShardRecord record in planned)
             await records.CreateAsync(record);
@@ -258,7 +257,7 @@ internal sealed partial class ClusterBootstrap(
     {
         ClusterState found = _owner.Sign(new ClusterState
         {
-            ShardCount = _mark.ShardCount > 0 ? _mark.ShardCount : options.Value.ShardCount,
+            ShardCount = _mark.ShardCount > 0 ? _mark.ShardCount : settings.Current.ShardCount,
             Bootstrapped = true,
             LostUnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             Founding = MarkedFounding(),

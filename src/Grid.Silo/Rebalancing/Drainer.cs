@@ -67,6 +67,11 @@ internal sealed partial class Drainer(
     private async Task LeaveAsync(CancellationToken cancellation)
     {
         role.Leave();
+
+        // Even a silo without copies announces this. If all silos stop, the membership may no longer change, and the others would wait
+        // for this silo to take their copies.
+        if (!cancellation.IsCancellationRequested)
+            await book.TellAsync();
         await DrainAsync(cancellation);
         role.End();
     }
@@ -81,7 +86,6 @@ internal sealed partial class Drainer(
         int copies = host.All.Count();
         LogLeaving(copies, limitMs);
         events.Add(EventKind.Drain, EventSeverity.Info, $"the silo is stopping and handing over its {copies} copies");
-        await book.TellAsync();
         rebalancer.Wake();
         IReadOnlyList<ShardCover>? covered = await EmptyAsync(static () => true, limit.Token);
         await recording.WaitAsync(limit.Token);

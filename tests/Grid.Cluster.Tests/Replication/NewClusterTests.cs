@@ -47,6 +47,19 @@ public sealed class NewClusterTests
             one.Text.Contains("has not reported whether it holds copies", StringComparison.Ordinal) || one.Text.StartsWith("the wall clock ", StringComparison.Ordinal);
     }
 
+    /// <summary>The Helm chart derives this setting from the number of pods, so it changes while silos run.</summary>
+    [Fact]
+    public async Task A_waiting_cluster_bootstraps_when_the_number_of_silos_to_wait_for_is_lowered()
+    {
+        await using GridCluster cluster = await GridCluster.StartAsync(1, static options =>
+        {
+            Small(options);
+            options.BootstrapSilos = 2;
+        });
+        Assert.Empty(cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<GridSettings>().Change(static options => options.BootstrapSilos = 1));
+        await cluster.UntilWholeAsync(copies: 1);
+    }
+
     /// <summary>Silos with different configurations may wait for each other, and only one of them bootstraps the cluster.</summary>
     [Fact]
     public async Task A_silo_that_waited_for_a_cluster_which_others_made_with_another_number_of_shards_says_so_and_stops()

@@ -46,7 +46,7 @@ public sealed class ShardPollsTests : IDisposable
         ServiceProvider services = new ServiceCollection().AddOptions().AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _store).BuildServiceProvider();
         ShardRecordStore records = new(services, options, new Troubles(_events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
         SiloMembership membership = new(_seen, new FakeSilo());
-        _bootstrap = new ClusterBootstrap(services, records, membership, _host, options, _events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System) { WriteBackTime = TimeSpan.FromHours(1) };
+        _bootstrap = new ClusterBootstrap(services, records, membership, _host, new GridSettings(options), _events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System) { WriteBackTime = TimeSpan.FromHours(1) };
 
         // Only this silo is alive, and it polls itself without a call.
         _polls = new ShardPolls(records, _bootstrap, null!, membership, _host, options, NullLogger<ShardPolls>.Instance);

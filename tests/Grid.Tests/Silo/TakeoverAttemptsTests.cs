@@ -28,7 +28,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
     public TakeoverAttemptsTests()
     {
         SiloMembership membership = new(_members, new FakeSilo());
-        ClusterBootstrap bootstrap = new(_services.Provider, _services.Records, membership, _host, _services.Options, _services.Events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System);
+        ClusterBootstrap bootstrap = new(_services.Provider, _services.Records, membership, _host, new GridSettings(_services.Options), _services.Events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System);
 
         // Only this silo is alive, and it polls itself without a call.
         ShardPolls polls = new(_services.Records, bootstrap, null!, membership, _host, _services.Options, NullLogger<ShardPolls>.Instance);

@@ -97,12 +97,12 @@ restart
 {{- end -}}
 {{- end -}}
 
-{{/* Changes when the silos must restart to apply their settings. Only a new cluster uses BootstrapSilos, so scaling restarts nothing. */}}
+{{/* Changes when the silos must restart to apply their settings. */}}
 {{- define "grid.restartChecksum" -}}
 {{- $catalog := .Files.Get "silo-settings.yaml" | fromYaml -}}
 {{- $restart := dict -}}
 {{- range $key, $value := include "grid.flatten" (list "" (include "grid.settings" . | fromJson)) | fromJson -}}
-  {{- if and (eq (include "grid.settingKind" (list $catalog $key)) "restart") (ne $key "Grid:BootstrapSilos") -}}
+  {{- if eq (include "grid.settingKind" (list $catalog $key)) "restart" -}}
     {{- $_ := set $restart $key $value -}}
   {{- end -}}
 {{- end -}}

@@ -1,0 +1,56 @@
+using Grid.Kubernetes.Tests.Scenarios;
+using Xunit;
+
+namespace Grid.Kubernetes.Tests.Chart;
+
+/// <summary>Tests the values that depend on the installed release. No node matches the pods, so no silo starts.</summary>
+[Collection<Installation>]
+public sealed class UpgradeCheckTests : IAsyncLifetime
+{
+    private readonly string _namespace = $"chart-{Guid.NewGuid():n}";
+
+    public async ValueTask InitializeAsync() => await Command.RunAsync("kubectl", "create", "namespace", _namespace);
+
+    public async ValueTask DisposeAsync() => await Command.RunAsync("kubectl", "delete", "namespace", _namespace, "--wait=false");
+
+    [Fact]
+    public async Task Changes_that_would_split_or_stop_the_cluster_are_rejected()
+    {
+        await ApplyAsync("replicas=3");
+        await AssertRejectedAsync("settings.Grid.ShardCount=32", "settings.Grid.ShardCount is 64 for the life of the cluster");
+        await AssertRejectedAsync("settings.Silo.ServiceId=other", "settings.Silo.ServiceId is grid");
+        await AssertRejectedAsync("disk.size=16Gi", "Add or enlarge disks");
+        await AssertRejectedAsync("disk.enabled=false,allowUnsafe=true", "Add or enlarge disks");
+        await AssertRejectedAsync("memory=8Gi", "Volumes of 8Gi can fill up");
+        await AssertRejectedAsync("tls.enabled=true", "one step at a time");
+        await AssertRejectedAsync("metadataStore.provider=Redis,metadataStore.secretName=store", "grid records move");
+
+        await ApplyAsync("memory=2Gi,tls.enabled=true,tls.mode=Accepted,metadataStore.next.provider=Redis,metadataStore.next.secretName=store");
+        await AssertRejectedAsync("tls.enabled=true,tls.mode=Required", "one step at a time");
+        await ApplyAsync("tls.enabled=true,tls.mode=Used,metadataStore.provider=Redis,metadataStore.secretName=store");
+    }
+
+    [Fact]
+    public async Task With_an_autoscaler_an_upgrade_keeps_the_current_size()
+    {
+        await ApplyAsync("autoscaling.enabled=true");
+        Assert.Equal("6", await ReplicasAsync());
+        await Command.RunAsync("kubectl", "-n", _namespace, "scale", "statefulset/grid", "--replicas=8");
+        await ApplyAsync("autoscaling.enabled=true,settings.Grid.MovesMax=4");
+        Assert.Equal("8", await ReplicasAsync());
+    }
+
+    private string[] Upgrade(string values) =>
+        ["helm", "-n", _namespace, "upgrade", "--install", "grid", Manifests.Chart, "--set", $"nodeSelector.absent=label,{values}"];
+
+    private Task<string> ApplyAsync(string values) => Command.RunAsync(Upgrade(values));
+
+    private Task<string> ReplicasAsync() => Command.RunAsync("kubectl", "-n", _namespace, "get", "statefulset/grid", "-o", "jsonpath={.spec.replicas}");
+
+    private async Task AssertRejectedAsync(string values, string message)
+    {
+        CommandResult result = await Command.TryRunAsync(Upgrade(values));
+        Assert.NotEqual(0, result.ExitCode);
+        Assert.Contains(message, result.Errors);
+    }
+}
