@@ -10,9 +10,11 @@ namespace Grid.Kubernetes.Tests.Measurement;
 /// <summary>What the clients observed during an operation.</summary>
 /// <param name="Calls">The number of calls.</param>
 /// <param name="Failures">A description of each failed call.</param>
+/// <param name="Errors">Samples of the exceptions behind the failed calls of the recorded mix.</param>
 /// <param name="LongestWrite">The latency of the slowest write, including failed ones.</param>
 /// <param name="Violations">Lost writes, histories that are not linearizable, and calls that hung or threw an undocumented exception.</param>
-internal sealed record LoadReport(int Calls, IReadOnlyList<string> Failures, TimeSpan LongestWrite, IReadOnlyList<string> Violations);
+internal sealed record LoadReport(
+    int Calls, IReadOnlyList<string> Failures, IReadOnlyList<string> Errors, TimeSpan LongestWrite, IReadOnlyList<string> Violations);
 
 /// <summary>
 /// A light load in three parts: entries that are written once and must still exist at the end, a recorded mix of calls for the history
@@ -79,8 +81,14 @@ internal sealed class ClientLoad : IAsyncDisposable
         ];
         IEnumerable<string> failures = writes.Where(static write => write.Failure is not null)
             .Select(write => $"{TimeOf(write.CallUs):HH:mm:ss.fff} shard {write.Shard}: {write.Failure}")
-            .Concat(calls.Where(static call => !call.IsSure).Select(call => $"{TimeOf(call.CallUs):HH:mm:ss.fff} {call}"));
-        return new LoadReport(calls.Length + writes.Length, [.. failures], TimeSpan.FromMicroseconds(writeUs.Max()), [.. violations.OfType<string>()]);
+            .Concat(calls.Where(static call => !call.IsSure)
+                .Select(call => $"{TimeOf(call.CallUs):HH:mm:ss.fff} {call}"));
+        return new LoadReport(
+            calls.Length + writes.Length,
+            [.. failures],
+            [.. _mixed.LastFailures.Select(static failure => $"{failure.GetType().Name}: {failure.Message}")],
+            TimeSpan.FromMicroseconds(writeUs.Max()),
+            [.. violations.OfType<string>()]);
     }
 
     public async ValueTask DisposeAsync()

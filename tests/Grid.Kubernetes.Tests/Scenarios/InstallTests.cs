@@ -43,14 +43,7 @@ public sealed class InstallTests(Installation installation) : Scenario(installat
     public async Task Change_a_setting_without_a_restart()
     {
         await ShareDefaultReleaseAsync();
-        Container[] before = Containers();
-        await UnderLoadAsync("Change a setting", Disruption.Planned, 3, async _ =>
-        {
-            await Shell.RunAsync(Guide.Read("Change a setting", 1));
-            await Wait.UntilAsync("every silo has applied the setting", () => before.All(silo =>
-                File.ReadLines(silo.LogFile).Any(line => line.Contains("Applied changed settings") && line.Contains("MovesMax"))));
-        });
-        Assert.Equal(before, Containers());
+        await UnderLoadAsync("Change a setting", Disruption.Planned, 3, _ => ChangeSettingAsync(Guide.Read("Change a setting", 1)[0]));
     }
 
     [Fact]

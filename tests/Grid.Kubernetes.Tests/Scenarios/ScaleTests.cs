@@ -15,6 +15,9 @@ public sealed class ScaleTests(Installation installation) : Scenario(installatio
         Assert.Equal(6, scaled.Status.Silos.Count(silo => silo.Primaries > 0));
         string[] volumes = Volumes();
 
+        // Scaling must not leave a change in silo.json that needs a restart, because that would block all later changes.
+        await ChangeSettingAsync($"{HelmUpgrade} --set settings.Grid.MovesMax=9");
+
         await UnderLoadAsync("Scale from 6 to 3", 3, scale[1]);
 
         // The autoscaler's minimum is six, so enabling it scales out again.

@@ -41,13 +41,13 @@ public abstract class Scenario(Installation installation) : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
-        string[] problems = Cluster.Log.TakeProblems();
-        if (problems.Length > 0 || TestContext.Current.TestState?.Result == TestResult.Failed)
+        if (TestContext.Current.TestState?.Result == TestResult.Failed)
         {
             installation.HasDefaultRelease = false;
             await Shell.TryRunAsync("kubectl -n grid get nodes,pods,pvc,statefulsets,jobs -o wide; kubectl -n grid events");
         }
 
+        string[] problems = Cluster.Log.TakeProblems();
         Assert.True(problems.Length == 0, string.Join('\n', problems));
     }
 
@@ -109,9 +109,12 @@ public abstract class Scenario(Installation installation) : IAsyncLifetime
         LoadReport report = await load.StopAsync();
         string row = ResultTable.Add(name, kind, elapsed.Elapsed, report, monitor.LongestDegraded);
         TestContext.Current.SendDiagnosticMessage(row);
-        Cluster.Log.Write(string.Join('\n', report.Failures.Take(20).Prepend(row)));
+        Cluster.Log.Write(string.Join('\n', [row, .. report.Failures.Take(20), .. report.Errors]));
         Assert.True(report.Violations.Count == 0, string.Join('\n', report.Violations.Take(5)));
-        Assert.True(kind != Disruption.Planned || report.Failures.Count == 0, $"Calls failed:\n{string.Join('\n', report.Failures.Take(5))}");
+
+        // This fails the scenario at its end, so that its remaining operations are still measured.
+        if (kind == Disruption.Planned && report.Failures.Count > 0)
+            Cluster.Log.AddProblem($"{name}: {report.Failures.Count} calls failed. The first: {report.Failures[0]}");
         return new Outcome(monitor.Status!, monitor.MinReadySilos);
     }
 
@@ -129,6 +132,19 @@ public abstract class Scenario(Installation installation) : IAsyncLifetime
         Assert.Empty(after.Intersect(before));
         Assert.Equal(after.OrderByDescending(static container => container.StartedAt), after);
         Assert.Equal(before.Length - 1, outcome.MinReadySilos);
+    }
+
+    /// <summary>Runs a command that changes <c>silo.json</c>, and waits until every silo has applied the change without a restart.</summary>
+    private protected async Task ChangeSettingAsync(string command)
+    {
+        Container[] silos = Containers();
+        int[] earlier = [.. silos.Select(static silo => Reloads(silo).Length)];
+        await Shell.RunAsync(command);
+        await Wait.UntilAsync("the silos have read the file", () => silos.Zip(earlier).All(static silo => Reloads(silo.First).Length > silo.Second));
+        Assert.All(silos, static silo => Assert.Contains("applied the Grid section", Reloads(silo)[^1]));
+        Assert.Equal(silos, Containers());
+
+        static string[] Reloads(Container silo) => [.. File.ReadLines(silo.LogFile).Where(static line => line.Contains("silo.json changed"))];
     }
 
     /// <summary>The state after an operation, and the smallest number of ready silos during it.</summary>

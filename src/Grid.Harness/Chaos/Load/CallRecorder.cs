@@ -38,6 +38,9 @@ internal sealed class CallRecorder(int client, HistoryClock clock)
         }
     }
 
+    /// <summary>The most recent exception, or null.</summary>
+    public Exception? LastFailure { get; private set; }
+
     /// <summary>The call in flight, or null.</summary>
     public HistoryOperation? UnderWay
     {
@@ -63,6 +66,7 @@ internal sealed class CallRecorder(int client, HistoryClock clock)
         }
         catch (Exception failure)
         {
+            LastFailure = failure;
             told = told with { Outcome = OutcomeOf(failure) };
         }
 

@@ -40,6 +40,9 @@ internal sealed class MixedLoad : IAsyncDisposable
     /// <summary>The exceptions that the client's contract does not allow.</summary>
     public IReadOnlyList<string> Unexpected => [.. _recorders.SelectMany(static recorder => recorder.Unexpected).Distinct()];
 
+    /// <summary>The most recent exception of each caller that had one.</summary>
+    public IEnumerable<Exception> LastFailures => _recorders.Select(static recorder => recorder.LastFailure).OfType<Exception>();
+
     /// <summary>Stops the callers after their current calls.</summary>
     /// <returns>Null, or a description of hung calls, which indicate a bug in the client.</returns>
     public Task<string?> StopAsync()
