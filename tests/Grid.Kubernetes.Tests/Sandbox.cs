@@ -13,7 +13,8 @@ internal static class Sandbox
     public static string Kubeconfig => Path.Combine(Work(), "kubeconfig");
 
     /// <summary>Creates a folder that is deleted after the run, and returns its path.</summary>
-    public static string Work(params string[] names) => Directory.CreateDirectory(Path.Combine([Read("GRID_KUBERNETES_WORK"), .. names])).FullName;
+    public static string Work(params string[] names) =>
+        Directory.CreateDirectory(Path.Combine([Read("GRID_KUBERNETES_WORK"), .. names])).FullName;
 
     /// <summary>Returns the path of a file that is kept after the run.</summary>
     public static string Log(string name) => Path.Combine(Read("GRID_KUBERNETES_LOGS"), name);

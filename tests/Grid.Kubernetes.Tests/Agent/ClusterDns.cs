@@ -45,7 +45,8 @@ internal sealed class ClusterDns(ClusterState state)
 
     private IEnumerable<string> Resolve(List<string> labels)
     {
-        if (labels is not [.., string name, string @namespace, "svc", "cluster", "local"] || state.Services.Find(@namespace, name) is not { } service)
+        if (labels is not [.., string name, string @namespace, "svc", "cluster", "local"]
+            || state.Services.Find(@namespace, name) is not { } service)
             return [];
         IEnumerable<V1Endpoint> endpoints = state.ReadyEndpoints(service).Select(static ready => ready.Endpoint);
         return (labels.Count - 5, service.Spec.ClusterIP) switch

@@ -78,10 +78,12 @@ internal sealed class Container
     }
 
     /// <summary>Describes a process that runs in this container, for <c>kubectl exec</c>.</summary>
-    public ProcessStartInfo Exec(string[] command) => WithVariables([$"--target={_processId}", "--net", "--mount", "--uts", "--root", .. AsUser(command)]);
+    public ProcessStartInfo Exec(string[] command) =>
+        WithVariables([$"--target={_processId}", "--net", "--mount", "--uts", "--root", .. AsUser(command)]);
 
     /// <summary>Runs one of the machine's programs in the pod's network, which is where <c>kubectl port-forward</c> connects.</summary>
-    public Task<string> RunInNetworkAsync(params string[] command) => Command.RunAsync(["nsenter", $"--net={_link.NamespaceFile}", .. command]);
+    public Task<string> RunInNetworkAsync(params string[] command) =>
+        Command.RunAsync(["nsenter", $"--net={_link.NamespaceFile}", .. command]);
 
     private static async Task<int> WaitAsync(Process process)
     {
@@ -108,8 +110,8 @@ internal sealed class Container
         V1PodSecurityContext security = _pod.Spec.SecurityContext;
         return
         [
-            "setpriv", $"--reuid={security.RunAsUser}", $"--regid={security.RunAsGroup}", $"--groups={security.FsGroup ?? security.RunAsGroup}",
-            "--no-new-privs", "env", "--chdir=/app", "--default-signal", .. command,
+            "setpriv", $"--reuid={security.RunAsUser}", $"--regid={security.RunAsGroup}",
+            $"--groups={security.FsGroup ?? security.RunAsGroup}", "--no-new-privs", "env", "--chdir=/app", "--default-signal", .. command,
         ];
     }
 
@@ -120,7 +122,8 @@ internal sealed class Container
         File.WriteAllText($"{etc}/hosts", $"127.0.0.1 localhost\n{Address} {_pod.Name()}\n");
         File.WriteAllText($"{etc}/nsswitch.conf", "hosts: files dns\n");
         File.WriteAllText(
-            $"{etc}/resolv.conf", $"nameserver {PodNetwork.BridgeAddress}\nsearch {_pod.Namespace()}.{domain} {domain} cluster.local\noptions ndots:5\n");
+            $"{etc}/resolv.conf",
+            $"nameserver {PodNetwork.BridgeAddress}\nsearch {_pod.Namespace()}.{domain} {domain} cluster.local\noptions ndots:5\n");
 
         string[] system = ["/usr", "/bin", "/lib", "/lib64", "/etc/ssl", DotnetRoot];
         (string Source, string Target, string Options)[] mounts =

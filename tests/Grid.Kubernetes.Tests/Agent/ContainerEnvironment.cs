@@ -12,8 +12,13 @@ internal static partial class ContainerEnvironment
     public static Dictionary<string, string>? Resolve(V1Pod pod, PodLink link, ClusterState state)
     {
         V1Container container = pod.Spec.Containers[0];
-        Dictionary<string, string> variables = new() { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin", ["DOTNET_RUNNING_IN_CONTAINER"] = "true" };
-        variables["DOTNET_ROOT"] = Container.DotnetRoot;
+        Dictionary<string, string> variables = new()
+        {
+            ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin",
+            ["HOME"] = "/home/app",
+            ["DOTNET_ROOT"] = Container.DotnetRoot,
+            ["DOTNET_RUNNING_IN_CONTAINER"] = "true",
+        };
 
         // A cgroup would change the machine. This setting makes the runtime size its heap as it does under the same limit.
         if (container.Resources?.Limits?.TryGetValue("memory", out ResourceQuantity? memory) == true)

@@ -20,7 +20,8 @@ internal sealed class PodStatusWriter(V1Pod pod, AgentContext context)
         WriteAsync(phase, link.Address.ToString(), new() { Waiting = new() { Reason = reason } }, isStarted: false, isReady: false);
 
     public Task WriteRunningAsync(Container container, ContainerProbes probes) =>
-        WriteAsync("Running", container.Address, new() { Running = new() { StartedAt = container.StartedAt } }, probes.IsStarted, probes.IsReady);
+        WriteAsync(
+            "Running", container.Address, new() { Running = new() { StartedAt = container.StartedAt } }, probes.IsStarted, probes.IsReady);
 
     public Task WriteEndedAsync(Container container, int exitCode) => WriteAsync(
         exitCode == 0 ? "Succeeded" : "Failed",
@@ -47,7 +48,16 @@ internal sealed class PodStatusWriter(V1Pod pod, AgentContext context)
                 new V1PodCondition { Type = type, Status = isReady ? "True" : "False", LastTransitionTime = _readiness.Since })],
             ContainerStatuses =
             [
-                new() { Name = spec.Name, Image = spec.Image, ImageID = "", State = state, Started = isStarted, Ready = isReady, RestartCount = Restarts },
+                new()
+                {
+                    Name = spec.Name,
+                    Image = spec.Image,
+                    ImageID = "",
+                    State = state,
+                    Started = isStarted,
+                    Ready = isReady,
+                    RestartCount = Restarts,
+                },
             ],
         };
 

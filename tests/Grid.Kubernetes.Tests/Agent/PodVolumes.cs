@@ -27,7 +27,8 @@ internal sealed partial class PodVolumes(V1Pod pod, ClusterState state)
             if (volume.EmptyDir is not null)
                 await Command.RunAsync("chmod", "777", FolderOf(volume.Name));
             if (volume.PersistentVolumeClaim is { ReadOnlyProperty: not true } && pod.Spec.SecurityContext?.FsGroup is { } group)
-                await Command.RunAsync("sh", "-ec", $"chgrp -R {group} \"$0\"; chmod -R g+rwX \"$0\"; chmod g+s \"$0\"", FolderOf(volume.Name));
+                await Command.RunAsync(
+                    "sh", "-ec", $"chgrp -R {group} \"$0\"; chmod -R g+rwX \"$0\"; chmod g+s \"$0\"", FolderOf(volume.Name));
         }
     }
 

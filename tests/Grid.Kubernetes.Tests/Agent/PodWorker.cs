@@ -21,7 +21,8 @@ internal sealed class PodWorker(V1Pod pod, AgentContext context)
     private Container? _container;
 
     /// <summary>The stored pod, or null after a forced deletion.</summary>
-    private V1Pod? Current => context.State.Pods.Find(pod.Namespace(), pod.Name()) is { } current && current.Uid() == pod.Uid() ? current : null;
+    private V1Pod? Current =>
+        context.State.Pods.Find(pod.Namespace(), pod.Name()) is { } current && current.Uid() == pod.Uid() ? current : null;
 
     private bool IsDeleted => Current?.IsTerminating() != false;
 
@@ -90,7 +91,8 @@ internal sealed class PodWorker(V1Pod pod, AgentContext context)
                 return variables;
             }
 
-            await _status.WriteWaitingAsync(_container is null ? "Pending" : "Running", link, isMounted ? "CreateContainerConfigError" : "ContainerCreating");
+            await _status.WriteWaitingAsync(
+                _container is null ? "Pending" : "Running", link, isMounted ? "CreateContainerConfigError" : "ContainerCreating");
             await Task.Delay(Period, powerLoss);
         }
 
@@ -124,7 +126,8 @@ internal sealed class PodWorker(V1Pod pod, AgentContext context)
     private async Task StopAsync(Container container)
     {
         V1Pod? current = Current;
-        TimeSpan grace = TimeSpan.FromSeconds(current?.Metadata.DeletionGracePeriodSeconds ?? current?.Spec.TerminationGracePeriodSeconds ?? 0);
+        TimeSpan grace =
+            TimeSpan.FromSeconds(current?.Metadata.DeletionGracePeriodSeconds ?? current?.Spec.TerminationGracePeriodSeconds ?? 0);
         long sleep = pod.Spec.Containers[0].Lifecycle?.PreStop switch
         {
             null => 0,

@@ -51,16 +51,14 @@ internal sealed class TestNode(string name, string zone, AgentContext context) :
     private Task<bool> WriteStatusAsync()
     {
         Dictionary<string, ResourceQuantity> capacity = new() { ["cpu"] = new("64"), ["memory"] = new("256Gi"), ["pods"] = new("110") };
+        DateTime now = DateTime.UtcNow;
         V1NodeStatus status = new()
         {
             Capacity = capacity,
             Allocatable = capacity,
             Addresses = [new() { Type = "InternalIP", Address = "127.0.0.1" }],
             DaemonEndpoints = new() { KubeletEndpoint = new() { Port = KubeletServer.Port } },
-            Conditions =
-            [
-                new() { Type = "Ready", Status = "True", Reason = "AgentReady", LastHeartbeatTime = DateTime.UtcNow, LastTransitionTime = DateTime.UtcNow },
-            ],
+            Conditions = [new() { Type = "Ready", Status = "True", LastHeartbeatTime = now, LastTransitionTime = now }],
         };
         return context.Api.PatchAsync($"/api/v1/nodes/{name}/status", new { status });
     }

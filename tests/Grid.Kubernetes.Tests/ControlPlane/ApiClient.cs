@@ -41,14 +41,16 @@ internal sealed class ApiClient : IDisposable
 
     public Task<bool> CreateAsync(string collection, object resource) => SendAsync(HttpMethod.Post, collection, resource, "application/json");
 
-    public Task<bool> PatchAsync(string path, object patch) => SendAsync(HttpMethod.Patch, path, patch, "application/strategic-merge-patch+json");
+    public Task<bool> PatchAsync(string path, object patch) =>
+        SendAsync(HttpMethod.Patch, path, patch, "application/strategic-merge-patch+json");
 
     /// <summary>Deletes an object without a grace period, unless another object has taken its name.</summary>
     public Task<bool> DeleteAsync(string path, string uid) => SendAsync(
         HttpMethod.Delete, path, new V1DeleteOptions { GracePeriodSeconds = 0, Preconditions = new() { Uid = uid } }, "application/json");
 
     /// <summary>Returns the objects of a collection, and then every change to them.</summary>
-    public async IAsyncEnumerable<(bool IsDeleted, T Resource)> WatchAsync<T>(string collection, [EnumeratorCancellation] CancellationToken stop)
+    public async IAsyncEnumerable<(bool IsDeleted, T Resource)> WatchAsync<T>(
+        string collection, [EnumeratorCancellation] CancellationToken stop)
     {
         using StreamReader events = new(await _http.GetStreamAsync($"{collection}?watch=true&resourceVersion=0&timeoutSeconds=86400", stop));
         while (await events.ReadLineAsync(stop) is { } line)

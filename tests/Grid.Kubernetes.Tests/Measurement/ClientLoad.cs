@@ -51,7 +51,8 @@ internal sealed class ClientLoad : IAsyncDisposable
     public static async Task<ClientLoad> StartAsync(HarnessClient client)
     {
         string run = $"run-{DateTime.UtcNow:HHmmssfff}";
-        KeyValuePair<string, string>[] entries = [.. Enumerable.Range(0, StoredEntries).Select(key => KeyValuePair.Create($"{key}", $"{run} {key}"))];
+        KeyValuePair<string, string>[] entries =
+            [.. Enumerable.Range(0, StoredEntries).Select(key => KeyValuePair.Create($"{key}", $"{run} {key}"))];
         await client.Grid.GetKeyspace<string, string>(StoredKeyspace).SetManyAsync(entries, options: Unmeasured);
         ClientLoad load = new(client, run);
         await load.UntilEveryShardIsWrittenAsync();
@@ -76,8 +77,9 @@ internal sealed class ClientLoad : IAsyncDisposable
             .Select(call => (call.ReturnUs ?? endUs) - call.CallUs).Concat(writes.Select(static write => write.ReturnUs - write.CallUs));
         string?[] violations =
         [
-            hung, hungRead, unreadable > 0 ? $"{unreadable} keys cannot be read." : null, lost > 0 ? $"{lost} acknowledged writes are lost." : null,
-            .. _mixed.Unexpected, .. Check(history),
+            lost > 0 ? $"{lost} acknowledged writes are lost." : null,
+            unreadable > 0 ? $"{unreadable} keys cannot be read." : null,
+            hung, hungRead, .. _mixed.Unexpected, .. Check(history),
         ];
         IEnumerable<string> failures = writes.Where(static write => write.Failure is not null)
             .Select(write => $"{TimeOf(write.CallUs):HH:mm:ss.fff} shard {write.Shard}: {write.Failure}")

@@ -75,5 +75,6 @@ internal sealed class CopyMonitor : IAsyncDisposable
 
     /// <summary>A silo's address has the form <c>S10.244.1.2:11111:GENERATION</c>.</summary>
     private Container? FindContainer(string silo) =>
-        _installation.Cluster.RunningIn(Installation.Namespace).FirstOrDefault(container => container.Address == silo.TrimStart('S').Split(':')[0]);
+        _installation.Cluster.RunningIn(Installation.Namespace).FirstOrDefault(
+            container => container.Address == silo.TrimStart('S').Split(':')[0]);
 }

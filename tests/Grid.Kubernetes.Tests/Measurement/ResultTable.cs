@@ -15,7 +15,8 @@ internal static class ResultTable
         double goal = kind switch { Disruption.Planned => 0.5, Disruption.Unplanned => 3, _ => double.PositiveInfinity };
         string longest = $"{load.LongestWrite.TotalSeconds:0.00} s{(load.LongestWrite.TotalSeconds > goal ? $" (goal: {goal} s)" : "")}";
         string restored = degraded == TimeSpan.Zero ? "none missing" : $"{degraded.TotalSeconds:0.0} s";
-        string row = $"| {operation} | {kind} | {duration.TotalSeconds:0} s | {load.Calls:N0} | {load.Failures.Count:N0} | {longest} | {restored} |";
+        string row =
+            $"| {operation} | {kind} | {duration.TotalSeconds:0} s | {load.Calls:N0} | {load.Failures.Count:N0} | {longest} | {restored} |";
         string file = Sandbox.Log("results.md");
         File.AppendAllText(file, $"{(File.Exists(file) ? "" : Header)}{row}\n");
         return row;

@@ -15,9 +15,8 @@ public sealed class FailureTests(Installation installation) : Scenario(installat
         {
             // The taint declares that the node is shut down. Kubernetes then deletes its pods without waiting for the node.
             await node.PowerOffAsync();
-            await Shell.RunAsync(
-                $"kubectl taint node {node.Name} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
-                "kubectl -n grid wait pod/grid-1 --for=condition=Ready=false --timeout 4m");
+            await Shell.RunAsync($"kubectl taint node {node.Name} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute");
+            await Wait.UntilAsync("the node's pod is deleted", () => Installation.Silos.All(pod => pod.Spec.NodeName != node.Name));
             await Cluster.ReplaceAsync(node);
         });
         Assert.NotEqual(node.Name, Cluster.NodeOf(Namespace, "grid-1").Name);

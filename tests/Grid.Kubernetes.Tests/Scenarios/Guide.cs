@@ -6,7 +6,8 @@ namespace Grid.Kubernetes.Tests.Scenarios;
 internal static partial class Guide
 {
     /// <summary>The commands by section heading. A command is an indented line with its continuation lines.</summary>
-    public static readonly ILookup<string, string> Sections = Parse().ToLookup(static command => command.Heading, static command => command.Text);
+    public static readonly ILookup<string, string> Sections =
+        Parse().ToLookup(static command => command.Heading, static command => command.Text);
 
     /// <summary>Returns the commands of a section. Fails if their number has changed, because the scenario must then change too.</summary>
     public static string[] Read(string heading, int count) => Sections[heading].Count() == count

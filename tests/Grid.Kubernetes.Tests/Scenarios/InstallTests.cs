@@ -18,11 +18,13 @@ public sealed class InstallTests(Installation installation) : Scenario(installat
             Assert.Contains("Succeeded", await Shell.RunAsync(commands[3]));
             Assert.Contains("grid-2", await Shell.RunAsync(commands[4]));
         });
-        Assert.Equal(["zone-a", "zone-b", "zone-c"], outcome.Status.Silos.Where(silo => silo.State == "Active").Select(silo => silo.Zone).Order());
+        Assert.Equal(
+            ["zone-a", "zone-b", "zone-c"], outcome.Status.Silos.Where(silo => silo.State == "Active").Select(silo => silo.Zone).Order());
         Assert.Contains("<html", await ContainerOf("grid-0").RunInNetworkAsync("curl", "-fsSL", "http://localhost:8080"));
 
         // The level is enforced, so the chart's pods have met it.
-        Assert.Contains("violates PodSecurity", (await Shell.TryRunAsync("kubectl -n grid run unrestricted --image grid --dry-run=server")).Errors);
+        Assert.Contains(
+            "violates PodSecurity", (await Shell.TryRunAsync("kubectl -n grid run unrestricted --image grid --dry-run=server")).Errors);
     }
 
     [Fact]
@@ -36,7 +38,8 @@ public sealed class InstallTests(Installation installation) : Scenario(installat
         await RollingUpdateAsync("Roll back", commands[1]);
         Assert.Equal(Container.PreviousTag, await VersionAsync());
 
-        async Task<string> VersionAsync() => (await Shell.RunAsync("kubectl -n grid exec grid-0 -- /app/grid --version")).Trim().Split('+')[0];
+        async Task<string> VersionAsync() =>
+            (await Shell.RunAsync("kubectl -n grid exec grid-0 -- /app/grid --version")).Trim().Split('+')[0];
     }
 
     [Fact]
@@ -54,13 +57,15 @@ public sealed class InstallTests(Installation installation) : Scenario(installat
 
         // A second, incremental backup has every write of the load.
         await Shell.RunAsync(
-            "kubectl -n grid create job --from=cronjob/grid-backup last", "kubectl -n grid wait --for=condition=complete job/last --timeout 4m");
+            "kubectl -n grid create job --from=cronjob/grid-backup last",
+            "kubectl -n grid wait --for=condition=complete job/last --timeout 4m");
         string[] expected = await ReadEntriesAsync();
         Assert.NotEmpty(expected);
 
         await Shell.RunAsync(Guide.Read("Restore", 3));
         ClientSettings["ConnectionStrings:grid"] = "grid-restored.grid:30000";
-        await Wait.UntilAsync("the old silos have stopped", () => Installation.Silos.All(pod => pod.Name().StartsWith("grid-restored-", StringComparison.Ordinal)));
+        await Wait.UntilAsync("the old silos have stopped", () => Installation.Silos.All(
+            pod => pod.Name().StartsWith("grid-restored-", StringComparison.Ordinal)));
         Assert.Equal(expected, await ReadEntriesAsync());
     }
 
@@ -71,7 +76,8 @@ public sealed class InstallTests(Installation installation) : Scenario(installat
         foreach (string keyspace in new[] { ClientLoad.StoredKeyspace, "probe" })
         {
             entries.AddRange(await client.Grid.GetKeyspace(keyspace).ScanAsync()
-                .Select(entry => $"{keyspace} {Convert.ToHexString(entry.Key.Span)} {Convert.ToHexString(entry.Value.Span)}").ToListAsync());
+                .Select(entry => $"{keyspace} {Convert.ToHexString(entry.Key.Span)} {Convert.ToHexString(entry.Value.Span)}")
+                .ToListAsync());
         }
 
         return [.. entries.Order(StringComparer.Ordinal)];

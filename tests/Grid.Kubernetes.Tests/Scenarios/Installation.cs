@@ -42,7 +42,9 @@ public sealed class Installation : ICollectionFixture<Installation>, IAsyncLifet
         V1StatefulSet? set = Cluster.State.StatefulSets.In(Namespace).SingleOrDefault();
         bool isComplete = set is not null && set.Status.ObservedGeneration == set.Generation() && set.Status.UpdatedReplicas == silos
             && set.Status.AvailableReplicas == silos && Silos.Count == silos && ReadySilos == silos;
-        return isComplete ? null : $"{ReadySilos} of {Silos.Count} pods are ready and {set?.Status.UpdatedReplicas} are updated; expected {silos}.";
+        return isComplete
+            ? null
+            : $"{ReadySilos} of {Silos.Count} pods are ready and {set?.Status.UpdatedReplicas} are updated; expected {silos}.";
     }
 
     /// <summary>Removes everything that earlier scenarios installed or broke, without waiting for silos to stop.</summary>
@@ -60,7 +62,8 @@ public sealed class Installation : ICollectionFixture<Installation>, IAsyncLifet
                 $"kubectl delete namespace {Namespace} --ignore-not-found --wait=false");
             foreach (TestNode node in Cluster.Nodes)
                 await node.PowerOnAsync();
-            await Shell.RunAsync("kubectl uncordon $(kubectl get nodes -o name)", $"kubectl wait --for=delete namespace/{Namespace} --timeout 4m");
+            await Shell.RunAsync(
+                "kubectl uncordon $(kubectl get nodes -o name)", $"kubectl wait --for=delete namespace/{Namespace} --timeout 4m");
         }
 
         _isUsed = true;

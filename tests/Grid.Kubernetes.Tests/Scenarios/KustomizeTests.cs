@@ -15,7 +15,8 @@ public sealed class KustomizeTests(Installation installation) : Scenario(install
         await Shell.RunAsync(commands[..3]);
 
         Container[] before = Containers();
-        Shell.Edit("deploy/kubernetes/overlays/production/kustomization.yaml", "#  - ../../components/autoscaling", "  - ../../components/autoscaling");
+        Shell.Edit("deploy/kubernetes/overlays/production/kustomization.yaml", "#  - ../../components/autoscaling",
+            "  - ../../components/autoscaling");
         Outcome outcome = await UnderLoadAsync("Kustomize: enable autoscaling", 6, commands[3], commands[0]);
         Assert.Equal(6, outcome.MinReadySilos);
         Assert.Equal(before, Containers());

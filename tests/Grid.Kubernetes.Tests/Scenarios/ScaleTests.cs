@@ -25,7 +25,8 @@ public sealed class ScaleTests(Installation installation) : Scenario(installatio
         Assert.Equal(6, scaled.Status.Silos.Count(silo => silo.Primaries > 0));
         Assert.Equal(volumes, Volumes());
 
-        await UnderLoadAsync("Return to a fixed size of 3", 3, $"{HelmUpgrade} --set autoscaling.enabled=false,replicas=3 --force-conflicts --wait");
+        await UnderLoadAsync(
+            "Return to a fixed size of 3", 3, $"{HelmUpgrade} --set autoscaling.enabled=false,replicas=3 --force-conflicts --wait");
     }
 
     [Fact]
@@ -37,9 +38,11 @@ public sealed class ScaleTests(Installation installation) : Scenario(installatio
             string[] nodes = [.. Cluster.Nodes.Select(node => node.Name)];
             for (int i = 0; i < nodes.Length; i++)
             {
-                // The evicted pod cannot start elsewhere, because its volume is in this node's zone. Meanwhile, the budget protects the others.
+                // The evicted pod cannot start elsewhere, because its volume is in this node's zone. Meanwhile, the budget protects the
+                // others.
                 await Shell.RunAsync($"kubectl drain {nodes[i]} --delete-emptydir-data --timeout 4m");
-                CommandResult second = await Shell.TryRunAsync($"kubectl drain {nodes[(i + 1) % nodes.Length]} --delete-emptydir-data --dry-run=server --timeout 1s");
+                string next = nodes[(i + 1) % nodes.Length];
+                CommandResult second = await Shell.TryRunAsync($"kubectl drain {next} --delete-emptydir-data --dry-run=server --timeout 1s");
                 Assert.Contains("would violate the pod's disruption budget", second.Errors);
                 await Shell.RunAsync($"kubectl uncordon {nodes[i]}");
             }
@@ -47,5 +50,6 @@ public sealed class ScaleTests(Installation installation) : Scenario(installatio
         Assert.Equal(2, outcome.MinReadySilos);
     }
 
-    private string[] Volumes() => [.. Installation.Silos.Select(pod => Cluster.State.Claims.Find(Namespace, $"records-{pod.Name()}")!.Spec.VolumeName)];
+    private string[] Volumes() =>
+        [.. Installation.Silos.Select(pod => Cluster.State.Claims.Find(Namespace, $"records-{pod.Name()}")!.Spec.VolumeName)];
 }

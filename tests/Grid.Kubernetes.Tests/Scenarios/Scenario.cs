@@ -140,7 +140,8 @@ public abstract class Scenario(Installation installation) : IAsyncLifetime
         Container[] silos = Containers();
         int[] earlier = [.. silos.Select(static silo => Reloads(silo).Length)];
         await Shell.RunAsync(command);
-        await Wait.UntilAsync("the silos have read the file", () => silos.Zip(earlier).All(static silo => Reloads(silo.First).Length > silo.Second));
+        await Wait.UntilAsync(
+            "the silos have read the file", () => silos.Zip(earlier).All(static silo => Reloads(silo.First).Length > silo.Second));
         Assert.All(silos, static silo => Assert.Contains("applied the Grid section", Reloads(silo)[^1]));
         Assert.Equal(silos, Containers());
 

@@ -33,7 +33,8 @@ public sealed class SecurityTests(Installation installation) : Scenario(installa
         {
             await Shell.RunAsync(Guide.Read("Renew the certificate", 2));
             foreach (Container silo in before)
-                await Wait.UntilAsync("the silo serves the new certificate", async () => await ServedThumbprintAsync(silo) == IssuedThumbprint() ? null : "");
+                await Wait.UntilAsync(
+                    "the silo serves the new certificate", async () => await ServedThumbprintAsync(silo) == IssuedThumbprint() ? null : "");
         });
         Assert.NotEqual(first, IssuedThumbprint());
         Assert.Equal(before, Containers());
@@ -53,7 +54,8 @@ public sealed class SecurityTests(Installation installation) : Scenario(installa
 
     private static async Task<string> ServedThumbprintAsync(Container silo)
     {
-        string chain = await silo.RunInNetworkAsync("curl", "-fsSk", "-o", "/dev/null", "-w", "%{certs}", "https://localhost:8080/healthz/live");
+        string chain =
+            await silo.RunInNetworkAsync("curl", "-fsSk", "-o", "/dev/null", "-w", "%{certs}", "https://localhost:8080/healthz/live");
         using X509Certificate2 certificate = X509Certificate2.CreateFromPem(chain);
         return certificate.Thumbprint;
     }

@@ -22,11 +22,15 @@ public sealed class StorageTests(Installation installation) : Scenario(installat
     public async Task Add_disks_to_a_cluster_with_an_external_store_and_a_Redis_port()
     {
         await using LoggedProcess store = LoggedProcess.Start(
-            ["redis-server", "--bind", $"{PodNetwork.BridgeAddress}", "--port", "6380", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"],
+            [
+                "redis-server", "--bind", $"{PodNetwork.BridgeAddress}", "--port", "6380", "--protected-mode", "no",
+                "--appendonly", "yes", "--appendfsync", "always",
+            ],
             new StreamWriter(Sandbox.Log("redis-server.log")),
             Sandbox.Work("redis"));
         await InstallAsync(
-            $"{ShortPreStop} --set disk.enabled=false,resp.enabled=true --set metadataStore.provider=Redis,metadataStore.secretName=grid-store",
+            $"{ShortPreStop} --set disk.enabled=false,resp.enabled=true "
+                + "--set metadataStore.provider=Redis,metadataStore.secretName=grid-store",
             $"kubectl -n grid create secret generic grid-store --from-literal=connection-string={PodNetwork.BridgeAddress}:6380");
         await using (ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync("grid-resp.grid:6379"))
             await redis.GetDatabase().StringSetAsync("written", "before");
