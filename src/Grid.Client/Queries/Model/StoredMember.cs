@@ -42,29 +42,16 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
             return null;
         }
 
-        StoredType[] owners = [.. Stored.DerivedTypes.Select(derived => Stored.For(derived.Type))
-            .Prepend(Stored).Where(static type => !type.ValueType.IsAbstract)];
-        StoredProperty?[] found =
-            [.. owners.DefaultIfEmpty(Stored).Select(owner => owner.Properties.FirstOrDefault(property => IsSame(property.Member, member)))];
-        if (found.Any(static property => property is not { IsRestored: true })
-            || owners.Zip(found, static (owner, property) => owner.Defaults.FollowsJson(property!)).Contains(false))
+        MemberOwners owners = Stored.OwnersOf(member);
+        if (owners.Property is not { } first)
         {
-            problem = "it is computed or ignored, so reading a value does not restore it from the JSON. Write its formula in " +
-                "the query, or store it in an automatic property";
+            problem = owners.Problem;
             return null;
         }
 
-        if (found.DistinctBy(static property => (property!.Name, property.Converter)).Count() > 1)
-        {
-            problem = "derived types store it in different ways. Cast to one of them, as in x is Derived && ((Derived)x).Member";
-            return null;
-        }
-
-        object?[]?[] own = [.. owners.Zip(found, static (owner, property) => owner.Defaults.Of(property!))];
-        StoredProperty first = found[0]!;
-        object?[]? defaults = InitialValues?.Any(static initial => initial is not null) != false ? Map(InitialValues, member.ValueOf)
-            : own.Length == 0 || own.Contains(null) ? null
-            : [.. own.SelectMany(static values => values!)];
+        object?[]? defaults = InitialValues?.Any(static initial => initial is not null) != false
+            ? Map(InitialValues, member.ValueOf)
+            : owners.SampleDefaults();
         return Step(first.Name, first.IgnoresCase ? StepKind.Member : StepKind.ExactMember, first.Type.Value, member.ValueOf, defaults) with
         {
             IsPopulated = first.IsPopulated,
@@ -109,19 +96,6 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
             ? Stored.Type.Zero()
             : Stored.Read(json);
         return IsUnwrapped ? Stored.Scalar!.Unwrap(value) : value;
-    }
-
-    /// <summary>Returns whether a stored member is the one that an expression names, or overrides or implements it.</summary>
-    private static bool IsSame(MemberInfo? stored, MemberInfo named)
-    {
-        if (stored?.Name != named.Name)
-            return false;
-        if (stored is not PropertyInfo { GetMethod: { } getter } || named is not PropertyInfo { GetMethod: { } wanted })
-            return stored.DeclaringType == named.DeclaringType;
-        return wanted.DeclaringType is { IsInterface: true } contract && !stored.DeclaringType!.IsInterface
-            ? !contract.IsAssignableFrom(stored.DeclaringType)
-                || stored.DeclaringType.GetInterfaceMap(contract).TargetMethods.Any(getter.HasSameMetadataDefinitionAs)
-            : getter.GetBaseDefinition().HasSameMetadataDefinitionAs(wanted.GetBaseDefinition());
     }
 
     private static object?[]? Map(object?[]? values, Func<object, object?> select) =>

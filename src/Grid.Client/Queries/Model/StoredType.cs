@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
 
@@ -42,6 +43,7 @@ internal sealed record StoredProperty(string Name, MemberInfo? Member, Lazy<Stor
 internal abstract class StoredType
 {
     private readonly Lazy<ScalarFormat?> _scalar;
+    private readonly ConcurrentDictionary<MemberInfo, MemberOwners> _owners = [];
 
     protected StoredType(Type type)
     {
@@ -103,6 +105,9 @@ internal abstract class StoredType
             return false;
         }
     }
+
+    /// <summary>Returns how an object stores a member. The result is kept, because finding it takes much reflection.</summary>
+    public MemberOwners OwnersOf(MemberInfo member) => _owners.GetOrAdd(member, static (named, self) => MemberOwners.Of(self, named), this);
 
     public bool TryRead(string json, out object? value) => TryRun(() => Read(Encoding.UTF8.GetBytes(json)), out value);
 
