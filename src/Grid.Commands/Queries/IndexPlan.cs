@@ -15,6 +15,9 @@ internal sealed record IndexPlan(byte[] Prefix, KeyRanges Keys)
     /// <summary>Whether the filter constrains a column.</summary>
     public bool IsNarrowed { get; init; }
 
+    /// <summary>Whether the filter fixes every column.</summary>
+    public bool IsFixed { get; init; }
+
     /// <summary>Whether an entry can have several of the items, because they are elements of its list.</summary>
     public bool RepeatsEntries { get; init; }
 
@@ -42,6 +45,7 @@ internal sealed record IndexPlan(byte[] Prefix, KeyRanges Keys)
         {
             IsSorted = isSorted,
             IsNarrowed = next > 0 || narrowed is not null,
+            IsFixed = next == columns.Count,
             RepeatsEntries = next < columns.Count && columns[next].Kind == TermKind.Each,
         };
     }

@@ -18,7 +18,7 @@ internal sealed class QueryPlans(Query query)
 
     /// <summary>Returns the range of an index that has every entry that the query would return or fail on, or null.</summary>
     public IndexRange? RangeOf(SecondaryIndex index) => index.IsReady && PlanOf(index) is { } plan && !MayConsiderUnreadable(index)
-        ? new IndexRange(index, plan, new Ranks(index, plan.Keys))
+        ? new IndexRange(index, plan, plan.IsFixed && !index.MayContain(plan.Prefix) ? default : new Ranks(index, plan.Keys))
         : null;
 
     private IndexPlan? PlanOf(SecondaryIndex index)

@@ -110,7 +110,7 @@ internal sealed class SiloQueryRun
         try
         {
             if (store.Find(_request.Keyspace) is not { Entries: > 0 } keyspace)
-                return new QuerySlice(SliceEnd.Empty, [], "", []);
+                return SliceRun.NoRows;
             _collector.Continue(after);
             if (run?.Keyspace != keyspace)
                 run = new SliceRun(keyspace, store.ScannedCollection, _collector, _clockMs, _limit);

@@ -29,6 +29,9 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
     /// <summary>A range of this size is read in one slice, so its order does not matter.</summary>
     private const int SmallRangeItems = 32;
 
+    /// <summary>The result of a shard without a match. Its rows must not be changed.</summary>
+    public static readonly QuerySlice NoRows = new(SliceEnd.Done, [], "", []);
+
     private ReusableBuffer? _items;
     private Bookmark? _bookmark;
     private int _maxVisits;
@@ -64,6 +67,8 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
         }
 
         IndexRange? chosen = Choose();
+        if (chosen is { Items.Count: 0 })
+            return NoRows;
         if (sortedVisits is { } visits && IsSorted(chosen))
             return Start(chosen, visits);
         return (chosen?.Items.Count ?? keyspace.Entries) <= maxVisits && Start(chosen, maxVisits) is { End: SliceEnd.Done } all ? all : null;

@@ -111,6 +111,9 @@ internal static class OrderedKey
         keys.WriteByte(0);
     }
 
+    /// <summary>Returns the number of bytes that <see cref="WriteText"/> appends.</summary>
+    public static int LengthOfText(ReadOnlySpan<byte> text) => text.Length + text.CountAny(SpecialTextBytes) + 1;
+
     /// <summary>Returns the text of a key that has no escapes, or false for any other key.</summary>
     public static bool TryReadPlainText(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> text)
     {

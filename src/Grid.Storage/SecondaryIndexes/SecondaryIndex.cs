@@ -15,9 +15,13 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>A query searches this index in every shard, so a reader prefetches as it would in a tree of their combined size.</summary>
     private const int TreesSharingCache = 16;
 
+    /// <summary>A tree with fewer items has one or two nodes, so a filter would not be faster.</summary>
+    private const int MinFilteredItems = 64;
+
     /// <summary>For each bit of each column's <see cref="ReadingRules"/>, the number of entries for which it is set.</summary>
     private readonly long[] _ruleCounts = new long[8 * definition.Columns.Count];
     private Tree _tree;
+    private ValueFilter? _filter;
     private bool _hasTree;
     private long _unreadable;
 
@@ -56,6 +60,9 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
         return rank;
     }
 
+    /// <summary>Returns false only if no item has these ordered keys of all columns. An index has a filter only after it was asked.</summary>
+    public bool MayContain(ReadOnlySpan<byte> values) => Count < MinFilteredItems || (_filter ??= new(Count)).MayContain(values, this);
+
     public bool Covers(ulong hash) => IsReady || hash < BuiltTo;
 
     /// <summary>Returns the rules on which a column's value depends for at least one entry.</summary>
@@ -83,7 +90,12 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
             return;
         heap.Reserve(_tree.Root);
         editor.Apply(ref _tree, ItemEdit.Insert(rank, item));
-        _unreadable += IsUnreadable(item.Key) ? 1 : 0;
+        if (IsUnreadable(item.Key))
+            _unreadable++;
+        else if (_filter is { IsFull: true })
+            _filter = null;
+        else
+            _filter?.Add(item);
     }
 
     public void Remove(ReadOnlySpan<byte> itemKey)
@@ -103,6 +115,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
         if (_hasTree)
             heap.Abandon(_tree);
         (_tree, _hasTree, IsReady, BuiltTo, Rules, _unreadable) = (default, false, isReady, 0, 0, 0);
+        _filter = null;
         Array.Clear(_ruleCounts);
     }
 

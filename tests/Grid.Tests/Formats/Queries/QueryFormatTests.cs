@@ -64,6 +64,58 @@ public sealed class QueryFormatTests
     }
 
     [Fact]
+    public void The_formats_of_a_direct_query_are_read_and_written_unchanged()
+    {
+        const string Request = "016B" + "02AABB" + "01CC" + "14" + "0203C801" + "0500000000000000" + "8002";
+        const string Reply = "0103" + "01DD" + "0161" + "0700000000000000" + "00" + "027B7D";
+        SiloQuery query = new("k", [0xAA, 0xBB], [0xCC], Limit: 20, [3, 200]) { RoutingVersion = 5, ShardCount = 256 };
+        SiloResult result = new([3], [new QueryRow([0xDD], [.. "a"u8], 7, default, [.. "{}"u8])]);
+        Assert.Equal(Request, Convert.ToHexString(QueryParts.Encode(query.Write)));
+        Assert.Equal(Reply, Convert.ToHexString(QueryParts.Encode(result.Write)));
+        Assert.Equal(Request, Convert.ToHexString(QueryParts.Encode(SiloQuery.Read(Convert.FromHexString(Request)).Write)));
+        Assert.Equal(Reply, Convert.ToHexString(QueryParts.Encode(SiloResult.Read(Convert.FromHexString(Reply)).Write)));
+        for (int length = 0; length < Request.Length; length += 2)
+            Assert.Throws<MalformedException>(() => SiloQuery.Read(Convert.FromHexString(Request[..length])));
+    }
+
+    [Fact]
+    public void An_entry_is_read_in_the_same_way_after_others_with_any_layout()
+    {
+        string[] usual = ["\"id\":", "\"name\":", "\"nome\":", "\"total\":", "\"tags\":"];
+        string[] names = [.. usual, "\"Name\":", "\"n\\u0061me\":", "\"name\": ", " \"total\" :", "\"$ref\":", "\"currency\":"];
+        string[] values =
+        [
+            "\"ada\"", "\"\\u0061da\"", "\"ad\"", "\"a long text with a \\\" after one vector\"", "7", "-1234567890.1234567890", "null",
+            "[\"ada\",\"]\"]", "{\"name\":\"ada\"}",
+        ];
+        Term[] terms =
+        [
+            Filter(o => o.Name == "ada"), Filter(o => o.Name == "ada" || o.Name == "other"), Filter(o => o.Total > 5),
+            Filter(o => o.Tags.Contains("ada")),
+        ];
+        TermEvaluator reused = new();
+        BoundTerm[] bound = [.. terms.Select(reused.Bind)];
+        Random random = new(1);
+        for (int round = 0; round < 5000; round++)
+        {
+            // The usual names change now and then, so that the evaluator also learns unusual layouts.
+            if (round % 500 == 499)
+                usual[random.Next(usual.Length)] = Pick(names);
+            IEnumerable<string> members = usual.Select(name => (random.Next(12) == 0 ? Pick(names) : name) + Pick(values));
+            byte[] entry = Encoding.UTF8.GetBytes($"{{{string.Join(',', members)}}}")[..^(random.Next(20) == 0 ? random.Next(30) : 0)];
+            TermEvaluator fresh = new();
+            string expected = Outcome(fresh, [.. terms.Select(fresh.Bind)], entry);
+            Assert.Equal(expected, Outcome(reused, bound, entry));
+            Assert.DoesNotMatch("^(True False|False True)", expected);
+        }
+
+        string Pick(string[] choices) => choices[random.Next(choices.Length)];
+
+        static string Outcome(TermEvaluator evaluator, BoundTerm[] terms, byte[] entry) =>
+            evaluator.TryRead([], entry) ? $"{string.Join(' ', terms.Select(evaluator.Holds))} {evaluator.TakeRules()}" : "not JSON";
+    }
+
+    [Fact]
     public void A_default_needs_level_3_only_if_it_affects_the_result()
     {
         Assert.True(Level2Format.TryEncode(new Query(Filter(o => o.Currency == "NOK")))!.IsExact);
