@@ -1,5 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Formats.Queries;
 using Grid.Transport;
 
 namespace Grid.Client.Local;
@@ -14,6 +15,9 @@ internal interface ILocalShards
     /// <summary>Executes a linearizable get or peek on the calling thread, and appends its <see cref="OperationResult"/>.</summary>
     /// <returns>False if the read is declined and nothing was appended. The caller must then send it in a batch.</returns>
     bool TryRead(int shard, string keyspace, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result);
+
+    /// <summary>Executes a direct query on the calling thread.</summary>
+    SiloResult Query(SiloQuery query);
 
     /// <summary>Sends a batch to its primary.</summary>
     /// <param name="shard">The shard.</param>

@@ -1,4 +1,5 @@
 using Grid.Client.Keyspaces;
+using Grid.Client.Local;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
@@ -21,8 +22,11 @@ internal sealed class DirectQuery
         result.Value.IsEmpty ? null : SiloResult.Read(result.Value);
 
     private readonly KeyspaceCalls _calls;
-    private readonly List<(RequestConnection Connection, List<int> Shards)> _silos = new(4);
     private readonly int _shardCount;
+
+    /// <summary>The shards of each silo. The silo in this process has no connection, and is last so that the others start first.</summary>
+    private readonly List<(RequestConnection? Connection, List<int> Shards)> _silos = new(4);
+    private readonly ILocalShards? _local;
 
     /// <summary>Groups shards by the silo that can be asked for them.</summary>
     public DirectQuery(PreparedQuery query, ShardPipeline[] pipelines, List<int> shards)
@@ -32,15 +36,11 @@ internal sealed class DirectQuery
         bool mayStart = !dispatcher.HasWaitingCalls && dispatcher.FormatLevel.Has(query.FormatLevel);
         foreach (int shard in shards)
         {
-            if (mayStart && dispatcher.Router.FindConnection(shard) is { AcceptsQueries: true } connection
-                && !pipelines[shard].HasUnsettledWrites)
-            {
-                ShardsOf(connection).Add(shard);
-            }
-            else
-            {
-                Excluded.Add(shard);
-            }
+            ILocalShards? local = dispatcher.Router.FindLocal(shard);
+            RequestConnection? connection = local is null ? dispatcher.Router.FindConnection(shard) : null;
+            bool isDirect = mayStart && (local is not null || connection is { AcceptsQueries: true }) && !pipelines[shard].HasUnsettledWrites;
+            (isDirect ? ShardsOf(connection) : Excluded).Add(shard);
+            _local ??= local;
         }
     }
 
@@ -65,13 +65,21 @@ internal sealed class DirectQuery
         Task<SiloResult?[]> replies = call.UnwrapAsync().AsTask();
         for (int i = 0; i < silos.Length; i++)
         {
-            (RequestConnection connection, List<int> shards) = _silos[i];
+            (RequestConnection? connection, List<int> shards) = _silos[i];
             silos[i].Request = new SiloQuery(_calls.Name, query, after, limitOf(shards.Count), shards)
             {
                 RoutingVersion = dispatcher.Routing.Version,
                 ShardCount = _shardCount,
             };
-            new Receiver(call, i, shards[0], dispatcher.Work).Send(connection, silos[i].Request);
+            if (connection is not null)
+            {
+                new Receiver(call, i, shards[0], dispatcher.Work).Send(connection, silos[i].Request);
+                continue;
+            }
+
+            silos[i].Result = _local!.Query(silos[i].Request);
+            if (call.Accept(i, shards[0], default))
+                call.Signal();
         }
 
         try
@@ -79,7 +87,7 @@ internal sealed class DirectQuery
             SiloResult?[] results = await replies.WaitAsync(TimeSpan.FromMilliseconds(settings.TimeoutMs), dispatcher.Clock.Time, token)
                 .ConfigureAwait(false);
             for (int i = 0; i < silos.Length; i++)
-                silos[i].Result = results[i] ?? silos[i].Request.Decline();
+                silos[i].Result ??= results[i] ?? silos[i].Request.Decline();
             return silos;
         }
         catch (TimeoutException)
@@ -88,16 +96,17 @@ internal sealed class DirectQuery
         }
     }
 
-    private List<int> ShardsOf(RequestConnection connection)
+    private List<int> ShardsOf(RequestConnection? connection)
     {
-        foreach ((RequestConnection known, List<int> shards) in _silos)
+        foreach ((RequestConnection? known, List<int> shards) in _silos)
         {
             if (known == connection)
                 return shards;
         }
 
-        _silos.Add((connection, new List<int>(_shardCount / 2)));
-        return _silos[^1].Shards;
+        List<int> added = new(_shardCount / 2);
+        _silos.Insert(connection is null ? _silos.Count : 0, (connection, added));
+        return added;
     }
 
     /// <summary>Completes one silo's part of the call.</summary>

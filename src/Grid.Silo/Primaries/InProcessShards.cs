@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using Grid.Client.Local;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Formats.Queries;
 using Grid.Transport;
 
 namespace Grid.Silo.Primaries;
@@ -14,6 +16,8 @@ internal sealed class InProcessShards(LocalShards shards, ReadExecutor reads) : 
 
     public bool TryRead(int shard, string keyspace, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result) =>
         reads.TryRead(shard, keyspace, key, kind, routingVersion, result);
+
+    public SiloResult Query(SiloQuery query) => reads.Queries.Execute(query, Stopwatch.GetTimestamp());
 
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, ILocalReplies later, bool inline, out PooledBuffer? reply)
     {

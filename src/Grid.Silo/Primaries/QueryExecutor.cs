@@ -1,5 +1,4 @@
 using System.Text;
-using Grid.Client.Routing;
 using Grid.Commands.Queries;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;

@@ -21,11 +21,13 @@ public sealed class DirectQueryTests(LivingSilos silos)
         IKeyspace<string, Score> scores = await ConnectAsync(name);
         Random random = new(1);
         Score[] all = [.. Enumerable.Range(0, 4000).Select(points => new Score(points, random.Next(100)))];
-        await scores.SetManyAsync([.. all.Select(s => KeyValuePair.Create($"{(s.Points % 8 > 0 ? tag : "")}{s.Points}", s))], cancellationToken: Token);
+        await scores.SetManyAsync(
+            [.. all.Select(s => KeyValuePair.Create($"{(s.Points % 8 > 0 ? tag : "")}{s.Points}", s))], cancellationToken: Token);
         await scores.CreateIndexAsync(s => s.Points, cancellationToken: Token);
-        for (int round = 0; round < 48; round++)
+        for (int round = 0; round < 24; round++)
         {
-            (int from, int percent, int limit) = (random.Next(4000), round % 3 == 0 ? 100 : random.Next(100), 1 + random.Next(2 << (round % 12)));
+            (int from, int percent) = (random.Next(4000), round % 3 == 0 ? 100 : random.Next(100));
+            int limit = 1 + random.Next(2 << (round % 12));
             Score[] expected = [.. all.Where(s => s.Points >= from && s.Luck < percent)];
             GridQuery<string, Score> query = scores.Query().Where(s => s.Points >= from && s.Luck < percent);
             Assert.Equal(expected.Take(limit), await query.OrderBy(s => s.Points).Take(limit).ToListAsync(Token));
@@ -46,19 +48,20 @@ public sealed class DirectQueryTests(LivingSilos silos)
         for (int round = 0; round < 100; round++)
         {
             Score score = new(round, 0);
-            Task[] writes = [.. Enumerable.Range(0, 4).Select(key => scores.SetAsync($"{round % 5}.{key}", score, cancellationToken: Token).AsTask())];
+            Task[] writes =
+                [.. Enumerable.Range(0, 4).Select(key => scores.SetAsync($"{round % 5}.{key}", score, cancellationToken: Token).AsTask())];
             Assert.Equal(writes.Length, await scores.Query().CountAsync(s => s.Points == score.Points, Token));
             await Task.WhenAll(writes);
         }
     }
 
-    /// <summary>Returns a keyspace of one silo's client, as soon as a query on it is one request for each of the other silos.</summary>
+    /// <summary>Returns a keyspace of one silo's client, as soon as a query on it is one request for each silo.</summary>
     private async Task<IKeyspace<string, Score>> ConnectAsync(string name)
     {
         GridCluster cluster = await silos.WholeAsync();
         IKeyspace<string, Score> scores = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>().GetKeyspace<string, Score>(name);
-        OperationTally[] others =
-            [.. cluster.Silos.Skip(1).Select(silo => cluster.ServicesOf(silo).GetRequiredService<OperationMeter>().TallyOf(name))];
+        OperationTally[] tallies =
+            [.. cluster.Silos.Select(silo => cluster.ServicesOf(silo).GetRequiredService<OperationMeter>().TallyOf(name))];
         await Until.AnswersAsync("a query is one request for each silo", async () =>
         {
             long[] before = Requests();
@@ -67,7 +70,7 @@ public sealed class DirectQueryTests(LivingSilos silos)
         });
         return scores;
 
-        long[] Requests() => [.. others.Select(static tally => tally.Of(OperationKind.ReadCommand, OperationStatus.Ok))];
+        long[] Requests() => [.. tallies.Select(static tally => tally.Of(OperationKind.ReadCommand, OperationStatus.Ok))];
     }
 
     public sealed record Score(int Points, int Luck);

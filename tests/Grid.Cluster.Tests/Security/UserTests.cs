@@ -9,8 +9,10 @@ using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
+using Grid.Formats.Operations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Operators;
+using Grid.Silo.Telemetry;
 using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -95,6 +97,30 @@ public sealed class UserTests : IAsyncLifetime
         Assert.Equal(("total", 1), (index.Name, index.Items));
         Assert.Equal([index], await sales.GetIndexesAsync(Token));
         await host.StopAsync(CancellationToken.None);
+    }
+
+    [Fact]
+    public async Task A_query_on_a_direct_connection_needs_both_read_and_scan()
+    {
+        await AddAsync("boss", "*=all", "boss's");
+        UserRecord shop = new() { Name = "shop", Password = PasswordHash.Of("shop's"), Grants = ["a=read,scan", "b=read", "c=scan"] };
+        await ChangeAsync(shop, isNew: true);
+        using IHost host = await StartClientAsync("Security:User=shop", "Security:UserPassword=shop's");
+        await Until.AnswersAsync("a query is one request for each silo", async () =>
+        {
+            long before = Requests();
+            await CountAsync("a");
+            return Requests() - before <= 2;
+        });
+
+        await DeniedAsync(() => CountAsync("b"));
+        await DeniedAsync(() => CountAsync("c"));
+        await host.StopAsync(CancellationToken.None);
+
+        Task CountAsync(string name) => EmbeddedHost.GridOf(host).GetKeyspace<string, Sale>(name).Query().CountAsync(Token).AsTask();
+
+        long Requests() => ((IHost[])[_first, _second]).Sum(static silo =>
+            silo.Services.GetRequiredService<OperationMeter>().TallyOf("a").Of(OperationKind.ReadCommand, OperationStatus.Ok));
     }
 
     [Fact]
