@@ -188,7 +188,8 @@ internal sealed class QueryRun : IDisposable
         if (!groups.TryAdd(key, group))
             groups[key].Merge(group);
         else if (groups.Count > MaxGroups)
-            throw new GridOverloadedException($"A query on keyspace '{_calls.Name}' has more than {MaxGroups} groups. Filter it further.") { Keyspace = _calls.Name };
+            throw new GridOverloadedException($"A query on keyspace '{_calls.Name}' has more than {MaxGroups} groups. Filter it further.")
+            { Keyspace = _calls.Name };
     }
 
     private void Merge(SortedDictionary<byte[], QueryGroup> groups, List<QueryRow> rows)

@@ -148,7 +148,8 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
         if (json.Length - at >= Vector128<byte>.Count)
         {
             var bytes = Vector128.Create(json.Slice(at, Vector128<byte>.Count));
-            Vector128<byte> ends = Vector128.LessThanOrEqual(bytes, Vector128.Create((byte)' ')) | Is(bytes, ',') | Is(bytes, '}') | Is(bytes, ']');
+            Vector128<byte> ends = Vector128.LessThanOrEqual(bytes, Vector128.Create((byte)' '))
+                | Is(bytes, ',') | Is(bytes, '}') | Is(bytes, ']');
             at += BitOperations.TrailingZeroCount(ends.ExtractMostSignificantBits() | (1u << Vector128<byte>.Count));
         }
 

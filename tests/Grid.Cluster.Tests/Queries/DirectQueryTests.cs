@@ -39,6 +39,9 @@ public sealed class DirectQueryTests(LivingSilos silos)
             IReadOnlyList<Score> second = first.ContinuationToken is { } next ? (await query.ToPageAsync(limit, next, Token)).Items : [];
             Assert.Equal(unordered.Take(2 * limit), first.Items.Concat(second));
         }
+
+        await scores.DropIndexAsync("points", Token);
+        await scores.ClearAsync(cancellationToken: Token);
     }
 
     [Fact]
