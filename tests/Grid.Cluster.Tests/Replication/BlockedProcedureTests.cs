@@ -36,11 +36,12 @@ public sealed class BlockedProcedureTests
             .Select(shard => calls.CallAsync<string, string>("block", KeyOf(shard), KeyOf(shard), cancellationToken: Token).AsTask())];
         await Until.TrueAsync("the procedures have started", () => blocker.Started >= blocked.Length);
         ShardCopy[] copies = [.. Enumerable.Range(1, Shards - 1).Select(shard => cluster.CopyOn(shard, cluster.PrimaryOf(shard)))];
-        long leasedUntilMs = copies.Max(static copy => copy.VouchedUntilMs);
+        long leasedAtMs = copies.Max(static copy => copy.FreshAtMs);
+        int leaseMs = cluster.SettingsOf(cluster.Silos[0]).Current.LeaseMs;
 
         await keys.SetAsync(KeyOf(0), "free", cancellationToken: Token);
         Assert.Equal(Shards, (await cluster.StatusAsync()).Shards.Count);
-        await Until.TrueAsync("the leases are renewed", () => copies.All(copy => copy.VouchedUntilMs > leasedUntilMs + 1000));
+        await Until.TrueAsync("the leases are renewed", () => copies.All(copy => copy.FreshAtMs > leasedAtMs + (2 * leaseMs)));
         Assert.DoesNotContain(blocked, static call => call.IsCompleted);
 
         blocker.Release();
