@@ -10,6 +10,7 @@ internal sealed class BatchPool(BatchAddress address, ClientCalls calls, int max
     private const int MinCapacity = 256;
 
     private readonly Stack<Batch> _free = new();
+    private volatile Batch? _spare;
     private int _expectedBytes = MinCapacity;
 
     /// <summary>The address written to new batches.</summary>
@@ -36,16 +37,35 @@ internal sealed class BatchPool(BatchAddress address, ClientCalls calls, int max
     {
         if (--batch.Users > 0)
             return;
-        _expectedBytes = Math.Clamp(batch.Request.Length + (batch.Request.Length / 4), MinCapacity, maxBatchBytes);
-        batch.Close();
+        Close(batch);
         if (_free.Count < MaxPooled)
             _free.Push(batch);
     }
 
+    /// <summary>Releases the only reference to a batch, without the lock. Returns false if the caller must use <see cref="Release"/>.</summary>
+    public bool TryReleaseLast(Batch batch)
+    {
+        if (_spare is not null)
+            return false;
+        Close(batch);
+
+        // In a race with another write, a batch is left to the garbage collector. None is rented twice, because renting takes the lock.
+        _spare = batch;
+        return true;
+    }
+
+    private void Close(Batch batch)
+    {
+        _expectedBytes = Math.Clamp(batch.Request.Length + (batch.Request.Length / 4), MinCapacity, maxBatchBytes);
+        batch.Close();
+    }
+
     private Batch Rent(in CallSettings settings, int capacity)
     {
-        if (!_free.TryPop(out Batch? batch))
-            batch = new();
+        if (_spare is { } batch)
+            _spare = null;
+        else
+            batch = _free.TryPop(out Batch? free) ? free : new();
         batch.Open(Address, settings, capacity, calls.AbandonedStamp);
         return batch;
     }

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Grid.Client.Pipelines;
 
@@ -137,6 +138,7 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
 
         public readonly Enumerator GetEnumerator() => this;
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public bool MoveNext()
         {
             while (_number < window._next)

@@ -193,12 +193,13 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
     public void OnReply(Attempt attempt, ReadOnlySpan<byte> reply, ref IContinuations? continuations)
     {
         Batch batch = attempt.Batch;
-        bool pump, hasResults;
+        bool pump, hasResults, isLastUser;
         lock (_lock)
         {
             hasResults = _sender.EndAttempt(attempt, isBufferFree: true, ErrorOf(attempt, reply)) && _replies.OnReply(batch, reply);
 
             // The attempt's reference keeps an answered batch alive until its results are delivered.
+            isLastUser = batch.Users == 1;
             if (hasResults)
                 OpenGateIfIdle();
             else
@@ -210,6 +211,8 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
         if (!hasResults)
             return;
         ResultDelivery.Deliver(_dispatcher, this, batch, reply, (CompletionRun)(continuations ??= CompletionRun.Rent(_dispatcher.Work)));
+        if (isLastUser && _state.Pool.TryReleaseLast(batch))
+            return;
         lock (_lock)
             _state.Pool.Release(batch);
     }

@@ -17,7 +17,10 @@ public static class ShardHash
     public static int Shard(ReadOnlySpan<byte> key, int shardCount)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
-        return (int)(Hash(key) % (uint)shardCount);
+        ulong hash = Hash(key);
+
+        // The usual counts are powers of two, which need no division.
+        return (int)(int.IsPow2(shardCount) ? hash & (uint)(shardCount - 1) : hash % (uint)shardCount);
     }
 
     /// <summary>Returns the hash of <paramref name="key"/>, or of its tag if it has one.</summary>
