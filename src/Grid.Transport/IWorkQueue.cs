@@ -31,8 +31,11 @@ internal sealed class ThreadPoolWorkQueue : IWorkQueue
     /// <summary>A shared queue for components that have little short work.</summary>
     public static readonly ThreadPoolWorkQueue Instance = new();
 
-    /// <summary>The number of synchronous calls after which a pool thread lets waiting work run.</summary>
+    /// <summary>The number of synchronous calls after which a thread lets waiting work run.</summary>
     private const int CallsPerYield = 128;
+
+    /// <summary>The same if no work waits. The code that started a loop of calls, and may be the one to stop it, is still on its stack.</summary>
+    private const int MaxCallsPerYield = 1024;
 
     [ThreadStatic]
     private static uint _calls;
@@ -51,5 +54,5 @@ internal sealed class ThreadPoolWorkQueue : IWorkQueue
 
     public void RunShort() => _short.Execute();
 
-    public bool ShouldYield() => ++_calls % CallsPerYield == 0 && Thread.CurrentThread.IsThreadPoolThread && ThreadPool.PendingWorkItemCount > 0;
+    public bool ShouldYield() => ++_calls % CallsPerYield == 0 && (_calls % MaxCallsPerYield == 0 || ThreadPool.PendingWorkItemCount > 0);
 }

@@ -117,6 +117,16 @@ public sealed class LocalPrimaryTests
     }
 
     [Fact]
+    public void A_loop_of_calls_yields_even_on_a_thread_of_its_own()
+    {
+        int yields = 0;
+        Thread thread = new(() => yields = Enumerable.Range(0, 1024).Count(static _ => ThreadPoolWorkQueue.Instance.ShouldYield()));
+        thread.Start();
+        thread.Join();
+        Assert.InRange(yields, 1, 8);
+    }
+
+    [Fact]
     public async Task The_shard_does_not_see_the_callers_context()
     {
         await using Rig rig = new();
