@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Harness;
 using Grid.Harness.Chaos;
@@ -25,7 +26,7 @@ internal sealed class CopyMonitor : IAsyncDisposable
     {
         ClusterObserver observer = new(client);
         (_installation, _tasks) = (installation, new BackgroundTasks(installation.Cluster.Log.AddProblem));
-        _tasks.Repeat(TimeSpan.FromMilliseconds(500), async _ => _status = await observer.TryGetStatusAsync() ?? _status);
+        _tasks.Repeat(TimeSpan.FromMilliseconds(500), _ => PollAsync(observer));
         _tasks.Repeat(TimeSpan.FromMilliseconds(100), _ => SampleAsync());
     }
 
@@ -56,6 +57,19 @@ internal sealed class CopyMonitor : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _tasks.DisposeAsync();
+
+    private async Task PollAsync(ClusterObserver observer)
+    {
+        try
+        {
+            _status = await observer.TryGetStatusAsync() ?? _status;
+        }
+        catch (GridAccessDeniedException denied)
+        {
+            // After the first user is added, operator calls are denied until the client has reconnected with its credentials.
+            _installation.Cluster.Log.Write($"The status is unavailable: {denied.Message}");
+        }
+    }
 
     private Task SampleAsync()
     {

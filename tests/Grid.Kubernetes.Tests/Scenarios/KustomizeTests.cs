@@ -12,11 +12,15 @@ public sealed class KustomizeTests(Installation installation) : Scenario(install
     {
         string[] commands = Guide.Read("Kustomize", 4);
         await Installation.ResetAsync();
-        await Shell.RunAsync(commands[..3]);
+        await Shell.RunAsync(commands[..2]);
+
+        // The overlay has no TLS, so the command exits with the code for warnings.
+        await UnderLoadAsync("Kustomize: apply, `grid doctor`", Disruption.Planned, 6, async _ =>
+            Assert.Contains("0 error(s)", (await Shell.TryRunAsync(commands[2])).Output));
 
         Container[] before = Containers();
-        Shell.Edit("deploy/kubernetes/overlays/production/kustomization.yaml", "#  - ../../components/autoscaling",
-            "  - ../../components/autoscaling");
+        const string component = "  - ../../components/autoscaling";
+        Shell.Edit("deploy/kubernetes/overlays/production/kustomization.yaml", $"#{component}", component);
         Outcome outcome = await UnderLoadAsync("Kustomize: enable autoscaling", 6, commands[3], commands[0]);
         Assert.Equal(6, outcome.MinReadySilos);
         Assert.Equal(before, Containers());

@@ -109,8 +109,9 @@ public abstract class Scenario(Installation installation) : IAsyncLifetime
         LoadReport report = await load.StopAsync();
         string row = ResultTable.Add(name, kind, elapsed.Elapsed, report, monitor.LongestDegraded);
         TestContext.Current.SendDiagnosticMessage(row);
-        Cluster.Log.Write(string.Join('\n', [row, .. report.Failures.Take(20), .. report.Errors]));
-        Assert.True(report.Violations.Count == 0, string.Join('\n', report.Violations.Take(5)));
+        Cluster.Log.Write(string.Join('\n', [row, .. report.Violations, .. report.Failures.Take(20), .. report.Errors]));
+        Assert.DoesNotContain(report.Violations, violation =>
+            kind != Disruption.Reconnect || !violation.StartsWith(nameof(GridAccessDeniedException), StringComparison.Ordinal));
 
         // This fails the scenario at its end, so that its remaining operations are still measured.
         if (kind == Disruption.Planned && report.Failures.Count > 0)

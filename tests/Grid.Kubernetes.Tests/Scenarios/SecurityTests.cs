@@ -41,7 +41,8 @@ public sealed class SecurityTests(Installation installation) : Scenario(installa
 
         string[] commands = Guide.Read("Users", 2);
         (ClientSettings["Security:User"], ClientSettings["Security:UserPassword"]) = ("anna", Password);
-        await RollingUpdateAsync("Add the administrator", $"{{ {commands[0]}; }} <<<'{Password}'", commands[1]);
+        await UnderLoadAsync(
+            "Add the first user", Disruption.Reconnect, 3, _ => Shell.RunAsync($"{{ {commands[0]}; }} <<<'{Password}'", commands[1]));
 
         const string withCertificate = "GRID__Security__Certificate=certificates/client.crt";
         Assert.NotEqual(0, (await Shell.TryRunAsync($"{withCertificate} {Status}")).ExitCode);
