@@ -62,6 +62,24 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
     }
 
     [Fact]
+    public async Task Pipelined_gets_see_the_connections_writes_and_never_go_back()
+    {
+        using RespClient reader = await RespClient.ConnectAsync(silo.Port), writer = await RespClient.ConnectAsync(silo.Port);
+        await writer.CallAsync("SET rising 0");
+        string[] gets = [.. Enumerable.Repeat("GET rising", 40)];
+        for (int round = 0; round < 50; round++)
+        {
+            Task writing = writer.CallAsync([.. Enumerable.Repeat("INCR rising", 20)]);
+            string[] replies = (await reader.CallAsync([.. gets, $"SET own {round}", .. gets, "GET own"])).Split(';');
+            int[] seen = [.. replies[..^1].Where(static reply => reply != "OK").Select(int.Parse)];
+            Assert.Equal(seen.Order(), seen);
+            Assert.InRange(seen[0], 20 * round, 20 * (round + 1));
+            Assert.Equal($"{round}", replies[^1]);
+            await writing;
+        }
+    }
+
+    [Fact]
     public async Task A_blocked_pop_takes_nothing_after_its_client_has_left()
     {
         using RespClient pusher = await RespClient.ConnectAsync(silo.Port), waiter = await RespClient.ConnectAsync(silo.Port);
