@@ -13,7 +13,7 @@ public sealed class StorageTests(Installation installation) : Scenario(installat
     {
         await TakeDefaultReleaseAsync();
         Container[] before = Containers();
-        await UnderLoadAsync("Enlarge the disks", 3, Guide.Read("Add or enlarge disks", 3));
+        await UnderLoadAsync("Enlarge the disks", 3, Guide.Read("Add or enlarge disks", 4)[..3]);
         Assert.Equal(before, Containers());
         Assert.All(Cluster.State.Claims.In(Namespace), claim => Assert.Equal("32Gi", claim.Status.Capacity["storage"].ToString()));
     }
@@ -35,8 +35,9 @@ public sealed class StorageTests(Installation installation) : Scenario(installat
         await using (ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync("grid-resp.grid:6379"))
             await redis.GetDatabase().StringSetAsync("written", "before");
 
-        await RollingUpdateAsync("Add disks, with metadata in Redis", Guide.Read("Add or enlarge disks", 3));
-        Outcome outcome = await UnderLoadAsync("Delete all pods, with metadata in Redis", Disruption.Outage, 3, _ =>
+        Outcome outcome = await UnderLoadAsync("Add disks, with metadata in Redis", 3, Guide.Read("Add or enlarge disks", 4));
+        Assert.Equal(2, outcome.MinReadySilos);
+        outcome = await UnderLoadAsync("Delete all pods, with metadata in Redis", Disruption.Outage, 3, _ =>
             Shell.RunAsync("kubectl -n grid delete pods -l app.kubernetes.io/component=silo"));
         Assert.Null(outcome.Status.Records);
         await using (ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync("grid-resp.grid:6379"))
