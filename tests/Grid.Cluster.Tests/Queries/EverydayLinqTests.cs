@@ -188,6 +188,16 @@ public sealed class EverydayLinqTests(Shop shop) : IClassFixture<Shop>
     }
 
     [Fact]
+    public async Task An_operator_that_runs_only_in_the_client_works_but_causes_a_compiler_warning()
+    {
+        Assert.True(Query.GetType().GetMethod(nameof(AsyncEnumerable.DistinctBy))!.IsDefined(typeof(ObsoleteAttribute), inherit: true));
+#pragma warning disable CS0618 // The warning is the subject of this test.
+        IAsyncEnumerable<Sale> firsts = Query.OrderBy(s => s.Id).DistinctBy(s => s.Customer);
+#pragma warning restore CS0618
+        Assert.Equal(shop.Sales.OrderBy(s => s.Id).DistinctBy(s => s.Customer).Select(s => s.Id), await firsts.Select(s => s.Id).ToListAsync(Token));
+    }
+
+    [Fact]
     public async Task Anything_else_is_refused_with_advice_instead_of_running_in_the_client()
     {
         HashSet<int> byParity = new([1], EqualityComparer<int>.Create((a, b) => a % 2 == b % 2, n => n % 2));
