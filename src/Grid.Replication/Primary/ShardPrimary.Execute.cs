@@ -99,6 +99,9 @@ public sealed partial class ShardPrimary
             case OrderVerdict.Execute:
                 ExecuteBatch(token, request, header, operations, now);
                 break;
+            case OrderVerdict.Stale when _executor.Waiting.HasYielded(header.Client):
+                _executor.Waiting.AddDuplicate(header.Client, token, StaleRefusal());
+                break;
             case OrderVerdict.Stale:
                 ReplyStale(token);
                 break;
@@ -142,9 +145,10 @@ public sealed partial class ShardPrimary
     private void ReplyResend(object token, long next) =>
         _output.Reply(token, ReplyHeader.Refusal(BatchStatus.ResendFrom, _epoch, $"Batches from {next} on are missing.", next));
 
-    private void ReplyStale(object token) =>
-        _output.Reply(token, ReplyHeader.Refusal(
-            BatchStatus.Indeterminate, _epoch, "A batch with this number was already received or was abandoned by its client; it is not applied again."));
+    private void ReplyStale(object token) => _output.Reply(token, StaleRefusal());
+
+    private PooledBuffer StaleRefusal() => ReplyHeader.Refusal(
+        BatchStatus.Indeterminate, _epoch, "A batch with this number was already received or was abandoned by its client; it is not applied again.");
 
     private void ExecuteBatch(object token, PooledBuffer request, in RequestHeader header, int operations, Instant now)
     {

@@ -38,6 +38,10 @@ public sealed partial class ShardPrimary
         OnMajorityAnswered(majorityAtMs, now);
         AskGrants(_inSync.TakeDueForLease(now), now);
         NoteFreshness(now);
+
+        // Without replicas, no acknowledgement commits the batches that ended just before the call.
+        if (IsSteady)
+            AdvanceCommitted(now);
         Flush(now);
         _sender.SendHeartbeats(now);
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using Grid.Commands;
 using Grid.Formats.Buffers;
@@ -37,6 +38,7 @@ internal sealed class ShardHost
     private readonly ShardEffects _effects;
     private readonly ShardInbox _inbox;
     private readonly ShardWorker _worker;
+    private readonly ConcurrentQueue<(string Silo, long Attach)> _sentLater = new();
 
     // Used on turns only.
     private readonly List<ShardWork> _work = [];
@@ -181,6 +183,13 @@ internal sealed class ShardHost
 
     /// <summary>Reports an item that its link accepted immediately. The owner calls this from its send methods.</summary>
     public void NoteSent(string silo, long attach) => _taken.Add(silo, attach);
+
+    /// <summary>Reports an item that its link accepted later. The next step delivers it, so heartbeats continue during a long call.</summary>
+    public void NoteSentLater(string silo, long attach)
+    {
+        _sentLater.Enqueue((silo, attach));
+        RequestTurn();
+    }
 
     /// <summary>Runs a step on the calling thread without waiting for the lock.</summary>
     /// <returns>False if the shard is busy or the step declined; the caller then leaves the step to a turn.</returns>
@@ -348,9 +357,11 @@ internal sealed class ShardHost
         }
     }
 
-    /// <summary>Reports the items that were sent synchronously. This may send more items, up to a limit per step.</summary>
+    /// <summary>Reports the items that the links have accepted. This may send more items, up to a limit per step.</summary>
     private void EndStep(Instant now)
     {
+        while (!_sentLater.IsEmpty && _sentLater.TryDequeue(out (string Silo, long Attach) item))
+            _taken.Add(item.Silo, item.Attach);
         bool hasMore = _taken.Tell((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
         if (hasMore && !_isReportScheduled)
         {

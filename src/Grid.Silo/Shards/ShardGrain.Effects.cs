@@ -112,7 +112,7 @@ internal sealed partial class ShardGrain : IShardOwner
         try
         {
             await sending.ConfigureAwait(false);
-            _host!.Post(static (primary, link, now) => primary.OnSent(link.silo, link.attach, now), (silo, attach));
+            _host!.NoteSentLater(silo, attach);
         }
         catch (Exception failure)
         {

@@ -56,6 +56,9 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
     /// <summary>Whether items can be sent outside a turn.</summary>
     public bool SendsInline { get; set; } = true;
 
+    /// <summary>Whether the link accepts items asynchronously, as a stream does.</summary>
+    public bool AcceptsLater { get; set; }
+
     public int ItemsSent { get; private set; }
 
     public Acknowledgement LastAcknowledgement { get; private set; }
@@ -112,7 +115,10 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
     {
         ItemsSent++;
         item.Release();
-        Host.NoteSent(silo, attach);
+        if (AcceptsLater)
+            Host.NoteSentLater(silo, attach);
+        else
+            Host.NoteSent(silo, attach);
     }
 
     void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request) => Executing?.Invoke();

@@ -25,6 +25,7 @@ public sealed class LongCallTests : IDisposable
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
     private static readonly Op Procedure = Command("GRID.CALL", "test", "k", "");
 
+    private readonly CommandHost _commands;
     private readonly HostRig _rig;
     private Action<ProcedureContext> _body = static _ => { };
 
@@ -34,7 +35,8 @@ public sealed class LongCallTests : IDisposable
         procedures.Add(new InstalledProcedure(new TestProcedure(context => _body(context)), new OrleansGridSerializer(static () => throw new NotSupportedException())));
         ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions());
         CommandTable table = CommandTable.Standard.With(procedures.Commands.Concat(scripts.Commands));
-        _rig = new HostRig(replicas: 1, commands: CommandHost.Default with { Commands = () => table });
+        _commands = CommandHost.Default with { Commands = () => table };
+        _rig = new HostRig(replicas: 1, commands: _commands);
     }
 
     public void Dispose() => _rig.Dispose();
@@ -90,7 +92,47 @@ public sealed class LongCallTests : IDisposable
     }
 
     [Fact]
-    public async Task A_blocked_procedure_holds_no_lock_and_its_shard_keeps_its_lease_and_its_link()
+    public void A_resent_batch_is_rejected_only_after_its_original_has_been_answered()
+    {
+        (HostCall original, HostCall duplicate) = (new(), new());
+        _body = _ =>
+        {
+            _rig.NowMs += 10;
+            Assert.Null(duplicate.Reply);
+        };
+        foreach (HostCall call in new[] { original, duplicate })
+            _rig.Host.Submit(call, Requests.Build([Procedure, Procedure, Procedure], number: 1).HandOver());
+        Finish();
+        Assert.Equal(["$4\r\ndone\r\n"], original.Done.Results.Select(static result => result.Value).Distinct());
+        Assert.Equal(BatchStatus.Indeterminate, duplicate.Done.Status);
+    }
+
+    [Fact]
+    public void A_write_just_before_a_long_call_commits_during_it_on_a_shard_without_replicas()
+    {
+        using HostRig alone = new(commands: _commands);
+        HostCall? write = null;
+        List<bool> wasAnswered = [];
+        _body = context =>
+        {
+            alone.Host.KeepAlive(AlwaysInContact);
+            wasAnswered.Add(write!.Reply is not null);
+            Set(context, "k", "v");
+        };
+        alone.WhileBusy(() =>
+        {
+            write = alone.Submit(client: 1, Procedure);
+            alone.Submit(client: 2, Procedure);
+        });
+        alone.Turns.RunAll();
+        alone.Workers.RunAll();
+        Assert.Equal([false, true], wasAnswered);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_blocked_procedure_holds_no_lock_and_its_shard_keeps_its_lease_and_its_link(bool usesStream)
     {
         _rig.Submit(Op.Set("k", "before"));
         _rig.Respond();
@@ -98,6 +140,7 @@ public sealed class LongCallTests : IDisposable
         using BlockedCall blocked = new(this, context => Set(context, "k", "after"));
         HostCall later = _rig.Submit(client: 8, Op.Get("k"));
         int sent = _rig.ItemsSent;
+        (_rig.AcceptsLater, _rig.SendsInline) = (usesStream, !usesStream);
         for (int i = 0; i < 200; i++)
         {
             _rig.NowMs += 50;

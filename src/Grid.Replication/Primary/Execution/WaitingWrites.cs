@@ -24,11 +24,24 @@ internal sealed class WaitingWrites(PrimaryTerm term)
     /// <summary>Returns whether a client's next batch must queue behind an earlier one.</summary>
     public bool Holds(ulong client) => !IsEmpty && Find(client) is not null;
 
+    /// <summary>Returns whether a client's batches wait only for a worker thread.</summary>
+    public bool HasYielded(ulong client) => Find(client) is { } line && !AwaitsRoom(line);
+
+    /// <summary>
+    /// Holds the rejection of a duplicate until its client's waiting batches have ended. If it overtook them, the client would abandon
+    /// them and send copies, and calls that take longer than its resend interval would never complete.
+    /// </summary>
+    public void AddDuplicate(ulong client, object token, PooledBuffer rejection)
+    {
+        (Find(client)!.Batches.Last().Duplicates ??= []).Add((token, rejection));
+        _batches++;
+    }
+
     /// <summary>Retains a batch until it can continue.</summary>
     public void Add(object token, PooledBuffer request, in BatchRun run)
     {
         if (Find(run.Header.Client) is not { } line)
-            _lines.Add(line = new Line(run.Header.Client) { SinceMs = run.Now.MonotonicMs });
+            _lines.Add(line = new Line(run.Header.Client) { SinceMs = run.Now.MonotonicMs, HasWaitedForRoom = !run.HasYielded });
         line.Batches.Enqueue(new Batch(token, request.Retain()) { Run = run with { Round = term.Ledger.NextRound } });
         _batches++;
         _bytes += request.Length;
@@ -60,6 +73,7 @@ internal sealed class WaitingWrites(PrimaryTerm term)
             if (!batch.IsRunning)
                 batch.Run.Reply.Release();
             term.Output.Reply(batch.Token, ReplyHeader.Refusal(status, 0, reason));
+            RejectDuplicates(batch);
         }
 
         _lines.Clear();
@@ -72,19 +86,32 @@ internal sealed class WaitingWrites(PrimaryTerm term)
     {
         while (line.Batches.TryPeek(out Batch? batch))
         {
+            if (!line.HasWaitedForRoom)
+                line.SinceMs = nowMs;
             (int executed, bool isOverdue) = (batch.Run.Executed, nowMs - line.SinceMs >= MaxWaitMs);
             (batch.Run.IsOverdue, batch.IsRunning) = (isOverdue, true);
             bool isDone = next(batch.Token, batch.Request, ref batch.Run);
             batch.IsRunning = false;
             if (batch.Run.Appended || (!isOverdue && (isDone || batch.Run.Executed > executed)))
-                line.SinceMs = nowMs;
+                (line.SinceMs, line.HasWaitedForRoom) = (nowMs, false);
+            line.HasWaitedForRoom |= !isDone && !batch.Run.HasYielded;
             if (!isDone)
                 return;
             line.Batches.Dequeue();
             _batches--;
             _bytes -= batch.Request.Length;
             batch.Request.Release();
+            RejectDuplicates(batch);
         }
+    }
+
+    private void RejectDuplicates(Batch batch)
+    {
+        if (batch.Duplicates is not { } duplicates)
+            return;
+        _batches -= duplicates.Count;
+        foreach ((object token, PooledBuffer rejection) in duplicates)
+            term.Output.Reply(token, rejection);
     }
 
     private Line? Find(ulong client)
@@ -106,6 +133,9 @@ internal sealed class WaitingWrites(PrimaryTerm term)
 
         /// <summary>The time of the last progress.</summary>
         public long SinceMs { get; set; }
+
+        /// <summary>Whether a write has waited for room since the last progress. Waiting for a worker alone has no time limit.</summary>
+        public bool HasWaitedForRoom { get; set; }
     }
 
     private sealed class Batch(object token, PooledBuffer request)
@@ -115,6 +145,8 @@ internal sealed class WaitingWrites(PrimaryTerm term)
         public object Token => token;
 
         public PooledBuffer Request => request;
+
+        public List<(object Token, PooledBuffer Rejection)>? Duplicates { get; set; }
 
         /// <summary>Stays set if the batch throws, which leaves its effects and the owner of its reply unknown.</summary>
         public bool IsRunning { get; set; }
