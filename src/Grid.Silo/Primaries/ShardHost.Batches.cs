@@ -1,0 +1,102 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Replication.Time;
+
+namespace Grid.Silo.Primaries;
+
+/// <content>Executes batches, inline or from the inbox.</content>
+internal sealed partial class ShardHost
+{
+    private bool ExecuteInline(ReplyToken token, PooledBuffer request, Instant now)
+    {
+        try
+        {
+            if (RequestHeader.ReadCount(request.Span) > token.MaxPrefetchedOperations)
+            {
+                Primary.Expect(request);
+                Primary.EndExpecting();
+            }
+
+            _owner.OnExecuting(token, request);
+            Primary.Execute(token, request, now);
+            Primary.Flush(now);
+            return true;
+        }
+        catch
+        {
+            FailAsIndeterminate(token);
+            throw;
+        }
+    }
+
+    private void ScheduleInbox()
+    {
+        bool isExpected = _owner.ExpectTurn();
+        _scheduling.QueueTurn(() =>
+        {
+            try
+            {
+                RunInbox();
+            }
+            finally
+            {
+                if (isExpected)
+                    _owner.EndTurn();
+            }
+        });
+    }
+
+    /// <summary>Executes queued work under one acquisition of the lock, and flushes the links once.</summary>
+    private void RunInbox()
+    {
+        if (!TryRun(static (_, host, now) => host.ExecuteWork(now), this))
+        {
+            Park(RunInbox);
+            return;
+        }
+
+        foreach (ShardWork work in _work)
+        {
+            // Stepping down answers only the waiting requests. A call that never completes would block the grain's deactivation.
+            if (_hasEnded && work.Token is not null)
+                FailAsIndeterminate(work.Token);
+            work.Request?.ReleaseReceived();
+            work.Token?.OnExecuted();
+        }
+
+        _work.Clear();
+    }
+
+    private void ExecuteWork(Instant now)
+    {
+        _inbox.Take(_work, MaxWorkPerTurn);
+        foreach (ShardWork work in _work)
+        {
+            if (work.Request is not null)
+                Primary.Expect(work.Request);
+        }
+
+        Primary.EndExpecting();
+        foreach (ShardWork work in _work)
+        {
+            if (work.Token is not null)
+            {
+                _owner.OnExecuting(work.Token, work.Request!);
+                Primary.Execute(work.Token, work.Request!, now);
+            }
+            else
+            {
+                _owner.OnAcknowledging(work.Acknowledgement!.Value);
+                Primary.OnAcknowledged(work.Acknowledgement.Value, now);
+            }
+        }
+
+        Primary.Flush(now);
+    }
+
+    private void FailAsIndeterminate(ReplyToken token)
+    {
+        if (!token.IsAnswered)
+            _owner.Reply(token, ReplyHeader.Refusal(BatchStatus.Indeterminate, 0, $"Shard {Copy.Shard} lost its primary during the request."));
+    }
+}
