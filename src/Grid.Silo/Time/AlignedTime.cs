@@ -9,6 +9,9 @@ internal sealed class AlignedTime : TimeProvider
     /// <summary>Periods are rounded down to a multiple of this many milliseconds. Shorter periods are not aligned.</summary>
     public const int BeatMs = 250;
 
+    /// <summary>The runtime's clock advances in steps of up to 16 ms, so a timer that fires within this time is on the beat.</summary>
+    private const int MaxDriftMs = 20;
+
     private static readonly AlignedTime OfSystem = new();
 
     private AlignedTime()
@@ -27,8 +30,9 @@ internal sealed class AlignedTime : TimeProvider
     /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        (dueTime, period) = Align(dueTime, period, Environment.TickCount64);
-        return new Gathered(System.CreateTimer(callback, state, dueTime, period));
+        AlignedTimer timer = new(callback, state);
+        timer.Change(dueTime, period);
+        return timer;
     }
 
     /// <summary>Returns a timer's aligned due time and period.</summary>
@@ -41,16 +45,46 @@ internal sealed class AlignedTime : TimeProvider
         return (TimeSpan.FromMilliseconds(dueMs - (dueMs % BeatMs) + (dueMs % BeatMs == 0 ? 0 : BeatMs) - nowMs), TimeSpan.FromMilliseconds(periodMs - (periodMs % BeatMs)));
     }
 
-    private sealed class Gathered(ITimer timer) : ITimer
+    /// <summary>
+    /// Returns a due time that brings a timer, which is firing now, back onto the beat, or null if it is on the beat. The runtime starts a
+    /// timer's periods anew when it has missed one, so without this a single stall would scatter the timers for good.
+    /// </summary>
+    internal static TimeSpan? Realign(TimeSpan period, long nowMs) =>
+        period.TotalMilliseconds >= BeatMs && nowMs % BeatMs > MaxDriftMs ? period - TimeSpan.FromMilliseconds(nowMs % BeatMs) : null;
+
+    private sealed class AlignedTimer : ITimer
     {
+        private readonly Lock _lock = new();
+        private readonly ITimer _timer;
+        private TimeSpan _period;
+
+        public AlignedTimer(TimerCallback callback, object? state) => _timer = System.CreateTimer(
+            _ =>
+            {
+                lock (_lock)
+                {
+                    if (Realign(_period, Environment.TickCount64) is { } dueTime)
+                        _timer!.Change(dueTime, _period);
+                }
+
+                callback(state);
+            },
+            null,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan);
+
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            (dueTime, period) = Align(dueTime, period, Environment.TickCount64);
-            return timer.Change(dueTime, period);
+            lock (_lock)
+            {
+                (dueTime, period) = Align(dueTime, period, Environment.TickCount64);
+                _period = dueTime < TimeSpan.Zero ? Timeout.InfiniteTimeSpan : period;
+                return _timer.Change(dueTime, period);
+            }
         }
 
-        public void Dispose() => timer.Dispose();
+        public void Dispose() => _timer.Dispose();
 
-        public ValueTask DisposeAsync() => timer.DisposeAsync();
+        public ValueTask DisposeAsync() => _timer.DisposeAsync();
     }
 }

@@ -18,6 +18,15 @@ public sealed class AlignedTimeTests
         (TimeSpan.FromMilliseconds(alignedDueMs), TimeSpan.FromMilliseconds(alignedPeriodMs)),
         AlignedTime.Align(TimeSpan.FromMilliseconds(dueMs), TimeSpan.FromMilliseconds(periodMs), nowMs));
 
+    [Theory]
+    [InlineData(1000, 10_004, null)]
+    [InlineData(1000, 10_180, 820)]
+    [InlineData(250, 10_430, 70)]
+    [InlineData(100, 10_180, null)]
+    [InlineData(-1, 10_180, null)]
+    public void A_timer_returns_to_the_beat_after_a_stall_without_lengthening_a_period(int periodMs, long nowMs, int? dueMs) =>
+        Assert.Equal(dueMs, (int?)AlignedTime.Realign(TimeSpan.FromMilliseconds(periodMs), nowMs)?.TotalMilliseconds);
+
     [Fact]
     public void A_clock_of_somebody_else_is_left_as_it_is()
     {
