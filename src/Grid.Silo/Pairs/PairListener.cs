@@ -45,7 +45,7 @@ internal sealed partial class PairListener(PairReceiver replicas, SiloFront fron
             return;
         }
 
-        (context as SocketConnection)?.LeaveLoop();
+        (context as SocketConnection)?.PrepareForOrleans();
         await next(context).ConfigureAwait(false);
     }
 

@@ -78,7 +78,7 @@ internal sealed partial class ClientListener(
         using CancellationTokenSource deadline = new(HandshakeTimeout);
         if (!await Handshake.IsNextAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false))
         {
-            (context as SocketConnection)?.LeaveLoop();
+            (context as SocketConnection)?.PrepareForOrleans();
             await next(context).ConfigureAwait(false);
             return;
         }

@@ -53,8 +53,13 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
         return new(SocketListener.Bind(address, Settings, isForSilos ? guards.ForSilos(address) : guards.ForClients(address), loops));
     }
 
-    public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        await SocketConnection.ConnectAsync((IPEndPoint)endpoint, Settings, cancellationToken).ConfigureAwait(false);
+    public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        SocketConnection connection =
+            await SocketConnection.ConnectAsync((IPEndPoint)endpoint, Settings, cancellationToken).ConfigureAwait(false);
+        connection.PrepareForOrleans();
+        return connection;
+    }
 
     /// <summary>Opens a socket for a direct connection, whose replies a socket loop reads.</summary>
     public Task<SocketConnection> ConnectDirectAsync(IPEndPoint address, CancellationToken cancellation) =>

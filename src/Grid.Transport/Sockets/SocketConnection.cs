@@ -13,6 +13,7 @@ internal sealed class SocketConnection : DefaultConnectionContext
     private readonly Socket _socket;
     private readonly CancellationTokenSource _closed = new();
     private readonly SocketReader _reader;
+    private readonly SocketWriter _writer;
     private int _isAborted;
 
     /// <summary>Takes ownership of a connected socket.</summary>
@@ -27,7 +28,8 @@ internal sealed class SocketConnection : DefaultConnectionContext
         ConnectionClosed = _closed.Token;
         socket.Blocking = false;
         _reader = new SocketReader(socket, Abort);
-        Transport = new DuplexPipe(_reader, new SocketWriter(socket, Abort));
+        _writer = new SocketWriter(socket, Abort);
+        Transport = new DuplexPipe(_reader, _writer);
         loops?.Watch(socket, _reader);
     }
 
@@ -104,10 +106,23 @@ internal sealed class SocketConnection : DefaultConnectionContext
     /// <summary>Makes reads independent of the socket's loop, for a reader that gains nothing from it.</summary>
     public void LeaveLoop() => _reader.LeaveLoop();
 
+    /// <summary>
+    /// Prepares the connection for Orleans, which reads on the thread pool. It flushes after every few messages, and relies on the
+    /// transport to combine them.
+    /// </summary>
+    public void PrepareForOrleans()
+    {
+        LeaveLoop();
+        _writer.Coalesces = true;
+    }
+
     public override void Abort(ConnectionAbortedException abortReason)
     {
         if (Interlocked.Exchange(ref _isAborted, 1) != 0)
             return;
+
+        // The flushes of these bytes have completed, so they must not wait for the thread pool any longer.
+        _writer.SendDeferred();
         try
         {
             _socket.Shutdown(SocketShutdown.Both);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Grid.Formats.Buffers;
@@ -11,13 +12,31 @@ namespace Grid.Transport.Sockets;
 /// </remarks>
 /// <param name="socket">The socket, in non-blocking mode. The writer does not own it.</param>
 /// <param name="abort">Aborts the connection. A send that is canceled may have written part of a message.</param>
-internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter
+internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IThreadPoolWorkItem
 {
     private const int MinBufferBytes = 4096;
 
+    /// <summary>Beyond this size, flushes gain little from sharing a system call.</summary>
+    private const int MaxDeferredBytes = 32 << 10;
+
+    /// <summary>A flush this soon after a send is part of a burst. The time is shorter than any round trip.</summary>
+    private static readonly TimeSpan BurstGap = TimeSpan.FromMicroseconds(20);
+
+    private readonly Lock _lock = new();
     private PooledBuffer? _unflushed;
+
+    /// <summary>The flushed bytes that wait for a thread pool thread. Guarded by the lock.</summary>
+    private PooledBuffer? _deferred;
+    private Task _deferredSend = Task.CompletedTask;
+    private long _sentAt;
     private volatile bool _isSending;
     private volatile bool _isCanceled;
+
+    /// <summary>
+    /// Whether the small flushes of a burst complete at once, and a thread pool thread sends them together. A flush outside a burst is
+    /// still sent by its own thread.
+    /// </summary>
+    public bool Coalesces { get; set; }
 
     public override bool CanGetUnflushedBytes => true;
 
@@ -31,21 +50,33 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter
 
     public override void Advance(int bytes) => Unflushed.Advance(bytes);
 
-    public override async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
         (PooledBuffer? buffer, _unflushed) = (_unflushed, null);
-        try
-        {
-            return await SendAsync(buffer?.Memory ?? default, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            buffer?.Release();
-        }
+        return Coalesces && !_isCanceled && TryDefer(buffer) ? default : SendAndReleaseAsync(buffer, SendDeferred(), cancellationToken);
     }
 
     public override ValueTask<FlushResult> WriteAsync(ReadOnlyMemory<byte> source, CancellationToken cancellationToken = default) =>
-        _unflushed is null ? SendAsync(source, cancellationToken) : base.WriteAsync(source, cancellationToken);
+        _unflushed is null && (!Coalesces || (source.Length > MaxDeferredBytes && SendDeferred().IsCompleted))
+            ? SendAsync(source, cancellationToken)
+            : base.WriteAsync(source, cancellationToken);
+
+    /// <summary>Starts to send the deferred bytes without blocking. Thread-safe.</summary>
+    /// <returns>A task that completes when they have been sent or the connection has failed.</returns>
+    public Task SendDeferred()
+    {
+        if (!Coalesces)
+            return Task.CompletedTask;
+        lock (_lock)
+        {
+            (PooledBuffer? buffer, _deferred) = (_deferred, null);
+            if (buffer is not null)
+                _deferredSend = SendAndReleaseAsync(buffer, Task.CompletedTask, CancellationToken.None).AsTask();
+            return _deferredSend;
+        }
+    }
+
+    void IThreadPoolWorkItem.Execute() => SendDeferred();
 
     public override void CancelPendingFlush()
     {
@@ -55,7 +86,52 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter
             abort();
     }
 
-    public override void Complete(Exception? exception = null) => _unflushed = null;
+    public override void Complete(Exception? exception = null)
+    {
+        _unflushed = null;
+        SendDeferred();
+    }
+
+    /// <summary>Takes over the bytes of a flush, unless they are many, no burst is in progress, or the peer is not keeping up.</summary>
+    private bool TryDefer(PooledBuffer? buffer)
+    {
+        lock (_lock)
+        {
+            if (buffer is null)
+                return _deferred is not null;
+            if (!_deferredSend.IsCompleted || buffer.Length + (_deferred?.Length ?? 0) > MaxDeferredBytes)
+                return false;
+            if (_deferred is not null)
+            {
+                _deferred.Write(buffer.Span);
+                buffer.Release();
+                return true;
+            }
+
+            if (Stopwatch.GetElapsedTime(_sentAt) > BurstGap)
+                return false;
+            _deferred = buffer;
+        }
+
+        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        return true;
+    }
+
+    private async ValueTask<FlushResult> SendAndReleaseAsync(PooledBuffer? buffer, Task earlier, CancellationToken cancellation)
+    {
+        try
+        {
+            await earlier.WaitAsync(cancellation).ConfigureAwait(false);
+            FlushResult result = await SendAsync(buffer?.Memory ?? default, cancellation).ConfigureAwait(false);
+            if (Coalesces)
+                _sentAt = Stopwatch.GetTimestamp();
+            return result;
+        }
+        finally
+        {
+            buffer?.Release();
+        }
+    }
 
     private ValueTask<FlushResult> SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
     {
