@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Silo.Requests;
+using Grid.Transport;
 using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
@@ -15,7 +16,7 @@ namespace Grid.Silo.Pairs;
 /// <param name="logger">Logs internal errors.</param>
 internal sealed partial class ServedSilo(
     string silo, ConnectionContext context, PairReceiver replicas, SiloFront front, SiloTransport transport, ILogger logger)
-    : ServedBatches(context, front, transport.Plain)
+    : ServedBatches(context, ThreadPoolWorkQueue.Instance, front.Batches, transport.Plain)
 {
     protected override void Handle(in Frame request)
     {
@@ -24,6 +25,8 @@ internal sealed partial class ServedSilo(
         else
             base.Handle(request);
     }
+
+    protected override void OnBatchesRead(int batches) => front.CountRead(batches);
 
     /// <summary>The sender limits its calls in flight, so they need no limit here.</summary>
     private async Task ReplicateAsync(int id, BatchBundle items)

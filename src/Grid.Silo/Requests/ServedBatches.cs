@@ -13,12 +13,11 @@ namespace Grid.Silo.Requests;
 
 /// <summary>Executes the batches of one connection on the thread that reads it, and sends each reply when its shard releases it.</summary>
 /// <param name="context">The connection.</param>
-/// <param name="front">Executes the batches.</param>
+/// <param name="work">Writes the replies that become ready later.</param>
+/// <param name="dispatcher">Executes the batches.</param>
 /// <param name="elsewhere">Forwards the batches of shards on other silos.</param>
-internal abstract class ServedBatches(ConnectionContext context, SiloFront front, IShardTransport elsewhere) : ServedConnection(
-    context.Transport,
-    ThreadPoolWorkQueue.Instance,
-    fault => context.Abort(new ConnectionAbortedException("Failed to write to the connection.", fault)))
+internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work, BatchDispatcher dispatcher, IShardTransport elsewhere)
+    : ServedConnection(context.Transport, work, fault => context.Abort(new ConnectionAbortedException("Failed to write to the connection.", fault)))
 {
     /// <summary>The total size of the batches without a reply, from which further ones are rejected as overload.</summary>
     private const long MaxOpenBytes = 64L << 20;
@@ -26,7 +25,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     /// <summary>Each batch counts as at least this size, which limits their number.</summary>
     private const int MinBatchBytes = (int)(MaxOpenBytes / (2 * RequestTable.MaxRequests));
 
-    private readonly BatchPrefetcher _prefetcher = front.CreatePrefetcher();
+    private readonly BatchPrefetcher _prefetcher = dispatcher.CreatePrefetcher();
     private long _openBytes;
     private long _readAt;
     private int _batchesInRead;
@@ -66,7 +65,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     }
 
     /// <summary>Called after the batches of one read have been executed or queued. A request with direct reads counts as a batch.</summary>
-    protected virtual void OnBatchesRead(int batches) => front.CountRead(batches);
+    protected abstract void OnBatchesRead(int batches);
 
     /// <summary>Answers a request with direct reads or a direct query.</summary>
     protected virtual void Read(in Frame request) => Read(request, static _ => true);
@@ -75,9 +74,9 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     protected void Read(in Frame request, ReadExecutor.MayRead mayRead)
     {
         if (request.Kind == FrameKind.Query)
-            Reply(request.Id, front.Reads.Queries.Execute(request.Payload, mayRead, _readAt).HandOver());
+            Reply(request.Id, dispatcher.Reads.Queries.Execute(request.Payload, mayRead, _readAt).HandOver());
         else
-            Reply(request.Id, front.Reads.Execute(request.Payload, mayRead, _readAt));
+            Reply(request.Id, dispatcher.Reads.Execute(request.Payload, mayRead, _readAt));
     }
 
     /// <summary>Decides whether a batch is executed. Takes ownership of the buffer.</summary>
@@ -89,7 +88,7 @@ internal abstract class ServedBatches(ConnectionContext context, SiloFront front
     }
 
     /// <summary>Executes a batch and takes ownership of the buffer.</summary>
-    protected void Execute(PendingBatch pending, PooledBuffer batch) => front.Dispatch(pending, batch, elsewhere);
+    protected void Execute(PendingBatch pending, PooledBuffer batch) => dispatcher.Dispatch(pending, batch, elsewhere);
 
     /// <summary>Ends a batch without a reply.</summary>
     protected void Reject(PendingBatch pending, string reason)

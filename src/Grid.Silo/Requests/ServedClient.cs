@@ -4,6 +4,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Silo.Primaries;
 using Grid.Silo.Security;
+using Grid.Transport;
 using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
 
@@ -12,7 +13,7 @@ namespace Grid.Silo.Requests;
 /// <summary>A client's direct connection. Checks the permissions and limits of the client before it executes a batch.</summary>
 internal sealed class ServedClient(
     ClientListener listener, ConnectionContext context, SiloFront front, IShardTransport elsewhere, CallGate gate, ClientLimits limits)
-    : ServedBatches(context, front, elsewhere)
+    : ServedBatches(context, ThreadPoolWorkQueue.Instance, front.Batches, elsewhere)
 {
     private readonly Caller? _caller = context.Features.Get<Caller>();
     private readonly IdSpan _client = IdSpan.Create(context.Features.Get<Caller>()?.Client ?? context.ConnectionId);
@@ -53,7 +54,7 @@ internal sealed class ServedClient(
     protected override void OnBatchesRead(int batches)
     {
         listener.CountBundle();
-        base.OnBatchesRead(batches);
+        front.CountRead(batches);
     }
 
     protected override void OnCompleted(PendingBatch pending)
