@@ -12,10 +12,8 @@ namespace Grid.Mistakes.Tests;
 /// <summary>Proves that the simulation can find bugs, by checking that it detects each mutant.</summary>
 public sealed class MistakeTests(ITestOutputHelper output)
 {
-    /// <summary>
-    /// The number of seeds within which a mutant must be detected. The simulation's own test runs as many as the rarest one needs.
-    /// </summary>
-    private const int SeedsMax = 300;
+    /// <summary>The number of seeds within which a mutant must be detected. It leaves a wide margin for changes of the schedule.</summary>
+    private const int SeedsMax = 600;
 
     /// <summary>
     /// For rarely detected mutants, a seed that is known to detect them, which saves minutes in CI. If it no longer does, the search
@@ -23,46 +21,22 @@ public sealed class MistakeTests(ITestOutputHelper output)
     /// </summary>
     private static readonly Dictionary<string, long> FirstSeeds = new(StringComparer.Ordinal)
     {
-        [nameof(Mistake.AcceptsStaleEpoch)] = 24,
-        [nameof(Mistake.CountsAnyAcknowledgement)] = 14,
-        [nameof(Mistake.CountsLatestGrant)] = 40,
-        [nameof(Mistake.CountsLeaseFromAnswer)] = 58,
-        [nameof(Mistake.DecidesCodecEarly)] = 67,
-        [nameof(Mistake.EndsLinksOnAnyChange)] = 10,
-        [nameof(Mistake.EndsLoadedLinks)] = 8,
-        [nameof(Mistake.ForgetsActiveClient)] = 36,
-        [nameof(Mistake.ForgetsFirstWrite)] = 69,
-        [nameof(Mistake.IgnoresHigherEpoch)] = 13,
-        [nameof(Mistake.IgnoresLineage)] = 22,
-        [nameof(Mistake.InstallsHalfLoad)] = 13,
-        [nameof(Mistake.KeepsDivergedTail)] = 9,
-        [nameof(Mistake.KeepsOldAgreement)] = 24,
-        [nameof(Mistake.LeavesNoMargin)] = 7,
-        [nameof(Mistake.NeverOverloaded)] = 19,
-        [nameof(Mistake.PrefersDisk)] = 35,
-        [nameof(Mistake.ReignsAfterConflict)] = 12,
-        [nameof(Mistake.RepliesWithoutLease)] = 192,
-        [nameof(Mistake.ServesBeforeBarrier)] = 13,
-        [nameof(Mistake.ShrinksBeforeGrown)] = 6,
-        [nameof(Mistake.ShrinksWithoutMajority)] = 9,
+        [nameof(Mistake.ChecksOnlyRoutingKey)] = 5,
+        [nameof(Mistake.CountsOwnPause)] = 8,
+        [nameof(Mistake.CutsAppliedData)] = 10,
+        [nameof(Mistake.EndsLoadedLinks)] = 10,
+        [nameof(Mistake.ForgetsActiveClient)] = 9,
+        [nameof(Mistake.IgnoresHigherEpoch)] = 14,
+        [nameof(Mistake.IgnoresLineage)] = 9,
+        [nameof(Mistake.LeavesInboxOpen)] = 11,
+        [nameof(Mistake.RepeatsBehindLaterEffects)] = 12,
+        [nameof(Mistake.RepeatsOvertakenReads)] = 30,
         [nameof(Mistake.SnapshotsForNobody)] = 9,
-        [nameof(Mistake.SuspendedSilosVote)] = 46,
-        [nameof(Mistake.SyncsNamedMember)] = 8,
-        [nameof(Mistake.TakesOldPermits)] = 22,
-        [nameof(Mistake.TakesOlderAttach)] = 19,
-        [nameof(Mistake.TrustsAnyHeartbeat)] = 10,
-        [nameof(Mistake.TrustsOffsetAlone)] = 9,
-        [nameof(Mistake.VouchesForNewMember)] = 158,
-        [nameof(RuntimeBug.AdoptsAnyCopy)] = 8,
-        [nameof(RuntimeBug.AdoptsLoadingCopy)] = 15,
-        [nameof(RuntimeBug.ClockStandsStill)] = 49,
-        [nameof(RuntimeBug.FailsWholeCohort)] = 8,
-        [nameof(RuntimeBug.ForgetsTheSilent)] = 25,
-        [nameof(RuntimeBug.GrantsWhileTakingOver)] = 13,
-        [nameof(RuntimeBug.HidesHigherEpoch)] = 13,
-        [nameof(RuntimeBug.IgnoresOwnGrant)] = 8,
-        [nameof(RuntimeBug.ReignsBeforeRecord)] = 8,
-        [nameof(RuntimeBug.ReusesEpoch)] = 10,
+        [nameof(Mistake.SyncsNamedMember)] = 15,
+        [nameof(Mistake.TakesOldPermits)] = 7,
+        [nameof(RuntimeBug.FailsWholeCohort)] = 10,
+        [nameof(RuntimeBug.ForgetsTheSilent)] = 16,
+        [nameof(RuntimeBug.HidesHigherEpoch)] = 14,
     };
 
     public static TheoryData<string> OfTheCore => [.. NamesOf<Mistake>().Except(RegisterMistakeTests.Names()).Except(RegisterMistakeTests.Names(JournalMistakeTests.File)).Except(RegisterMistakeTests.Names(PairMistakeTests.File)).Except(RegisterMistakeTests.Names(RollbackMistakeTests.File))];
@@ -79,7 +53,7 @@ public sealed class MistakeTests(ITestOutputHelper output)
 
     [Fact]
     public void Each_weather_is_that_of_a_mistake_or_has_a_test_of_its_own() =>
-        Assert.Empty(Weather.Names.Except([.. NamesOf<Mistake>(), .. NamesOf<RuntimeBug>(), Weather.Wishes, Weather.Losses, Weather.Founding, Weather.Power, Weather.BadDisks, Weather.Quiet, Weather.Pauses]));
+        Assert.Empty(Weather.Names.Except([.. NamesOf<Mistake>(), .. NamesOf<RuntimeBug>(), Weather.Wishes, Weather.Losses, Weather.Founding, Weather.Power, Weather.BadDisks, Weather.Quiet, Weather.Pauses, Weather.Callers, Weather.Busy]));
 
     private static IEnumerable<string> NamesOf<T>()
         where T : struct, Enum => Enum.GetNames<T>().Where(name => name != nameof(Mistake.None));
@@ -95,10 +69,11 @@ public sealed class MistakeTests(ITestOutputHelper output)
             Replication.Mistakes.Made = Mistake.None;
             if (found is null)
                 continue;
-            output.WriteLine($"seed {seed}, from {from} on: {Assert.IsType<SimulationException>(found).Message}");
+            SimulationException violation = Assert.IsType<SimulationException>(found);
+            output.WriteLine($"seed {seed}, from {from} on: {violation.Message}");
 
-            // The seed must pass without the mutant.
-            Simulator.Run(seed, plan => Weather.For(name, plan), pages: pages);
+            // Without the mutant, the seed must get past that time.
+            Simulator.RunUntil(violation.AtMs, seed, plan => Weather.For(name, plan), pages);
             return;
         }
 

@@ -22,7 +22,7 @@ public sealed class PutMistakesIn : Task
     [Required]
     public ITaskItem[] Mistakes { get; set; } = [];
 
-    /// <summary>The product's sources.</summary>
+    /// <summary>The product's sources. Their <c>Origin</c> metadata names a subfolder of the output.</summary>
     [Required]
     public ITaskItem[] Sources { get; set; } = [];
 
@@ -33,7 +33,7 @@ public sealed class PutMistakesIn : Task
     /// <inheritdoc/>
     public override bool Execute()
     {
-        List<Source> sources = [.. Sources.Select(item => new Source(item.ItemSpec, item.GetMetadata("RecursiveDir")))];
+        List<Source> sources = [.. Sources.Select(item => new Source(item.ItemSpec, Path.Combine(item.GetMetadata("Origin"), item.GetMetadata("RecursiveDir"))))];
         StringBuilder names = new("namespace Grid.Replication;\n\ninternal enum Mistake\n{\n    None,\n");
         foreach (ITaskItem file in Mistakes)
             Read(file.ItemSpec, names, sources);
@@ -102,7 +102,7 @@ public sealed class PutMistakesIn : Task
         Regex text = new((char.IsLetterOrDigit(edit.Right[0]) || edit.Right[0] == '_' ? @"(?<![\w.])" : "") + words + (char.IsLetterOrDigit(edit.Right.Last()) ? @"\b" : ""));
 
         // A member extends from its declaration to the next line with the same indentation of four spaces.
-        Regex extent = new($@"^    [\w<>\[\]?,. ()]*\b{name}(\(| =>|$)(.*\n)+?(?=    [^\s{{}}]|}})", RegexOptions.Multiline);
+        Regex extent = new($@"^    [\w<>\[\]?,. ()]*\b{name}(<\w+>)?(\(| =>|$)(.*\n)+?(?=    [^\s{{}}]|}})", RegexOptions.Multiline);
         List<(Source Source, int Start, int End)> found = [];
         foreach (Source source in sources.Where(source => Path.GetFileName(source.Path).StartsWith(type + ".")))
         {
@@ -166,8 +166,10 @@ public sealed class PutMistakesIn : Task
 
         public int End { get; set; }
 
+        private string IsActive => $"global::Grid.Replication.Mistakes.Made == global::Grid.Replication.Mistake.{Mistake}";
+
         public string Choose(string right) => Right.EndsWith(";") || Right.EndsWith("}")
-            ? $"{{ if (Mistakes.Made == Mistake.{Mistake}) {{ {wrong} }} else {{ {right} }} }}"
-            : $"(Mistakes.Made == Mistake.{Mistake} ? {wrong} : {right})";
+            ? $"{{ if ({IsActive}) {{ {wrong} }} else {{ {right} }} }}"
+            : $"({IsActive} ? {wrong} : {right})";
     }
 }

@@ -107,7 +107,7 @@ public sealed class AnotherClusterTests
     private static string? Simulate(int seed)
     {
         Random dice = new(seed);
-        SimulatedCluster cluster = new(seed, dice.Next(1, 6), bundlesUnderWayMax: seed % 3)
+        SimulatedCluster cluster = new(seed, dice.Next(1, 6))
         {
             DelayMaxMs = dice.Next(1, 30),
             Misfortunes = seed % 4 == 0 ? Misfortunes.None : new Misfortunes(0.02, 0.03, 0.05, 0.03, 0.05),

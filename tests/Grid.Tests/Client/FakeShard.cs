@@ -24,6 +24,9 @@ internal enum Refusing
 /// </summary>
 internal sealed class FakeShard(int number, TimeProvider time)
 {
+    /// <summary>How long a batch that follows a gap is held.</summary>
+    private const long HoldMs = 60;
+
     private readonly Dictionary<ulong, Session> _sessions = [];
     private readonly Dictionary<ulong, SortedDictionary<long, Effect>> _effects = [];
     private readonly SortedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
@@ -42,24 +45,6 @@ internal sealed class FakeShard(int number, TimeProvider time)
 
     /// <summary>Whether too few copies are in sync for replicated writes.</summary>
     public bool LacksReplicas { get; set; }
-
-    /// <summary>Whether the server has the bug of applying batches regardless of their numbers.</summary>
-    public bool IgnoresNumbers { get; set; }
-
-    /// <summary>Whether the server caches recent replies and returns them for repeated batch numbers.</summary>
-    public bool KeepsReplies { get; set; }
-
-    /// <summary>Whether the server has the bug of not recording its clients' operations.</summary>
-    public bool ForgetsEffects { get; set; }
-
-    /// <summary>Whether the server has the bug of executing retries without checking for earlier effects.</summary>
-    public bool IgnoresRepetition { get; set; }
-
-    /// <summary>The number of retried operations, and how many of them had already taken effect.</summary>
-    public (int Repeated, int Found) Repetitions { get; private set; }
-
-    /// <summary>How long a batch that follows a gap is held.</summary>
-    public long HoldMs { get; set; } = 60;
 
     /// <summary>Every applied write, as keyspace/key and the value or delta.</summary>
     public List<(string Key, string Token)> Applied { get; } = [];
@@ -86,8 +71,6 @@ internal sealed class FakeShard(int number, TimeProvider time)
         public long Expected { get; set; } = 1;
 
         public SortedDictionary<long, Held> Held { get; } = [];
-
-        public Dictionary<long, byte[]> Replies { get; } = [];
     }
 
     private sealed record Held(byte[] Request, Action<PooledBuffer> Answer, long UntilMs);
@@ -148,20 +131,12 @@ internal sealed class FakeShard(int number, TimeProvider time)
             return;
         }
 
-        if (IgnoresNumbers)
-        {
-            answer(Execute(request));
-            return;
-        }
-
         if (!_sessions.TryGetValue(header.Client, out Session? session))
             _sessions[header.Client] = session = new();
         Acknowledge(session, header.AcknowledgedBelow);
         if (header.Number < session.Expected)
         {
-            answer(session.Replies.TryGetValue(header.Number, out byte[]? reply)
-                ? Copy(reply)
-                : ReplyHeader.Refusal(BatchStatus.Indeterminate, Epoch, "applied before"));
+            answer(ReplyHeader.Refusal(BatchStatus.Indeterminate, Epoch, "applied before"));
         }
         else if (header.Number > session.Expected)
         {
@@ -212,10 +187,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
     private void ExecuteInOrder(Session session, long n, byte[] request, Action<PooledBuffer> answer)
     {
         session.Expected = n + 1;
-        PooledBuffer reply = Execute(request);
-        if (KeepsReplies)
-            session.Replies[n] = reply.Span.ToArray();
-        answer(reply);
+        answer(Execute(request));
     }
 
     private PooledBuffer Execute(byte[] request)
@@ -248,14 +220,10 @@ internal sealed class FakeShard(int number, TimeProvider time)
         string keyspace = Encoding.Latin1.GetString(operation.Keyspace);
         string? key = operation.Kind == OperationKind.Clear ? null : Encoding.Latin1.GetString(operation.Key);
         List<FakeStep> steps = [new(keyspace, key, null), .. operation.IsCommand ? FakeCommand.StepsOf(operation.Value) : []];
-        if (header.Repeats && !IgnoresRepetition)
+        if (header.Repeats)
         {
-            bool found = effects.TryGetValue(operation.Number, out Effect? effect);
-            Repetitions = (Repetitions.Repeated + 1, Repetitions.Found + (found ? 1 : 0));
-            if (ForgetsEffects)
-                return Status(OperationStatus.SessionExpired);
-            if (found)
-                return new OperationResult { Version = effect!.Version, Number = effect.Number, HasValue = operation.IsCommand, Value = effect.Reply };
+            if (effects.TryGetValue(operation.Number, out Effect? effect))
+                return new OperationResult { Version = effect.Version, Number = effect.Number, HasValue = operation.IsCommand, Value = effect.Reply };
             long number = operation.Number;
             if (operation.Flags.HasFlag(OperationFlags.OnlyLookUp) || effects.Any(later => later.Key > number && FakeCommand.Overlap(later.Value.Steps, steps)))
                 return Status(OperationStatus.Overtaken);

@@ -4,7 +4,6 @@ using Grid.Client.Hosting;
 using Grid.Client.Local;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
-using Grid.Client.Routing;
 using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -25,8 +24,8 @@ internal sealed record Misfortunes(double Refused, double Lost, double ReplyLost
 }
 
 /// <summary>
-/// A client and its shards on one thread and virtual time, driven by a seed. Requests are read on arrival, not when they are sent, which
-/// detects a client that reuses a buffer too early.
+/// A client and fake shards on one thread and virtual time, for tests that script one situation. Requests are read on arrival, not when
+/// they are sent, which detects a client that reuses a buffer too early.
 /// </summary>
 internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IWorkQueue
 {
@@ -40,7 +39,6 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
         int seed,
         int shards = 3,
         Action<GridClientOptions>? configure = null,
-        int bundlesUnderWayMax = 0,
         ILocalCopies? localCopies = null,
         ClientMeter? meter = null)
     {
@@ -48,10 +46,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
         Options = new GridClientOptions();
         configure?.Invoke(Options);
         Shards = MakeShards(shards, lineage: 1);
-        if (bundlesUnderWayMax > 0)
-            Fronts = new SimulatedFronts(this, bundlesUnderWayMax);
-        ShardRouter router = new(this, Fronts?.Routes);
-        Dispatcher = new OperationDispatcher(Options, router, this, Time, this, new Random(seed + 1), localCopies, meter);
+        Dispatcher = new OperationDispatcher(Options, new ShardRouter(this), this, Time, this, new Random(seed + 1), localCopies, meter);
         Grid = new GridClient(Dispatcher, new FailingSerializer());
     }
 
@@ -62,9 +57,6 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     public Random Random { get; }
 
     public FakeShard[] Shards { get; private set; }
-
-    /// <summary>The fronts, if the client sends bundles.</summary>
-    public SimulatedFronts? Fronts { get; }
 
     public OperationDispatcher Dispatcher { get; }
 
@@ -83,12 +75,6 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
     /// <summary>Whether the client has direct connections and sends inline. A reply may then arrive before its call is awaited.</summary>
     public bool IsDirect { get; set; }
-
-    /// <summary>The probability that a direct read is declined.</summary>
-    public double DeclinedReads { get; set; }
-
-    /// <summary>The number of direct reads that arrived.</summary>
-    public (int Served, int Declined) DirectReads { get; private set; }
 
     /// <summary>The number of calls made.</summary>
     public int Calls { get; private set; }
@@ -188,7 +174,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     }
 
     /// <summary>Delivers a request to a shard.</summary>
-    public void Arrive(int shard, PooledBuffer request, Action<PooledBuffer> answer)
+    private void Arrive(int shard, PooledBuffer request, Action<PooledBuffer> answer)
     {
         byte[] bytes = request.Span.ToArray();
         Arrived.Add(bytes);
@@ -213,27 +199,11 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
         });
     }
 
-    /// <summary>Answers a request with direct reads.</summary>
-    public PooledBuffer ReadDirectly(ReadOnlySpan<byte> request)
-    {
-        PooledBuffer reply = PooledBuffer.Rent(256);
-        for (DirectReadReader reads = new(request); reads.MoveNext();)
-        {
-            FakeShard shard = Shards[ShardHash.Shard(reads.Key, Shards.Length)];
-            bool declines = shard.Refusing != Refusing.Nothing || Random.NextDouble() < DeclinedReads;
-            DirectReads = (DirectReads.Served + (declines ? 0 : 1), DirectReads.Declined + (declines ? 1 : 0));
-            Operation read = new() { Kind = reads.Kind, Keyspace = reads.Keyspace, Key = reads.Key };
-            (declines ? new OperationResult { Status = DirectReadReader.Declined } : shard.Execute(read)).Write(reply);
-        }
-
-        return reply;
-    }
-
     private FakeShard[] MakeShards(int count, long lineage) =>
         [.. Enumerable.Range(0, count).Select(n => new FakeShard(n, Time) { ShardCount = count, Lineage = lineage })];
 
     /// <summary>Returns a random message delay.</summary>
-    public int Delay() => Random.Next(DelayMaxMs + 1);
+    private int Delay() => Random.Next(DelayMaxMs + 1);
 
     internal sealed class FailingSerializer : IGridSerializer
     {

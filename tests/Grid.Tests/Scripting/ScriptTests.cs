@@ -14,6 +14,7 @@ using Grid.Tests.Pages;
 using Grid.Tests.Topics;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Scripting;
@@ -22,7 +23,7 @@ namespace Grid.Tests.Scripting;
 public sealed class ScriptTests : IDisposable
 {
     private readonly CommandRig _rig = new() { IsResp3 = false };
-    private readonly SteppingClock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private readonly TopicHub _hub = new(network: null, TimeProvider.System);
     private readonly GridOptions _options = new() { MaxScriptMs = 500, MaxScriptBytes = 256 << 20 };
 
@@ -97,7 +98,7 @@ public sealed class ScriptTests : IDisposable
     [InlineData("local t = {} for i = 1, 60 do t = {t, t} end return cjson.encode(t)")]
     public void A_script_cannot_outlast_its_time_limit(string script)
     {
-        _clock.Step = TimeSpan.FromMilliseconds(10);
+        _clock.AutoAdvanceAmount = TimeSpan.FromMilliseconds(10);
         Assert.StartsWith("-LIMIT a script can run", Eval(script), StringComparison.Ordinal);
         Assert.StartsWith("-LIMIT a script can run", Eval("while true do end"), StringComparison.Ordinal);
     }
@@ -106,7 +107,7 @@ public sealed class ScriptTests : IDisposable
     public void The_limits_follow_the_settings()
     {
         const string Script = "for i = 1, 1e5 do end return #('x'):rep(2^20)";
-        _clock.Step = TimeSpan.FromMilliseconds(100);
+        _clock.AutoAdvanceAmount = TimeSpan.FromMilliseconds(100);
         Assert.EndsWith("raise Grid:MaxScriptMs", Eval(Script), StringComparison.Ordinal);
         _options.MaxScriptMs = 60_000;
         Assert.Equal("1048576", Eval(Script));
@@ -148,7 +149,7 @@ public sealed class ScriptTests : IDisposable
     [Fact]
     public void A_pause_of_the_process_does_not_fail_a_short_script()
     {
-        _clock.Step = TimeSpan.FromSeconds(10);
+        _clock.AutoAdvanceAmount = TimeSpan.FromSeconds(10);
         Assert.Equal("2", Eval("redis.call('incr', 'a') for i = 1, 5000 do end return redis.call('incr', 'a')"));
     }
 
@@ -264,17 +265,5 @@ public sealed class ScriptTests : IDisposable
             RespType.Array => $"[{string.Join(", ", elements)}]",
             _ => $"{(char)value.Type}{text}",
         };
-    }
-
-    /// <summary>Advances only when it is read.</summary>
-    private sealed class SteppingClock : TimeProvider
-    {
-        private long _ticks;
-
-        public TimeSpan Step { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks += Step.Ticks;
     }
 }

@@ -4,12 +4,33 @@ using Grid.Replication.Records;
 
 namespace Grid.Tests.Simulation;
 
+/// <summary>The faults from which <see cref="Nemesis"/> draws.</summary>
+internal enum Fault
+{
+    Crash,
+    FalseDeath,
+    Freeze,
+
+    /// <summary>A silo is declared dead while it pauses for longer than a lease.</summary>
+    LongFreeze,
+    Cut,
+    ReplicaReset,
+    Coup,
+    DirectoryLoss,
+    Slow,
+    ClockJump,
+    Orphan,
+    HandOver,
+    Split,
+    Settings,
+}
+
 /// <summary>
 /// Injects faults: crashes, freezes, partitions and false death declarations. It never destroys the last up-to-date copy.
 /// </summary>
 internal sealed partial class Nemesis(World world)
 {
-    private readonly SimRandom _random = world.Random;
+    private readonly SimRandom _random = world.Faults;
 
     public void Begin()
     {
@@ -80,49 +101,62 @@ internal sealed partial class Nemesis(World world)
             victim = primary;
         if (!victim.Up || victim.DeclaredDead)
             return;
-        switch (_random.Below(21))
+        switch (_random.Pick(world.Plan.Faults))
         {
-            case 0 or 1 when CanSpare(victim):
+            case Fault.Crash when CanSpare(victim):
                 world.Crash(victim);
                 break;
-            case 2 when CanSpare(victim):
+            case Fault.FalseDeath when CanSpare(victim):
                 world.DeclareDead(victim);
+                Replace(victim);
                 break;
-            case 3 or 4:
+            case Fault.Freeze:
                 Freeze(victim, _random.Between(50, 900));
                 break;
-            case 5 or 6:
+            case Fault.Cut:
                 Cut(victim, everywhere: _random.Chance(0.5), bothWays: _random.Chance(0.6));
                 break;
-            case 7:
+            case Fault.ReplicaReset:
                 ResetReplica(victim);
                 break;
-            case 8 or 9 or 10:
+            case Fault.Coup:
                 Coup(_random.Below(world.Plan.Shards));
                 break;
-            case 11:
+            case Fault.DirectoryLoss:
                 world.Directory[_random.Below(world.Plan.Shards)] = null;
                 break;
-            case 12 or 13:
+            case Fault.Slow:
                 Slow(victim);
                 break;
-            case 14:
+            case Fault.ClockJump:
                 victim.ClockSkewMs = _random.Between(-20_000, 20_000);
                 world.Note($"the wall clock of {victim.Name} jumps, and is wrong by {victim.ClockSkewMs} ms");
                 break;
-            case 15 or 16:
+            case Fault.Orphan:
                 Orphan(victim);
                 break;
-            case 17:
+            case Fault.HandOver:
                 HandOver(victim);
                 break;
-            case 18:
+            case Fault.Split:
                 Split();
+                break;
+            case Fault.LongFreeze when CanSpare(victim):
+                Freeze(victim, world.Plan.Primary.LeaseMs + _random.Between(100, 400));
+                world.DeclareDead(victim);
+                Replace(victim);
                 break;
             default:
                 Settings.Flip(world, victim);
                 break;
         }
+    }
+
+    /// <summary>Activates the shards of a silo elsewhere once its death is known, even if no caller misses them yet.</summary>
+    private void Replace(SimSilo dead)
+    {
+        foreach (Slot slot in dead.Slots.Where(static slot => slot.Primary is not null))
+            world.After(160_000, null, () => world.Place(slot.Shard));
     }
 
     private void Freeze(SimSilo victim, int ms)

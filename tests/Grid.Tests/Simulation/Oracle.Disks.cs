@@ -44,16 +44,16 @@ internal sealed partial class Oracle
     /// <summary>
     /// Checks that a write acknowledged as persisted, and its dependencies, are on the disk of every copy that a shard record may list.
     /// </summary>
-    private void CheckPersisted(Term term, ClientCall call, List<SimResult> results)
+    private void CheckPersisted(Term term, WireBatch call, List<WireResult> results)
     {
         long newest = 0;
         for (int i = 0; i < results.Count; i++)
         {
-            if (!IsWrite(call.Operations[i]) || results[i].Status is not (OperationStatus.Ok or OperationStatus.ConditionFailed))
+            if (!call.Operations[i].IsWrite || results[i].Status is not (OperationStatus.Ok or OperationStatus.ConditionFailed))
                 continue;
             newest = Math.Max(newest, EntryVersion.Offset(results[i].Version));
-            if (call.FirstOperation > 0 && results[i].Status == OperationStatus.Ok)
-                newest = Math.Max(newest, term.Model.Sessions.EffectOf(call.Client.Id, call.FirstOperation + i)?.At.Offset ?? 0);
+            if (results[i].Status == OperationStatus.Ok)
+                newest = Math.Max(newest, term.Model.Sessions.EffectOf(call.Header.Client, call.Operations[i].Number)?.At.Offset ?? 0);
         }
 
         if (newest == 0)
@@ -121,7 +121,6 @@ internal sealed partial class Oracle
             _acknowledged = _committed;
         _setbacks.Add((after.Epoch, common));
         _acknowledgements.RemoveAll(one => !copy.Holds(one.Acknowledged));
-        _toldNothing.Clear();
         world.Count("Setback");
         NoteCommit();
     }

@@ -86,7 +86,7 @@ internal sealed partial class Oracle
     /// <summary>
     /// Checks that a write is rejected for lack of capacity only while uncommitted data fills it and no lagging replica holds the log back.
     /// </summary>
-    private void CheckRefusal(SimPrimary primary, ClientCall call)
+    private void CheckRefusal(SimPrimary primary, WireBatch call)
     {
         ShardPrimary core = primary.Core;
         long uncommitted = primary.Copy.Log.BytesFrom(core.Committed + 1);

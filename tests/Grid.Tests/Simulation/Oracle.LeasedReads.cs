@@ -24,11 +24,16 @@ internal sealed partial class Oracle
 
         // A lost activation leaves its copy vouched for. That is safe, because the grants that it has obtained stay valid.
         if (slot.Primary is { } primary && copy.IsOwnedBy(primary.Token))
-            Require(!primary.Core.IsDown && primary.Core.HoldsLease(now), $"20: {copy.Name} serves reads although its primary has no lease");
+        {
+            // The lease of a primary without members depends on heartbeats that have yet to arrive.
+            Instant end = primary.Core.RequiredMembers().Count == 0 ? now : now with { MonotonicMs = copy.VouchedUntilMs - 1 };
+            Require(!primary.Core.IsDown && primary.Core.HoldsLease(end), $"20: {copy.Name} serves reads for longer than its primary has a lease");
+        }
+
         if (world.Steps % StepsPerLeasedRead != 0)
             return;
         Term term = _terms[copy.History.LastEpoch];
-        string key = $"k{world.Steps / StepsPerLeasedRead % world.Plan.Keys}";
+        string key = world.KeyOf(shard, (int)(world.Steps / StepsPerLeasedRead % world.Plan.Keys));
         byte[] bytes = Encoding.UTF8.GetBytes(key);
         foreach (Keyspace keyspace in copy.Store.Keyspaces)
         {

@@ -78,7 +78,7 @@ internal sealed partial class Oracle
         LogPosition from = CommittedAt(silo.TrueMs(copy.FreshAtMs) - 2);
         foreach (Keyspace keyspace in copy.Store.Keyspaces)
         {
-            string key = $"k{world.Random.Below(world.Plan.Keys)}";
+            string key = world.KeyOf(shard, world.Random.Below(world.Plan.Keys));
             byte[] bytes = Encoding.UTF8.GetBytes(key);
             long unixMs = world.Now(silo).UnixMs;
             bool found = keyspace.Lookup(bytes, KeyHash.Compute(bytes), world.Plan.Broken.HasFlag(RuntimeBug.ShowsExpiredLocally) ? 0 : unixMs, out EntryView entry) == EntryState.Live;

@@ -117,7 +117,10 @@ internal sealed partial class Oracle
             !plan.Announcement.Compressed || options.MixedCohort == MixedCohort.And || strong == 0 || strong == plan.Members.Count,
             $"cohort-Split: {strong} of a cohort of {plan.Members.Count} decode zstd, the others do not");
         Require(options.MaxCohort == 0 || plan.Members.Count <= options.MaxCohort, $"window: a cohort of {plan.Members.Count}, at most {options.MaxCohort} allowed");
-        Require(plan.Announcement.BaseOffset == primary.Core.LogEnd, $"snapshot: base {plan.Announcement.BaseOffset} is not the log's end {primary.Core.LogEnd}");
+        long baseOffset = plan.Announcement.BaseOffset;
+        Require(
+            baseOffset == primary.Core.LogEnd || (baseOffset < primary.Core.LogEnd && baseOffset >= primary.DeferredFromOffset),
+            $"snapshot: base {baseOffset} is not the log's end {primary.Core.LogEnd}");
         Require(plan.Transport == options.Transport, $"snapshot: it goes to {plan.Transport}, not to {options.Transport}");
         Require(!primary.Silo.Places.IsWaiting(primary), $"12: a snapshot is begun without a place for it");
         foreach (SnapshotMember member in plan.Members)

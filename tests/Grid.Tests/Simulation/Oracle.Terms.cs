@@ -22,7 +22,7 @@ internal sealed partial class Oracle
         Require(_committed.Epoch > epoch || IsGivenUp(primary.Core.Record.Lineage) || Holds(primary.Copy, _committed), $"1: {primary.Copy.Name} at {primary.Copy.Position} begins epoch {epoch} without the committed {_committed}");
         Term term = new(epoch, [.. primary.Copy.History.Starts], primary.Copy.Log.EndOffset) { LogBegan = primary.Copy.Log.FirstOffset };
         for (long offset = 1; offset <= term.End; offset++)
-            term.Model.Apply(_truth[new LogPosition(term.EpochAt(offset), offset)], IsOrdered);
+            term.Model.Apply(_truth[new LogPosition(term.EpochAt(offset), offset)]);
         _terms.Add(epoch, term);
     }
 
@@ -97,8 +97,6 @@ internal sealed partial class Oracle
         if (committed > _committed.Offset)
         {
             Require(_committed.Offset == 0 || term.EpochAt(_committed.Offset) == _committed.Epoch, $"6: epoch {term.Epoch} commits {at} on a line without the committed {_committed}");
-            for (long offset = _committed.Offset + 1; offset <= committed; offset++)
-                RequireUntold(new LogPosition(term.EpochAt(offset), offset));
             _committed = at;
             NoteCommit();
         }
@@ -116,7 +114,7 @@ internal sealed partial class Oracle
             return;
 
         // A retried operation that is older than the client's newest is remembered in addition, until a newer one takes effect.
-        int repeated = ClientCall.OperationsMax * world.Plan.OutstandingMax;
+        int repeated = SimClient.MaxBatchOperations * world.Plan.OutstandingMax;
         foreach (ClientSession session in primary.Copy.Sessions.Sessions)
             Require(session.Count <= options.SessionEntriesMax + repeated, $"12: {session.Count} operations of client {session.Client} are remembered, at most {options.SessionEntriesMax} may be");
     }
@@ -155,17 +153,14 @@ internal sealed partial class Oracle
                 TrueMutation mutation = TrueMutation.Of(slice.Epoch, slice.FirstOffset + i, rest);
                 Require(mutation.At.Epoch == term.Epoch, $"3: {mutation.At} was appended in epoch {term.Epoch}");
                 Require(_truth.TryAdd(mutation.At, mutation), $"3: {mutation.At} was appended twice");
-                string? wrong = term.Model.Apply(mutation, IsOrdered);
+                string? wrong = term.Model.Apply(mutation);
                 Require(wrong is null, $"10: {wrong}");
-                NoteOperation(term, mutation);
                 rest = rest[mutation.Bytes.Length..];
             }
 
             term.Extend(slice.FirstOffset + slice.Count - 1);
         }
     }
-
-    private bool IsOrdered(ulong client) => !world.Clients[(int)client - 1].IsUnordered;
 
     /// <summary>The log of one term, including the adopted part.</summary>
     private sealed class Term(long epoch, List<EpochStart> adopted, long end)

@@ -42,6 +42,7 @@ internal sealed partial class Oracle(World world, int shard)
                 CheckPrimary(ghost);
             if (slot.Primary is { } primary)
                 CheckPrimary(primary);
+            Require(slot.Primary is not { HasUnflushedItems: true }, $"12: {silo.Name} has sent items to its replicas without flushing them");
             if (slot.Copy is not { } copy)
                 continue;
             CheckCopy(slot, copy);
@@ -211,7 +212,7 @@ internal sealed partial class Oracle(World world, int shard)
         if (!_models.TryGetValue(copy, out (PathModel Model, long To) folded))
             folded = (new PathModel(), 0);
         for (long offset = folded.To + 1; offset <= to.Offset; offset++)
-            folded.Model.Apply(_truth[new LogPosition(_terms[to.Epoch].EpochAt(offset), offset)], null);
+            folded.Model.Apply(_truth[new LogPosition(_terms[to.Epoch].EpochAt(offset), offset)]);
         _models[copy] = (folded.Model, to.Offset);
         return folded.Model;
     }

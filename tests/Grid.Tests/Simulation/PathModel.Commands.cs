@@ -6,10 +6,11 @@ using Grid.Formats.Mutations;
 
 namespace Grid.Tests.Simulation;
 
-/// <content>Models the compound mutations of <see cref="SimCommands"/>. The value of a queue is its elements, separated by spaces.</content>
+/// <content>Models the compound mutations of commands. The value of a queue is its elements, separated by spaces.</content>
 internal sealed partial class PathModel
 {
-    private readonly HashSet<string> _pushed = [];
+    /// <summary>The elements that were popped and not put back.</summary>
+    private readonly HashSet<string> _popped = [];
 
     /// <summary>Checks that money is conserved at every offset, and that each element is pushed once and is the reply to its one pop.</summary>
     private string? ApplyCompound(TrueMutation mutation)
@@ -19,9 +20,7 @@ internal sealed partial class PathModel
             KeyChange change = KeyChange.Read(ref changes);
             (int Keyspace, string Key) entry = (change.Keyspace, Encoding.UTF8.GetString(change.Key));
             _touchedAt[(_names[entry.Keyspace], entry.Key)] = mutation.At.Offset;
-            if (change.Kind == KeyChangeKind.Set)
-                _entries[entry] = (Encoding.UTF8.GetString(change.Body), mutation.Version, 0);
-            else if (ApplyToQueue(entry, change, mutation) is { } wrong)
+            if ((change.Kind == KeyChangeKind.Set ? ApplySet(entry, change, mutation) : ApplyToQueue(entry, change, mutation)) is { } wrong)
                 return wrong;
         }
 
@@ -29,16 +28,28 @@ internal sealed partial class PathModel
         return total == 0 ? null : $"the accounts add up to {total} at {mutation.At}";
     }
 
-    private string? ApplyToQueue((int, string) entry, in KeyChange change, TrueMutation mutation)
+    private string? ApplySet((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)
+    {
+        string value = Encoding.UTF8.GetString(change.Body);
+        _entries[entry] = (value, mutation.Version, 0);
+        Times?.Note(_names[entry.Keyspace], mutation with { Kind = MutationKind.Set, Key = entry.Key, ExpiryUnixMs = 0 });
+        return NoteWrite(entry.Keyspace, entry.Key, value, mutation);
+    }
+
+    private string? ApplyToQueue((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)
     {
         List<string> queue = _entries.Remove(entry, out (string Value, ulong, long) old) ? [.. old.Value.Split(' ')] : [];
         SpanReader edits = new(change.Body);
         ItemEdit edit = change.Kind == KeyChangeKind.Delete ? ItemEdit.Remove(0, queue.Count) : ItemEdit.Read(ref edits);
         if (edit.Kind == ItemEditKind.Insert)
         {
-            queue.Insert((int)edit.Rank, Encoding.UTF8.GetString(edit.Item.Value));
-            if (!_pushed.Add(queue[^1]) && mutation.Reply != Bulk(queue[^1]))
-                return $"{queue[^1].TrimEnd('.')} is pushed twice, now at {mutation.At}";
+            string element = Encoding.UTF8.GetString(edit.Item.Value);
+            queue.Insert((int)edit.Rank, element);
+
+            // A move returns the element that it pushes. A client puts an element back at the front if its caller did not receive it.
+            bool isNew = mutation.Reply != Bulk(element) && !(edit.Rank == 0 && _popped.Remove(element));
+            if (isNew && NoteWrite(entry.Keyspace, entry.Key, element, mutation) is { } wrong)
+                return wrong;
         }
         else if (edit is not { Rank: 0, Count: 1 } || mutation.Reply != Bulk(queue[0]))
         {
@@ -46,6 +57,7 @@ internal sealed partial class PathModel
         }
         else
         {
+            _popped.Add(queue[0]);
             queue.RemoveAt(0);
         }
 

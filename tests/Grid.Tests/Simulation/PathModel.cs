@@ -52,6 +52,12 @@ internal sealed record TrueMutation(LogPosition At, byte[] Bytes, MutationKind K
     }
 }
 
+/// <summary>The effect of a client's call on a key, or a clear, whose key is empty.</summary>
+internal readonly record struct KeyWrite(long Offset, string Keyspace, string Key, int Client, long Call)
+{
+    public bool IsClear => Key == "";
+}
+
 /// <summary>A dictionary-based model of a copy's contents after a sequence of mutations.</summary>
 internal sealed partial class PathModel
 {
@@ -59,8 +65,8 @@ internal sealed partial class PathModel
     private readonly Dictionary<(int, string), (string Value, ulong Version, long Expiry)> _entries = [];
     private readonly Dictionary<(string, string), long> _touchedAt = [];
     private readonly Dictionary<string, long> _clearedAt = [];
-    private readonly HashSet<(ulong Client, long Number)> _values = [];
-    private readonly Dictionary<(ulong Client, int, string), long> _lastOf = [];
+    private readonly HashSet<(int Client, long Call)> _values = [];
+    private readonly Dictionary<(int Client, int, string), long> _lastOf = [];
 
     /// <summary>The model of the client sessions.</summary>
     public SessionModel Sessions { get; } = new();
@@ -70,10 +76,13 @@ internal sealed partial class PathModel
 
     public IReadOnlyDictionary<(int Keyspace, string Key), (string Value, ulong Version, long Expiry)> Entries => _entries;
 
+    /// <summary>The writes of client values and the clears, in order. Complete only in the model of a term.</summary>
+    public List<KeyWrite> Writes { get; } = [];
+
     public IReadOnlyDictionary<int, string> Names => _names;
 
     /// <summary>Applies a mutation. Returns a description of the violation, or null if it is valid.</summary>
-    public string? Apply(TrueMutation mutation, Func<ulong, bool>? isOrdered)
+    public string? Apply(TrueMutation mutation)
     {
         (int, string) entry = (mutation.Keyspace, mutation.Key);
         switch (mutation.Kind)
@@ -100,6 +109,7 @@ internal sealed partial class PathModel
                 foreach ((int, string) gone in _entries.Keys.Where(key => key.Item1 == mutation.Keyspace).ToArray())
                     _entries.Remove(gone);
                 _clearedAt[keyspace] = mutation.At.Offset;
+                Writes.Add(new KeyWrite(mutation.At.Offset, keyspace, "", 0, 0));
                 return null;
             case MutationKind.Set:
                 _entries[entry] = (mutation.Value, mutation.Version, mutation.ExpiryUnixMs);
@@ -113,7 +123,7 @@ internal sealed partial class PathModel
         }
 
         _touchedAt[(keyspace, mutation.Key)] = mutation.At.Offset;
-        return mutation.Kind == MutationKind.Set && isOrdered is not null ? CheckOrder(mutation, isOrdered) : null;
+        return mutation.Kind == MutationKind.Set ? NoteWrite(mutation.Keyspace, mutation.Key, mutation.Value, mutation) : null;
     }
 
     /// <summary>Returns the offset of the newest mutation that the state of a key depends on.</summary>
@@ -125,23 +135,22 @@ internal sealed partial class PathModel
     /// </summary>
     public long NewestIn(string keyspace, long end) => _names.ContainsValue(keyspace) ? end : 0;
 
-    /// <summary>Checks that each client value ("client:number:padding") is written once, and in the client's order for each key.</summary>
-    private string? CheckOrder(TrueMutation mutation, Func<ulong, bool> isOrdered)
+    /// <summary>Checks that each client value ("client:call:padding") is written once, and in the client's order for each key.</summary>
+    private string? NoteWrite(int keyspace, string key, string value, TrueMutation mutation)
     {
-        if (!TryReadWriter(mutation.Value, out (ulong Client, long Number) write))
+        if (Times is null || !TryReadWriter(value, out (int Client, long Call) write))
             return null;
+        Writes.Add(new KeyWrite(mutation.At.Offset, _names[keyspace], key, write.Client, write.Call));
         if (!_values.Add(write))
-            return $"the write {write} takes effect twice, now at {mutation.At}";
-        if (!isOrdered(write.Client))
-            return null;
-        (ulong, int, string) line = (write.Client, mutation.Keyspace, mutation.Key);
-        if (_lastOf.GetValueOrDefault(line) > write.Number)
-            return $"write {write.Number} of client {write.Client} to {mutation.Key} takes effect behind its later write {_lastOf[line]}";
-        _lastOf[line] = write.Number;
+            return $"call {write} takes effect twice, now at {mutation.At}";
+        (int, int, string) line = (write.Client, keyspace, key);
+        if (_lastOf.GetValueOrDefault(line) > write.Call)
+            return $"call {write} on {key} takes effect behind the later call {_lastOf[line]}";
+        _lastOf[line] = write.Call;
         return null;
     }
 
-    private static bool TryReadWriter(ReadOnlySpan<char> value, out (ulong Client, long Number) write)
+    private static bool TryReadWriter(ReadOnlySpan<char> value, out (int Client, long Call) write)
     {
         write = default;
         int first = value.IndexOf(':');
@@ -149,7 +158,7 @@ internal sealed partial class PathModel
             return false;
         int second = value[(first + 1)..].IndexOf(':');
         return second >= 0
-            && ulong.TryParse(value[..first], CultureInfo.InvariantCulture, out write.Client)
-            && long.TryParse(value.Slice(first + 1, second), CultureInfo.InvariantCulture, out write.Number);
+            && int.TryParse(value[..first], CultureInfo.InvariantCulture, out write.Client)
+            && long.TryParse(value.Slice(first + 1, second), CultureInfo.InvariantCulture, out write.Call);
     }
 }

@@ -9,16 +9,15 @@ namespace Grid.Tests.Simulation;
 internal static class Settings
 {
     /// <summary>Returns the plan's settings with random variations for one silo.</summary>
-    public static (PrimaryOptions Primary, ReplicaOptions Replica) Draw(World world)
+    public static (PrimaryOptions Primary, ReplicaOptions Replica) Draw(SimPlan plan, SimRandom random)
     {
-        SimPlan plan = world.Plan;
-        PrimaryOptions primary = plan.Primary with { Compress = plan.Primary.Compress != world.Random.Chance(plan.OddSilo) };
+        PrimaryOptions primary = plan.Primary with { Compress = plan.Primary.Compress != random.Chance(plan.OddSilo) };
         ReplicaOptions replica = plan.Replica;
-        if (plan.Zstd && world.Random.Chance(0.8))
+        if (plan.Zstd && random.Chance(0.8))
             (primary, replica) = (primary with { Codec = VcsCodec.Zstd }, replica with { Capabilities = replica.Capabilities | ReplicaCapabilities.Zstd });
-        if (world.Random.Chance(plan.PlainSilo))
+        if (random.Chance(plan.PlainSilo))
             replica = Without(replica, ReplicaCapabilities.Lz4 | ReplicaCapabilities.Zstd);
-        if (world.Random.Chance(plan.SingleChannelSilo))
+        if (random.Chance(plan.SingleChannelSilo))
             replica = Without(replica, ReplicaCapabilities.DualChannel);
         return (primary, replica);
     }
@@ -28,7 +27,7 @@ internal static class Settings
     {
         PrimaryOptions primary = silo.PrimaryOptions;
         ReplicaOptions replica = silo.ReplicaOptions;
-        switch (world.Random.Below(9))
+        switch (world.Faults.Below(9))
         {
             case 0 when world.Plan.Zstd:
                 primary = primary with { Codec = primary.Codec == VcsCodec.Zstd ? VcsCodec.Lz4 : VcsCodec.Zstd };

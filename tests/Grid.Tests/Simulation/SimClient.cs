@@ -1,286 +1,260 @@
+using System.Buffers;
+using Grid.Client;
+using Grid.Client.Contracts;
+using Grid.Client.Hosting;
+using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Formats.Operations;
 using Grid.Histories;
 
 namespace Grid.Tests.Simulation;
 
 /// <summary>
-/// A simulated client. It keeps several batches in flight per shard, numbers the batches and their operations, and resends rejected or
-/// unanswered batches in order, marked as retries.
+/// An application with a real Grid client. It starts calls in bursts without awaiting them, and records the outcome of each one.
 /// </summary>
-internal sealed class SimClient
+internal sealed class SimClient : IClusterInfoSource
 {
-    private const long TimeoutUs = 3_000_000;
+    /// <summary>The maximum number of operations in a batch, and of calls in a burst.</summary>
+    public const int MaxBatchOperations = 5;
 
-    /// <summary>How long a call may go unanswered before it is resent.</summary>
-    private const long SilenceUs = 600_000;
+    /// <summary>How long after its timeout a call may end, because the client checks deadlines periodically.</summary>
+    private const long TimeoutSlackUs = 100_000;
+
+    private const int CalmThinkMs = 100;
 
     private readonly World _world;
-    private readonly Session[] _sessions;
-    private readonly bool _unordered;
-    private readonly List<ulong> _versionsSeen = [0];
-    private long _values;
+    private readonly OperationDispatcher _dispatcher;
+    private readonly SharedKeysWorkload _sharedKeys;
+    private readonly OwnKeysWorkload _ownKeys;
+    private readonly List<SimCall> _calls = [];
+    private readonly double _writeShare;
+    private readonly int[] _openReads;
+    private readonly int[] _openWrites;
+    private readonly long[] _lastSuccessMs;
 
-    public SimClient(World world, ulong id, bool unordered)
+    public SimClient(World world, ClientPath path, SimSilo? home)
     {
         _world = world;
-        Id = id;
-        _unordered = unordered;
-        _sessions = [.. Enumerable.Range(0, world.Plan.Shards).Select(_ => new Session())];
-        Known = new SimSilo?[world.Plan.Shards];
-        world.After(world.Random.Below(30_000), null, Think);
+        Id = world.Clients.Count + 1;
+        Random = world.RandomOf($"client {Id}");
+        _writeShare = Id > 1 && Random.Chance(world.Plan.Readers) ? 0.05 : 0.7;
+        Path = path;
+        Home = home;
+        (_openReads, _openWrites, _lastSuccessMs) = (new int[world.Plan.Shards], new int[world.Plan.Shards], new long[world.Plan.Shards]);
+        SimScheduler scheduler = new(world, home);
+        SimRoutes routes = new(world, this, scheduler);
+        _dispatcher = new OperationDispatcher(DrawOptions(), routes.Router, this, scheduler, scheduler, new Random(Random.Below(int.MaxValue)));
+        Grid = new GridClient(_dispatcher, new NoSerializer());
+        _sharedKeys = new SharedKeysWorkload(world, this);
+        _ownKeys = new OwnKeysWorkload(world, this);
+        world.After(Random.Below(30_000), null, Think);
     }
 
-    public ulong Id { get; }
+    public int Id { get; }
 
-    public SimSilo?[] Known { get; }
+    public SimRandom Random { get; }
 
-    public bool Stopped { get; set; }
+    public ClientPath Path { get; }
 
-    public bool IsUnordered => _unordered;
+    /// <summary>The silo in whose process the client runs, or null for an external client.</summary>
+    public SimSilo? Home { get; }
 
-    public bool IsQuiet => _sessions.All(session => session.Outstanding.Count == 0);
+    public IGrid Grid { get; }
+
+    /// <summary>Whether the client knows the shard count.</summary>
+    public bool IsOpen => _dispatcher.ShardCount > 0;
+
+    /// <summary>Whether the client has ended with its silo.</summary>
+    public bool IsGone { get; private set; }
+
+    /// <summary>Whether every call has ended and has returned its share of the client's limits.</summary>
+    public bool IsIdle => IsGone || (_openReads.Sum() + _openWrites.Sum() == 0 && _dispatcher.Capacity.IsUnused);
 
     /// <summary>Returns the time, in milliseconds, of the last successful replicated write to a shard.</summary>
-    public long LastSuccessMs(int shard) => _sessions[shard].LastSuccessMs;
+    public long LastSuccessMs(int shard) => _lastSuccessMs[shard];
 
-    public void OnReply(ClientTry attempt, byte[] reply)
+    ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() =>
+        new(new ClusterInfo(_world.Plan.Shards, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "simulated"));
+
+    /// <summary>Registers a call that is about to be made.</summary>
+    public SimCall Begin(int shard, OperationKind kind, string keyspace, string key, CallOptions options)
     {
-        ClientCall call = attempt.Call;
-        if (call.Done || (!Makes(RuntimeBug.ClientTakesOldAnswers) && (!attempt.IsCurrent || call.Rejected)))
-            return;
-        Session session = _sessions[call.Shard];
-        ReplyHeader header = ReplyHeader.Read(reply);
-        _world.Count($"Reply{header.Status}");
-        switch (header.Status)
+        SimCall call = new(Id, _calls.Count + 1, shard, kind, keyspace, key, options, _world.NowUs);
+        _calls.Add(call);
+        (call.IsWrite ? _openWrites : _openReads)[shard]++;
+        return call;
+    }
+
+    /// <summary>Gives a write its value, which has the form "client:call:padding".</summary>
+    public string DrawValue(SimCall call) => call.Value = $"{Id}:{call.Id}:".PadRight(Random.Between(8, _world.Plan.ValueBytesMax), '.');
+
+    /// <summary>Records the outcome of a call when it ends.</summary>
+    /// <param name="parts">The parts of the call.</param>
+    /// <param name="task">The call.</param>
+    /// <param name="onResult">Copies the result into the parts. Those without an outcome are done.</param>
+    /// <param name="isAtomic">Whether the parts take effect together. Otherwise, they are in the order of the call's failures.</param>
+    public void Track<T>(SimCall[] parts, ValueTask<T> task, Action<T>? onResult = null, bool isAtomic = true)
+    {
+        if (task.IsCompleted)
         {
-            case BatchStatus.Ok:
-                Answered(session, call, call.ReadResults(reply));
-                break;
-            case BatchStatus.EpochChanged:
-                session.Coming = Math.Max(session.Coming, header.Epoch);
-                Reject(session, call);
-                break;
-            case BatchStatus.NotPrimary or BatchStatus.Unavailable:
-                Known[call.Shard] = null;
-                Reject(session, call);
-                break;
-            case BatchStatus.ResendFrom:
-                // Resend only the missing call and this one. Every call after the gap gets its own reply, so resending all would multiply
-                // the traffic.
-                if (session.Outstanding.Find(missing => missing.Number == header.Argument) is { } first && first != call && !first.Rejected && _world.NowMs - first.SentAtMs > 10)
-                    Transmit(first);
-                Transmit(call);
-                break;
-            case BatchStatus.Indeterminate when !_unordered:
-                session.NumbersAnew = true;
-                Reject(session, call);
-                break;
-            case BatchStatus.Malformed:
-                throw _world.Violation($"{call} was called malformed: {ReplyHeader.ReadMessage(reply)}");
-            default:
-                bool isRefused = header.Status != BatchStatus.Indeterminate && call.Sends <= 1;
-                _world.Histories[call.Shard].Ended(call, isRefused ? HistoryOutcome.Refused : HistoryOutcome.Unknown);
-                Finish(session, call);
-                break;
+            _world.Count("CompletedSynchronously");
+            Complete();
+        }
+        else
+        {
+            task.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(Complete);
+        }
+
+        void Complete()
+        {
+            try
+            {
+                T result = task.Result;
+                onResult?.Invoke(result);
+            }
+            catch (GridManyException many) when (!isAtomic)
+            {
+                foreach (SimCall part in parts)
+                    part.Outcome = part.IsWrite ? HistoryOutcome.Done : HistoryOutcome.Unknown;
+                foreach (GridFailure failure in many.Failures)
+                    Fail(parts[failure.Index], failure.Error);
+            }
+            catch (Exception error)
+            {
+                foreach (SimCall part in parts)
+                    Fail(part, error);
+            }
+
+            foreach (SimCall part in parts)
+                End(part);
         }
     }
 
-    private void Answered(Session session, ClientCall call, List<SimResult> results)
+    /// <summary>Compares what the client was told with the committed log of a shard.</summary>
+    public void Check(int shard, IReadOnlyList<KeyWrite> committed)
     {
-        for (int i = 0; i < results.Count; i++)
+        HashSet<long> applied = [.. committed.Where(write => write.Client == Id).Select(static write => write.Call)];
+        List<SimCall> calls = _calls.FindAll(call => call.Shard == shard);
+        foreach (SimCall call in calls.Where(static call => call.Value != "" && call.Outcome != HistoryOutcome.Unknown))
         {
-            _world.Count($"Result{results[i].Status}");
-            if (results[i].Version != 0 && _versionsSeen.Count < 50)
-                _versionsSeen.Add(results[i].Version);
+            if (call.Outcome == HistoryOutcome.Done ? !call.MayBeLost && !applied.Contains(call.Id) : applied.Contains(call.Id))
+                throw _world.Violation($"Invariant 10: {call} {(call.Outcome == HistoryOutcome.Done ? "took no effect" : "took effect")}.");
         }
 
-        _world.Oracles[call.Shard].OnTold(call, results);
-        _world.Histories[call.Shard].Answered(call, results);
-        foreach (ClientCall earlier in session.Outstanding)
-        {
-            if (earlier.FirstOperation < call.FirstOperation)
-                earlier.OnlyLookUp(call);
-        }
+        _ownKeys.Check(calls, committed);
+    }
 
-        if (call.Durability == WriteDurability.Replicated)
-            session.LastSuccessMs = _world.NowMs;
-        Finish(session, call);
+    private GridClientOptions DrawOptions()
+    {
+        return new GridClientOptions
+        {
+            BatchesInFlightMax = Random.Chance(0.85) ? _world.Plan.OutstandingMax : Random.Between(1, 5),
+            BatchOperationsMin = Random.Chance(0.7) ? 1 : Random.Between(2, MaxBatchOperations),
+            BatchOperationsMax = Random.Chance(0.7) ? MaxBatchOperations : Random.Between(1, MaxBatchOperations),
+            OperationsOutstandingMax = Random.Chance(_world.Plan.TightClient) ? Random.Between(1, 12) : 10_000,
+            LargeOperationBytes = Random.Chance(0.2) ? 1024 : 64 << 10,
+            ResendAfter = TimeSpan.FromMilliseconds(Random.Between(50, 1000)),
+        };
     }
 
     private void Think()
     {
-        _world.After(_world.Random.Between(1, 2 * _world.Plan.ThinkMs) * 1000L, null, Think);
-        if (Stopped)
+        if (Home is { Up: false })
+        {
+            FollowSilo();
             return;
-        int shard = _world.Random.Below(_world.Plan.Shards);
-        Session session = _sessions[shard];
-        if (session.Stopped || session.Outstanding.Count >= _world.Plan.OutstandingMax)
+        }
+
+        // The calm phase needs only enough calls to show that the shards work.
+        int thinkMs = _world.Chaos ? _world.Plan.ThinkMs : Math.Max(_world.Plan.ThinkMs, CalmThinkMs);
+        _world.After(Random.Between(1, 2 * thinkMs) * 1000L, null, Think);
+        if (_world.AreClientsStopped || Home?.FrozenUntilUs > _world.NowUs)
             return;
-        List<SimOperation> operations = Invent();
-        ClientCall call = new(this, shard, operations, DrawDurability())
+        int shard = Random.Below(_world.Plan.Shards);
+        bool usesOwnKeys = Random.Chance(_world.Plan.OwnKeys);
+        for (int calls = Random.Chance(0.6) ? 1 : Random.Between(2, MaxBatchOperations); calls > 0; calls--)
         {
-            Number = _unordered ? 0 : session.Next++,
-            Epoch = session.Epoch,
-            FirstOperation = _unordered ? 0 : session.NextOperation,
-            BegunUs = _world.NowUs,
-            Committed = !operations.Exists(Oracle.IsWrite) && _world.Random.Chance(0.2),
-        };
-        session.NextOperation += operations.Count;
-        session.Outstanding.Add(call);
-        _world.After(TimeoutUs, null, () =>
-        {
-            if (call.Done)
-                return;
-            _world.Histories[call.Shard].Ended(call, HistoryOutcome.Unknown);
-            Finish(session, call);
-        });
-        Transmit(call);
-    }
-
-    private WriteDurability DrawDurability()
-    {
-        if (!_world.Random.Chance(0.85))
-            return WriteDurability.Primary;
-        return _world.Plan.FlushMs > 0 && _world.Random.Chance(0.4) ? WriteDurability.Persisted : WriteDurability.Replicated;
-    }
-
-    private List<SimOperation> Invent()
-    {
-        List<SimOperation> operations = [];
-        int count = _world.Random.Chance(0.6) ? 1 : _world.Random.Between(2, ClientCall.OperationsMax);
-        for (int i = 0; i < count; i++)
-        {
-            if (_world.Plan.Commands && !_unordered && _world.Random.Chance(0.6))
-            {
-                operations.Add(SimCommands.Invent(_world.Random, NextValue()));
+            // Reads go on while the writes are stuck, which is when a deposed primary could serve them.
+            bool isWrite = Random.Chance(_world.Chaos ? _writeShare : 0.7);
+            if ((isWrite ? _openWrites : _openReads)[shard] >= 2 * _world.Plan.OutstandingMax)
                 continue;
-            }
-
-            string keyspace = $"ks{_world.Random.Below(2)}";
-            string key = $"k{_world.Random.Below(_world.Plan.Keys)}";
-            double dice = _world.Random.NextFraction();
-            operations.Add(dice switch
-            {
-                < 0.45 => Write(keyspace, key, _world.Random.Chance(0.25) ? (WriteCondition)_world.Random.Between(1, 3) : WriteCondition.None),
-                < 0.70 => new SimOperation(OperationKind.Get, keyspace, key, "", default, default, 0, 0),
-                < 0.85 => new SimOperation(OperationKind.Delete, keyspace, key, "", default, default, 0, 0),
-                < 0.92 => new SimOperation(OperationKind.Increment, "counters", $"c{_world.Random.Below(3)}", "", default, default, 0, 0),
-                < 0.95 => new SimOperation(OperationKind.Expire, keyspace, key, "", default, default, _world.Random.Between(50, 800), 0),
-                < 0.96 => new SimOperation(OperationKind.Statistics, keyspace, "", "", default, default, 0, 0),
-                < 0.97 => new SimOperation(OperationKind.Scan, keyspace, "", "", default, default, 0, 0),
-                < 0.98 => new SimOperation(OperationKind.Clear, keyspace, "", "", default, default, 0, 0),
-                _ => new SimOperation(OperationKind.Peek, $"new{_world.Random.Below(4)}", key, "", default, default, 0, 0),
-            });
+            if (usesOwnKeys)
+                _ownKeys.Start(shard, isWrite, DrawCallOptions(isWrite));
+            else
+                _sharedKeys.Start(shard, isWrite, DrawCallOptions(isWrite));
         }
-
-        return operations;
     }
 
-    private SimOperation Write(string keyspace, string key, WriteCondition condition)
+    private CallOptions DrawCallOptions(bool isWrite)
     {
-        string value = NextValue();
-        long ttl = _world.Random.Chance(0.15) ? _world.Random.Between(30, 2000) : 0;
-        OperationFlags flags = _world.Random.Chance(0.1) ? OperationFlags.KeepExpiry : OperationFlags.None;
-        return new SimOperation(OperationKind.Set, keyspace, key, value, condition, flags, ttl, _world.Random.Pick(_versionsSeen));
+        CallOptions options = new() { Timeout = TimeSpan.FromMilliseconds(_world.Plan.CallTimeoutMs) };
+        if (isWrite && Random.Chance(0.15))
+            return options with { Durability = Durability.Primary };
+        return isWrite && _world.Plan.FlushMs > 0 && Random.Chance(0.4) ? options with { Durability = Durability.Persisted } : options;
     }
 
-    private string NextValue() => $"{Id}:{++_values}:".PadRight(_world.Random.Between(8, _world.Plan.ValueBytesMax), '.');
-
-    private void Transmit(ClientCall call)
+    /// <summary>Ends the client, whose process has died, and starts another one when the silo is back.</summary>
+    private void FollowSilo()
     {
-        Session session = _sessions[call.Shard];
-        call.Rejected = false;
-        call.SentAtMs = _world.NowMs;
-        call.Repeats = !_unordered && call.Sends > 0 && !Makes(RuntimeBug.ClientRepeatsAsNew);
-        call.Sends += call.Epoch > 0 ? 1 : 0;
-        call.AcknowledgedBelow = _unordered ? 0 : session.Outstanding.Min(other => other.Number);
-        call.SettledBelow = _unordered ? 0 : session.Outstanding.Min(other => other.FirstOperation);
-        ClientTry attempt = new(call, call.Number, call.Epoch);
-        int sends = call.Sends;
-        byte[] request = call.Render();
-        bool reached = false;
-        _world.CallShard(
-            null,
-            Known,
-            call.Shard,
-            TimeoutUs + 10_000,
-            (primary, answered) =>
-            {
-                reached = true;
-                answered();
-                primary.Execute(attempt, request);
-            },
-            () =>
-            {
-                if (!reached && attempt.IsCurrent && !call.Rejected)
-                    Reject(session, call);
-            });
-        if (_unordered)
-            return;
-        _world.After(SilenceUs, null, () =>
+        if (!IsGone)
         {
-            if (attempt.IsCurrent && !call.Rejected && call.Sends == sends)
-                Transmit(call);
-        });
-    }
-
-    /// <summary>Handles a rejected or outdated attempt by resending all calls in order after a delay.</summary>
-    private void Reject(Session session, ClientCall call)
-    {
-        call.Rejected = true;
-        session.Stopped = true;
-        RestartSoon(session);
-    }
-
-    private static void Finish(Session session, ClientCall call)
-    {
-        call.Done = true;
-        session.Outstanding.Remove(call);
-    }
-
-    private void RestartSoon(Session session)
-    {
-        if (session.Restarting)
-            return;
-        session.Restarting = true;
-        _world.After(_world.Random.Between(5, 60) * 1000L, null, () => Restart(session));
-    }
-
-    /// <summary>Renumbers the calls in a new term, or when the shard has moved past their numbers. Operations keep their numbers.</summary>
-    private void Restart(Session session)
-    {
-        session.Restarting = false;
-        session.Stopped = false;
-        bool isNewEpoch = session.Coming > session.Epoch;
-        if (!_unordered && (isNewEpoch || session.NumbersAnew))
-        {
-            session.NumbersAnew = false;
-            session.Epoch = Math.Max(session.Epoch, session.Coming);
-            session.Next = isNewEpoch ? 1 : session.Next;
-            foreach (ClientCall call in Makes(RuntimeBug.ClientResendsInReverse) ? session.Outstanding.AsEnumerable().Reverse() : session.Outstanding)
+            foreach (SimCall call in _calls.Where(static call => call.Outcome is null))
             {
-                call.Number = session.Next++;
-                call.Epoch = session.Epoch;
-                call.Rejected = true;
+                call.Outcome = HistoryOutcome.Unknown;
+                _world.Histories[call.Shard].Add(call);
             }
         }
 
-        foreach (ClientCall call in session.Outstanding.Where(call => call.Rejected).ToArray())
-            Transmit(call);
+        IsGone = true;
+        if (_world.Silos[Home!.Index] is { Up: true } restarted)
+            _world.Clients.Add(new SimClient(_world, Path, restarted));
+        else
+            _world.After(100_000, null, FollowSilo);
     }
 
-    private bool Makes(RuntimeBug bug) => _world.Plan.Broken.HasFlag(bug);
-
-    private sealed class Session
+    private void Fail(SimCall call, Exception error)
     {
-        public long Epoch;
-        public long Coming;
-        public long Next = 1;
-        public long NextOperation = 1;
-        public bool NumbersAnew;
-        public bool Stopped;
-        public bool Restarting;
-        public long LastSuccessMs = -1;
-        public readonly List<ClientCall> Outstanding = [];
+        call.Error = error;
+        call.Outcome = error switch
+        {
+            GridTimeoutException or GridUnavailableException or GridOverloadedException => HistoryOutcome.Refused,
+            GridNotEnoughReplicasException or GridNotPersistedException => HistoryOutcome.Refused,
+            GridIndeterminateException or GridManyException or OperationCanceledException => HistoryOutcome.Unknown,
+            _ => null,
+        };
+        if (call.Outcome is null)
+            _world.Fail($"{call} ends in an undocumented way: {error}");
+        _world.Count(error.GetType().Name);
     }
+
+    private void End(SimCall call)
+    {
+        call.Outcome ??= HistoryOutcome.Done;
+        _world.Note($"{call}");
+        (call.IsWrite ? _openWrites : _openReads)[call.Shard]--;
+        _world.Histories[call.Shard].Add(call);
+        if (call is { IsWrite: true, MayBeLost: false, Outcome: HistoryOutcome.Done })
+            _lastSuccessMs[call.Shard] = _world.NowMs;
+
+        // A client in a silo shares its pauses.
+        if (Home is null && !call.OutlastsTimeout && _world.NowUs - call.BegunUs > call.Options.Timeout!.Value.TotalMicroseconds + TimeoutSlackUs)
+            _world.Fail($"{call} ends after {(_world.NowUs - call.BegunUs) / 1000} ms, its timeout is {call.Options.Timeout}.");
+    }
+
+    /// <summary>The workloads use only strings and bytes, which need no serializer.</summary>
+    private sealed class NoSerializer : IGridSerializer
+    {
+        public void Serialize<T>(T value, IBufferWriter<byte> destination) => throw new NotSupportedException();
+
+        public T Deserialize<T>(ReadOnlySpan<byte> source) => throw new NotSupportedException();
+    }
+}
+
+/// <summary>The best path on which a client reaches the shards. Each one falls back to those before it.</summary>
+internal enum ClientPath
+{
+    GrainCalls,
+    Bundles,
+    Connections,
+    InProcess,
 }

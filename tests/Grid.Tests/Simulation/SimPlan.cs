@@ -16,6 +16,9 @@ internal sealed record SimPlan
     /// <summary>The duration of fault injection, in milliseconds of virtual time.</summary>
     public required int ChaosMs { get; init; }
 
+    /// <summary>The virtual time after which the run is canceled, in milliseconds.</summary>
+    public long EndMs { get; init; } = long.MaxValue;
+
     public required PrimaryOptions Primary { get; init; }
 
     public required ReplicaOptions Replica { get; init; }
@@ -25,14 +28,35 @@ internal sealed record SimPlan
 
     public required int ValueBytesMax { get; init; }
 
-    /// <summary>The delay between a client's batches, in milliseconds.</summary>
+    /// <summary>The delay between a client's bursts of calls, in milliseconds.</summary>
     public required int ThinkMs { get; init; }
 
     /// <summary>Whether most silos prefer Zstandard most of the time.</summary>
     public bool Zstd { get; init; }
 
-    /// <summary>Whether ordered clients also send <see cref="SimCommands"/>.</summary>
+    /// <summary>Whether clients also transfer money and use queues.</summary>
     public bool Commands { get; init; }
+
+    /// <summary>The paths from which each client draws its own.</summary>
+    public IReadOnlyList<ClientPath> Paths { get; init; } =
+        [ClientPath.GrainCalls, ClientPath.GrainCalls, ClientPath.Bundles, ClientPath.Connections, ClientPath.Connections, ClientPath.InProcess];
+
+    /// <summary>The fraction of bursts that belong to <see cref="OwnKeysWorkload"/>.</summary>
+    public double OwnKeys { get; init; }
+
+    /// <summary>The fraction of those calls that have a short timeout. A third as many are canceled.</summary>
+    public double ShortTimeouts { get; init; } = 0.3;
+
+    /// <summary>The fraction of procedures that keep their shard busy for a long time.</summary>
+    public double LongProcedures { get; init; }
+
+    /// <summary>The fraction of clients whose calls often wait for admission.</summary>
+    public double TightClient { get; init; } = 0.1;
+
+    /// <summary>The fraction of clients, apart from the first, that rarely write, so that their reads are direct.</summary>
+    public double Readers { get; init; } = 0.2;
+
+    public int CallTimeoutMs { get; init; } = 3000;
 
     public double ItemLost { get; init; }
 
@@ -94,6 +118,12 @@ internal sealed record SimPlan
     /// <summary>The interval between the nemesis's faults, in milliseconds; 0 for none.</summary>
     public int NemesisMs { get; init; }
 
+    /// <summary>The faults from which the nemesis draws. Some are listed several times, so that they are more frequent.</summary>
+    public IReadOnlyList<Fault> Faults { get; init; } =
+    [
+        .. Enum.GetValues<Fault>(), Fault.Crash, Fault.Freeze, Fault.Cut, Fault.Coup, Fault.Coup, Fault.Slow, Fault.Orphan, Fault.Settings,
+    ];
+
     /// <summary>The interval between planned handovers, in milliseconds; 0 leaves them to the nemesis.</summary>
     public int HandOverMs { get; init; }
 
@@ -149,6 +179,9 @@ internal sealed record SimPlan
 
     /// <summary>The deliberate bugs to inject into the runtime around the core.</summary>
     public RuntimeBug Broken { get; init; }
+
+    /// <summary>Whether no fault can delay a lease grant.</summary>
+    public bool IsReliable { get; init; }
 
     public static SimPlan Draw(SimRandom random)
     {
@@ -215,6 +248,9 @@ internal sealed record SimPlan
                 HoleWaitMs = random.Between(20, 150),
                 BatchesBehindHoleMax = random.Chance(0.3) ? random.Between(1, 4) : 64,
                 ClientsMax = random.Chance(0.15) ? random.Between(1, 3) : 4096,
+
+                // Longer than any call can be in flight, and short enough for the place of a dead client to become free.
+                ClientIdleMs = 15_000,
                 SessionsMax = random.Chance(0.2) ? random.Between(1, 2) : 4096,
                 SessionEntriesMax = random.Chance(0.1) ? random.Between(2, 8) : 16_384,
                 SessionEntriesTotalMax = random.Chance(0.1) ? random.Between(4, 24) : 262_144,
@@ -232,6 +268,8 @@ internal sealed record SimPlan
                 BackoffMaxMs = 500,
                 FaultedMs = 2000,
             },
+            OwnKeys = Some(random, 0.7),
+            LongProcedures = Some(random, 0.1),
             SendingFails = Some(random, 0.2),
             PermitUsMax = random.Chance(0.8) ? 500 : random.Between(500, 200_000),
         };
@@ -279,12 +317,6 @@ internal enum RuntimeBug
     /// <summary>A takeover creates an empty copy when no copy is available.</summary>
     CreatesWhenUnavailable = 1024,
 
-    /// <summary>A client resends a batch that may have been applied, without marking it as a retry.</summary>
-    ClientRepeatsAsNew = 2048,
-
-    /// <summary>A client accepts the reply to an attempt after the call was renumbered.</summary>
-    ClientTakesOldAnswers = 4096,
-
     /// <summary>
     /// A silo that knows of no primary is taken as proof that there is none, so the takeover does not wait for its lease.
     /// </summary>
@@ -313,9 +345,6 @@ internal enum RuntimeBug
 
     /// <summary>A shard is taken over from a primary that is merely unresponsive and may be alive.</summary>
     TakesOverFromTheLiving = 1 << 21,
-
-    /// <summary>In a new term, a client resends its in-flight batches in a different order.</summary>
-    ClientResendsInReverse = 1 << 22,
 
     /// <summary>An incomplete snapshot transfer is reported as a failure of every member's link.</summary>
     FailsWholeCohort = 1 << 23,

@@ -4,31 +4,79 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
+using Grid.Replication.Time;
+using Grid.Silo.Primaries;
+using Grid.Transport;
 
 namespace Grid.Tests.Simulation;
 
-/// <content>Executes the primary's outputs.</content>
+/// <content>Executes the primary's effects.</content>
 internal sealed partial class SimPrimary
 {
     /// <summary>The delay after which a message may arrive at a newer link than it was sent for.</summary>
     private const int LateMs = 30;
 
+    private long _logEndAfterStep;
+
+    /// <summary>Whether items were sent that the host has not flushed yet.</summary>
+    public bool HasUnflushedItems { get; private set; }
+
+    /// <summary>The end of the log before the steps since the last turn, whose effects may have been deferred.</summary>
+    public long DeferredFromOffset { get; private set; } = long.MaxValue;
+
+    IFlushable IShardOwner.Links => this;
+
+    void IFlushable.Flush() => HasUnflushedItems = false;
+
     void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item)
     {
         CheckTurn();
-        Damage(item, silo);
-        CommandPipe(silo).Send(item, attach, () => ItemSent(silo, attach));
+        Send(silo, attach, item);
     }
+
+    /// <summary>Some links use Orleans streams, which need a turn.</summary>
+    bool IShardOwner.TrySendInline(string silo, long attach, PooledBuffer item)
+    {
+        if ((attach + Token + Silo.Index) % 4 == 0)
+            return false;
+        Send(silo, attach, item);
+        return true;
+    }
+
+    void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request)
+    {
+        if (_worker.IsBusy)
+            throw _world.Violation($"Invariant 18: shard {_slot.Shard} executes a batch while a procedure is running.");
+        _world.Count(_isOnTurn ? "ExecutedOnTurn" : "ExecutedInline");
+        _oracle.BeforeExecute(this, token, request.Span);
+    }
+
+    void IShardOwner.OnAcknowledging(in Acknowledgement acknowledgement) => _world.Touch(_slot.Shard);
+
+    void IShardOwner.SetIdle(bool isIdle)
+    {
+        _world.Touch(_slot.Shard);
+        DeferredFromOffset = _isOnTurn ? long.MaxValue : Math.Min(DeferredFromOffset, _logEndAfterStep);
+        _logEndAfterStep = Core.LogEnd;
+        if (!Core.IsDown && Core.LogEnd > _lastOffset)
+            throw _world.Violation($"Invariant 17: {Silo.Name} appends to shard {_slot.Shard} after a pause in which it was deposed");
+    }
+
+    void IShardOwner.OnDefect(Exception defect, Instant now) => _world.Fail($"A step of the primary of shard {_slot.Shard} threw {defect}");
+
+    void IShardOwner.OnTermEnded(string reason) => _world.After(20_000, Silo, () =>
+    {
+        if (!_gone && _submitted.Exists(static token => !token.IsAnswered))
+            _world.Fail($"Invariant 12: shard {_slot.Shard} leaves a request unanswered after epoch {Core.Epoch} has ended.");
+    });
 
     void IPrimaryOutput.Reply(object token, PooledBuffer reply)
     {
-        ClientTry attempt = (ClientTry)token;
-        byte[] bytes = reply.Span.ToArray();
-        reply.Release();
-        _oracle.OnReply(this, attempt, bytes);
-        if (_world.Chaos && _world.Random.Chance(_world.Plan.CallLost))
+        // The procedure of a silo that has died still returns.
+        if (_gone)
             return;
-        _world.After(_world.CallDelayUs(null), null, () => attempt.Call.Client.OnReply(attempt, bytes));
+        _oracle.OnReply(this, token, reply.Span);
+        ((ReplyToken)token).Complete(reply);
     }
 
     /// <summary>
@@ -46,7 +94,6 @@ internal sealed partial class SimPrimary
 
     void IPrimaryOutput.AskGrants(LeaseRequest request, IReadOnlyList<CopyName> copies)
     {
-        CheckTurn();
         foreach (CopyName name in copies)
         {
             if (_world.Find(name.Silo) is { } there)
@@ -124,7 +171,6 @@ internal sealed partial class SimPrimary
 
     void IPrimaryOutput.EndHandOver(CopyName receiver, bool surrendered, string details)
     {
-        CheckTurn();
         _world.Count(surrendered ? "Surrendered" : "HandOverGivenUp");
         if (surrendered)
             _oracle.OnSurrender(this, receiver);
@@ -138,6 +184,7 @@ internal sealed partial class SimPrimary
     {
         CheckTurn();
         _world.Count("StepDown");
+        Silo.Front.Shards.Remove(Host);
         _world.Note($"{Silo.Name} shard {_slot.Shard} epoch {Core.Epoch} steps down: {reason}");
         _oracle.OnTermEnds(this);
         _world.After(1, Silo, () =>
@@ -154,16 +201,22 @@ internal sealed partial class SimPrimary
 
     void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details)
     {
-        CheckTurn();
         _oracle.OnReport(this, what, silo, details);
         _world.Count(what.ToString());
         _world.Note($"{Silo.Name} shard {_slot.Shard} epoch {Core.Epoch}: {what} {silo} {details}");
     }
 
+    private void Send(string silo, long attach, PooledBuffer item)
+    {
+        HasUnflushedItems = true;
+        Damage(item, silo);
+        CommandPipe(silo).Send(item, attach, () => ItemSent(silo, attach));
+    }
+
     private void CheckTurn()
     {
         if (!_isOnTurn)
-            throw _world.Violation($"Shard {_slot.Shard}: what was to let replies go only has done more.");
+            throw _world.Violation($"Shard {_slot.Shard}: an effect that needs a turn runs outside one.");
     }
 
     /// <summary>Simulates discarding a saved snapshot while its last piece is in flight to a member.</summary>
@@ -186,7 +239,11 @@ internal sealed partial class SimPrimary
         if (!granted)
             return;
         _oracle.OnGrant(request.Epoch, name);
-        _world.Tell(there, Silo, () => Turn(() => Core.OnGranted(name, request.Number, Now)));
+        _world.Tell(there, Silo, () =>
+        {
+            if (!_gone)
+                Host.Grant(request, name);
+        });
     }
 
     /// <summary>Corrupts the inside of a compressed item, which only the frame's own checksums detect.</summary>

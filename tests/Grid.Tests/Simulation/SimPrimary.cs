@@ -1,27 +1,33 @@
-using Grid.Formats.Buffers;
+using Grid.Client.Routing;
+using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
+using Grid.Silo.Primaries;
+using Grid.Transport;
 
 namespace Grid.Tests.Simulation;
 
-/// <summary>The shell around a primary. It executes the primary's outputs, as the grain of a real silo does.</summary>
-internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
+/// <summary>Owns a real <see cref="ShardHost"/> as a shard's grain does: it provides the turns and executes the effects.</summary>
+internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, IDisposable
 {
     private readonly Slot _slot;
     private readonly World _world;
     private readonly Oracle _oracle;
+    private readonly SimWorker _worker;
     private readonly Dictionary<string, Pipe> _commands = [];
     private readonly Dictionary<string, Pipe> _snapshots = [];
     private readonly Dictionary<(string, long), ReplicaCapabilities> _attached = [];
     private readonly Dictionary<string, PieceStream> _sendings = [];
     private readonly Dictionary<long, byte[]> _files = [];
     private readonly HashSet<long> _damagedFiles = [];
+    private readonly Queue<IThreadPoolWorkItem> _turns = new();
+    private readonly List<ReplyToken> _submitted = [];
     private HashSet<string> _avoided = [];
-    private bool _isOnTurn = true;
-    private bool _flushing;
+    private bool _isOnTurn;
+    private long _lastTurnUs;
     private bool _gone;
     private long _lastOffset = long.MaxValue;
 
@@ -33,10 +39,18 @@ internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
         Copy = copy;
         Token = token;
         Options = slot.Silo.PrimaryOptions;
-        Core = new ShardPrimary(copy, token, record, Options, _world.Random, this) { CommandHost = SimCommands.Host };
+        _worker = new SimWorker(this);
+        Host = new ShardHost(
+            copy,
+            output => new ShardPrimary(copy, token, record, Options, _world.Random, output),
+            this,
+            SimCommands.Host,
+            new ShardScheduling(() => Now, Turns: this, Workers: _worker));
     }
 
-    public ShardPrimary Core { get; }
+    public ShardHost Host { get; }
+
+    public ShardPrimary Core => Host.Primary;
 
     public ShardCopy Copy { get; }
 
@@ -54,6 +68,8 @@ internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
 
     public Instant Now => _world.Now(Silo);
 
+    private long MajorityAtMs => Silo.Contacts.MajorityAtMs(Silo.Working, Silo.Name, Now.MonotonicMs);
+
     /// <summary>Returns whether the link to a copy is healthy. Any other copy may be timing out at this moment.</summary>
     public bool FindsWell(CopyName member) => Core.Links.Any(link =>
         link.Copy == member && link.Phase != LinkPhase.Leaving && Now.MonotonicMs - link.AcknowledgedAtMs < Options.ReplicaTimeoutMs);
@@ -61,17 +77,23 @@ internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
     public void Start()
     {
         _oracle.OnTermBegins(this);
-        Turn(() => Core.Start(Silo.Working, Now));
+        Turn(() =>
+        {
+            Core.ServeOnlyOwnKeys(_world.Plan.Shards, ShardHash.Shard, static () => KeyspaceRouting.Initial);
+            Core.Start(Silo.Working, Now);
+        });
+        if (!Core.IsDown)
+            Silo.Front.Shards.Add(Host);
         if (Silo.Suspended.Contains(Silo.Name))
             StepDown("the silo is suspended");
     }
 
-    public void Tick() => Turn(() =>
+    /// <summary>Ticks the primary, on a turn or, if it is steady, on the timer's thread. Only a turn has completed its effects.</summary>
+    public void Tick()
     {
-        Core.OnMajorityAnswered(Silo.Contacts.MajorityAtMs(Silo.Working, Silo.Name, Now.MonotonicMs), Now);
-        Core.Tick(Now);
-        _oracle.AfterTick(this);
-    });
+        if (!_gone && !(_world.Random.Chance(0.3) && Host.TryInline(static (primary, owner, _) => primary.IsSteady && owner.RunTick(), this)))
+            AsTurn(TickOnTurn);
+    }
 
     public void OnSilosChanged() => Turn(() => Core.OnSilosChanged(Silo.Working, Now));
 
@@ -84,35 +106,28 @@ internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
         _lastOffset = Core.LogEnd;
     }
 
-    public AttachAnswer OnAttach(AttachRequest request)
+    public void OnAttach(AttachRequest request, Action<AttachAnswer> respond)
     {
-        AttachAnswer answer = default;
+        if (_gone || Core.IsDown)
+        {
+            respond(AttachAnswer.NotPrimary);
+            return;
+        }
+
         Turn(() =>
         {
             _attached[(request.Copy.Silo, request.Attach)] = request.Capabilities;
             long? expected = _oracle.WhereToContinue(this, request);
-            answer = Core.OnAttach(request, Now);
+            AttachAnswer answer = Core.OnAttach(request, Now);
             if (answer == AttachAnswer.Accepted)
                 _oracle.OnAttached(this, request, expected);
+            respond(answer);
         });
-        return answer;
     }
 
-    /// <summary>
-    /// Handles an acknowledgement. As in a real silo, one that only releases replies is processed outside the grain's turns.
-    /// </summary>
-    public void OnAcknowledged(Acknowledgement acknowledgement) => Turn(() =>
-    {
-        if (!TryOffTurn(() => Core.TryAcknowledge(acknowledgement, Now)))
-            Core.OnAcknowledged(acknowledgement, Now);
-    });
+    public void OnAcknowledged(Acknowledgement acknowledgement) => Host.Acknowledge(acknowledgement);
 
-    /// <inheritdoc cref="OnAcknowledged"/>
-    public void OnPersisted() => Turn(() =>
-    {
-        if (!TryOffTurn(() => Core.TryPersisted(Now)))
-            Core.OnPersisted(Now);
-    });
+    public void OnPersisted() => Host.Persisted();
 
     /// <summary>Requests a handover, as an operator or the balancer does.</summary>
     public void HandOver(string silo) => Turn(() => Core.HandOver(silo, Now));
@@ -121,22 +136,21 @@ internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
     public void Want(string[] silos) => Turn(() => Core.Want(silos, Now));
 
     /// <summary>Sets the silos that are draining.</summary>
-    public void Avoid(string[] silos)
+    public void Avoid(string[] silos) => Turn(() =>
     {
         _avoided = [.. silos];
         Core.Avoid(silos);
-    }
+    });
 
-    public void Execute(ClientTry attempt, byte[] blob)
+    /// <summary>Executes a grain call.</summary>
+    public void Execute(ReadOnlySpan<byte> request, Action<byte[]> answer)
     {
-        PooledBuffer request = PooledBuffer.Rent(blob.Length);
-        request.Write(blob);
-        Turn(() =>
-        {
-            _oracle.BeforeExecute(this, attempt);
-            Core.Execute(attempt, request, Now);
-        });
-        request.Release();
+        if (_gone)
+            return;
+        if (_submitted.Count % 16 == 15)
+            _submitted.RemoveAll(static token => token.IsAnswered);
+        _submitted.Add(new SimToken(_world.Random.Chance(0.5), answer));
+        Host.Submit(_submitted[^1], SimFront.HandOver(request));
     }
 
     /// <summary>Reports that the snapshot was sent to the given members, or that it failed.</summary>
@@ -194,6 +208,9 @@ internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
     public void Dispose()
     {
         _gone = true;
+        if (_worker.IsBusy)
+            Core.AbortCall();
+        Silo.Front.Shards.Remove(Host);
         foreach (Pipe pipe in _commands.Values.Concat(_snapshots.Values))
             pipe.Clear();
         Job?.Dispose();
@@ -208,32 +225,52 @@ internal sealed partial class SimPrimary : IPrimaryOutput, IDisposable
         _oracle.AfterSnapshot(this, online);
     });
 
-    private bool TryOffTurn(Func<bool> step)
+    private void TickOnTurn()
     {
-        _isOnTurn = false;
-        bool isDone = step();
-        _isOnTurn = true;
-        return isDone;
+        if (Host.IsBlocked)
+        {
+            Host.KeepAlive(MajorityAtMs);
+
+            // The oracle does not check this tick, because the events that it knows of may still be parked behind it.
+            Host.ParkTick(() => Host.Run(static (_, owner, _) => owner.RunTick(), this));
+            return;
+        }
+
+        Host.Run(
+            static (_, owner, _) =>
+            {
+                owner.RunTick();
+                owner._oracle.AfterTick(owner);
+            },
+            this);
     }
 
-    private void Turn(Action action)
+    private bool RunTick()
+    {
+        Core.OnMajorityAnswered(MajorityAtMs, Now);
+        Core.Tick(Now);
+        return true;
+    }
+
+    /// <summary>Runs a step of the primary. The current event is a turn of the grain.</summary>
+    private void Turn(Action step) => AsTurn(() => Host.Run(static (_, step, _) => step(), step));
+
+    private void AsTurn(Action turn)
     {
         if (_gone)
             return;
         _world.Touch(_slot.Shard);
-        action();
-        if (!Core.IsDown && Core.LogEnd > _lastOffset)
-            throw _world.Violation($"Invariant 17: {Silo.Name} appends to shard {_slot.Shard} after a pause in which it was deposed");
-        if (_flushing || Core.IsDown)
-            return;
-        _flushing = true;
-        _world.After(_world.Random.Below(400), Silo, () =>
-        {
-            _flushing = false;
-            _world.Touch(_slot.Shard);
-            if (!_gone)
-                Core.Flush(Now);
-        });
+        _isOnTurn = true;
+        turn();
+        _isOnTurn = false;
+    }
+
+    /// <summary>Schedules a turn. Turns run in order, and sometimes so late that requests pile up in the inbox.</summary>
+    void IWorkQueue.Queue(IThreadPoolWorkItem work)
+    {
+        _lastTurnUs = Math.Max(_lastTurnUs, _world.NowUs + _world.Random.Below(_world.Happens(0.1) ? 5000 : 200));
+        _turns.Enqueue(work);
+        _world.After(_lastTurnUs - _world.NowUs, Silo, () => AsTurn(_turns.Dequeue().Execute));
     }
 
     /// <summary>Returns the pipe that carries snapshot pieces to a member.</summary>

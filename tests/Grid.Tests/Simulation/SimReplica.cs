@@ -139,9 +139,8 @@ internal sealed class SimReplica : IReplicaOutput
             Silo.Known,
             _slot.Shard,
             timeoutUs: 400_000,
-            (there, answered) =>
+            (there, answered) => there.OnAttach(request, answer =>
             {
-                AttachAnswer answer = there.OnAttach(request);
                 if (_gone || request.Attach < Core.AttachNumber || _world.NowMs - sentAtMs > LateMs)
                     _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "its attach was long under way");
                 _world.Tell(there.Silo, Silo, () =>
@@ -151,7 +150,7 @@ internal sealed class SimReplica : IReplicaOutput
                         Silo.Known[_slot.Shard] = null;
                     Turn(() => Core.OnAttachAnswered(request.Attach, answer, Now));
                 });
-            },
+            }),
             () => Turn(() =>
             {
                 _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "its attach was not answered");

@@ -22,13 +22,16 @@ internal sealed class SimSilo
         Generation = generation;
         Name = world.Plan.Broken.HasFlag(RuntimeBug.KeepsNameOfEmptiedCopy) ? $"s{index}" : $"s{index}#{generation}";
         _slots = [.. Enumerable.Range(0, world.Plan.Shards).Select(shard => new Slot(this, shard))];
+        Scheduler = new SimScheduler(world, this);
+        Front = new SimFront(this);
         Known = new SimSilo?[world.Plan.Shards];
-        SlowFactor = world.Random.Chance(world.Plan.SlowSilo) ? world.Random.Between(2, 15) : 1;
+        SimRandom random = world.RandomOf($"silo {index} {generation}");
+        SlowFactor = random.Chance(world.Plan.SlowSilo) ? random.Between(2, 15) : 1;
         Places = new Places(this, world.Plan.PlacesMax);
-        (PrimaryOptions, ReplicaOptions) = Settings.Draw(world);
-        ClockSkewMs = world.Random.Between(-40, 40);
-        _monotonicAheadMs = world.Random.Between(0, 1_000_000);
-        _driftPpm = world.Random.Between(-15_000, 15_000);
+        (PrimaryOptions, ReplicaOptions) = Settings.Draw(world.Plan, random);
+        ClockSkewMs = random.Between(-40, 40);
+        _monotonicAheadMs = random.Between(0, 1_000_000);
+        _driftPpm = random.Between(-15_000, 15_000);
         Alive = [Name];
         Active = [Name];
         Suspender = world.Plan.SuspendMs > 0 ? new SimSuspender(this) : null;
@@ -63,6 +66,10 @@ internal sealed class SimSilo
     public PrimaryOptions PrimaryOptions { get; set; }
 
     public ReplicaOptions ReplicaOptions { get; set; }
+
+    public SimScheduler Scheduler { get; }
+
+    public SimFront Front { get; }
 
     public Places Places { get; }
 

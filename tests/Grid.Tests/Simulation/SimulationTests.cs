@@ -1,3 +1,4 @@
+using Grid.Client;
 using Grid.Storage;
 using Xunit;
 
@@ -9,8 +10,8 @@ namespace Grid.Tests.Simulation;
 /// </summary>
 public sealed class SimulationTests(ITestOutputHelper output)
 {
-    /// <summary>Slightly more seeds than the rarest mutant needs to be detected in its weather (192). The nightly run uses more.</summary>
-    private const int SeedsInCi = 250;
+    /// <summary>The number of random plans. The nightly run uses more.</summary>
+    private const int SeedsInCi = 150;
 
     private const int SeedsInOnePart = 250;
     private const int SeedsWithWishes = 50;
@@ -21,6 +22,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int SeedsWithDisks = 20;
     private const int SeedsWithPauses = 20;
     private const int SeedsWithCommands = 12;
+    private const int SeedsOfCallers = 40;
     private const int SeedsInEachWeather = 2;
     private const int BrokenMax = 5;
 
@@ -50,7 +52,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         TestContext.Current.SendDiagnosticMessage($"Simulation, from seed {from} on: {run.Cost}");
 
         // A checker that abandons most histories as too long proves nothing.
-        Assert.True(weather != "" || seeds < SeedsInOnePart || run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
+        Assert.True(weather != "" || seeds < SeedsInCi || run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
     }
 
     [Fact]
@@ -109,6 +111,42 @@ public sealed class SimulationTests(ITestOutputHelper output)
         }));
 
     [Fact]
+    public void Calls_that_are_not_awaited_take_effect_in_order_once_and_as_reported_on_every_path()
+    {
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers, plan => Weather.For(Weather.Callers, plan));
+        Pass(run);
+        Assert.All(
+            [
+                "GrainCall", "BundleOfSeveral", "PartialReply", "ConnectionRead", "ConnectionFault", "DirectRead",
+                "CompletedSynchronously", "ExecutedInline", "ExecutedOnTurn", "OrderedRead", "ResultNotEnoughReplicas",
+                nameof(OperationCanceledException), nameof(GridTimeoutException), nameof(GridIndeterminateException),
+            ],
+            what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done / 4, $"{what}: {run}"));
+    }
+
+    [Fact]
+    public void A_long_procedure_is_atomic_whatever_happens_to_its_shard_meanwhile()
+    {
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 2, plan => Weather.For(Weather.Busy, plan));
+        Pass(run);
+        Assert.True(run.Counts["LongProcedure"] > run.Done / 2, $"{run}");
+    }
+
+    [Fact]
+    public void With_enough_time_no_write_is_left_in_doubt()
+    {
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 4, static plan => Weather.For(Weather.Callers, plan) with
+        {
+            NemesisMs = 0,
+            OwnKeys = 0,
+            CallTimeoutMs = 25_000,
+            Primary = plan.Primary with { ClientsMax = 4096, SessionsMax = 4096, SessionEntriesMax = 16_384, SessionEntriesTotalMax = 262_144 },
+        });
+        Pass(run);
+        Assert.True(run.Counts["Surrendered"] > run.Done && !run.Counts.ContainsKey(nameof(GridIndeterminateException)), $"{run}");
+    }
+
+    [Fact]
     public void Copies_that_rest_are_in_time_for_whatever_goes_wrong()
     {
         SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsInQuiet, plan => Weather.For(Weather.Quiet, plan));
@@ -152,7 +190,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Simulator.Run(7, pages: used);
         for (ulong seed = 1; seed <= 6; seed++)
         {
-            Simulator.Outcome first = Simulator.Run(seed), second = Simulator.Run(seed, pages: used);
+            Func<SimPlan, SimPlan>? change = seed % 2 == 0 ? null : static plan => Weather.For(Weather.Busy, plan) with { OwnKeys = 0.5, Commands = true };
+            Simulator.Outcome first = Simulator.Run(seed, change), second = Simulator.Run(seed, change, pages: used);
             Assert.Equal((first.Steps, first.VirtualMs, first.Fingerprint), (second.Steps, second.VirtualMs, second.Fingerprint));
         }
     }

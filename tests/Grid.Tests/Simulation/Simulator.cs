@@ -23,6 +23,20 @@ internal static class Simulator
     /// <param name="Fingerprint">A hash of the run. Runs with equal fingerprints took the same course.</param>
     public sealed record Outcome(long Steps, long VirtualMs, int Lost, IReadOnlyDictionary<string, int> Counts, ulong Fingerprint);
 
+    /// <summary>Runs a seed up to the virtual time at which a mutant was detected in it.</summary>
+    /// <exception cref="SimulationException">An invariant did not hold until then.</exception>
+    public static void RunUntil(long untilMs, ulong seed, Func<SimPlan, SimPlan> change, PagePool pages)
+    {
+        try
+        {
+            Run(seed, plan => change(plan) with { EndMs = untilMs }, pages: pages);
+        }
+        catch (OperationCanceledException)
+        {
+            // The run has reached its end.
+        }
+    }
+
     /// <exception cref="SimulationException">An invariant did not hold.</exception>
     public static Outcome Run(ulong seed, Func<SimPlan, SimPlan>? change = null, bool explain = true, PagePool? pages = null)
     {
@@ -64,14 +78,18 @@ internal static class Simulator
         int[] fullSyncs = [.. world.Oracles.Select(oracle => oracle.FullSyncs)];
         long calmSince = world.NowMs;
         Expect(world, "12: not every shard is writable again", () => Alive(world).All(shard => world.Clients.Any(client => client.LastSuccessMs(shard) > calmSince)));
-        foreach (SimClient client in world.Clients)
-            client.Stopped = true;
-        Expect(world, "12: not all links come online and level", () => world.Clients.All(client => client.IsQuiet) && Alive(world).All(shard => Unsettled(world, shard) is null));
+        world.AreClientsStopped = true;
+        Expect(world, "12: not all calls end", () => world.Clients.TrueForAll(static client => client.IsIdle));
+        Expect(world, "12: not all links come online and level", () => Alive(world).All(shard => Unsettled(world, shard) is null));
         for (int shard = 0; shard < world.Plan.Shards; shard++)
         {
             // Replies from an abandoned lineage need not hold in the next one.
-            if (!world.Oracles[shard].HasHoles)
-                world.Histories[shard].Check();
+            if (world.Oracles[shard].HasHoles)
+                continue;
+            world.Histories[shard].Check();
+            List<KeyWrite> committed = world.Oracles[shard].CommittedWrites();
+            foreach (SimClient client in world.Clients)
+                client.Check(shard, committed);
         }
 
         foreach (int shard in Alive(world))

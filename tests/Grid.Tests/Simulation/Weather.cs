@@ -8,7 +8,7 @@ namespace Grid.Tests.Simulation;
 /// Fault profiles ("weathers") that stress one rule each, so that the rule's mutant is detected within a few seeds. Many are harsher than
 /// any random plan, so the unmodified code also runs in each of them.
 /// </summary>
-internal static class Weather
+internal static partial class Weather
 {
     /// <summary>The desired placement changes constantly, and silos shut down.</summary>
     public const string Wishes = "Wishes";
@@ -31,6 +31,12 @@ internal static class Weather
     /// <summary>Silos pause and are partitioned, and decide themselves who is suspended and who is declared dead.</summary>
     public const string Pauses = "Pauses";
 
+    /// <summary>Clients depend on the order of their calls, while calls are lost and primaries change.</summary>
+    public const string Callers = "Callers";
+
+    /// <summary>Long procedures keep shards busy while primaries change.</summary>
+    public const string Busy = "Busy";
+
     /// <summary>Limits so small that most entries are evicted soon.</summary>
     private static readonly Dictionary<string, KeyspaceBounds> SmallCaches = new()
     {
@@ -41,9 +47,49 @@ internal static class Weather
     /// <summary>Each weather, with the names of the mutants that it targets.</summary>
     private static readonly (string[] Names, Func<SimPlan, SimPlan> Change)[] ByName =
     [
-        (["IgnoresHigherEpoch", "HidesHigherEpoch", "CountsLatestGrant"], Coups),
-        (["SyncsNamedMember", "CutsAppliedData"], plan => plan with { NemesisMs = 200, ChaosMs = 6000 }),
-        (["IgnoresOwnerToken", "ClockStandsStill", "ReattachesOnAnyChange"], plan => plan with { NemesisMs = 150 }),
+        (["IgnoresHigherEpoch", "HidesHigherEpoch"], Coups),
+        (["StampsOwnEpoch", "CommitsAdoptedTail", "CutsAppliedData", "AdoptsAnyCopy"], Failovers),
+        (["AdoptsLoadingCopy"], plan => Failovers(plan) with { SliceMsMax = 100 }),
+        (["ReusesEpoch"], plan => Failovers(plan) with { Faults = [Fault.Orphan, Fault.Crash, Fault.Coup], RecordSlow = 0.5 }),
+        (["CountsLatestGrant", "GrantsToAnyEpoch", "TakesLeaseForGranted"], plan => Failovers(plan) with { Faults = [Fault.FalseDeath, Fault.Coup] }),
+        (["SnapshotsForNobody"], plan => Only(plan, Fault.Crash, Fault.ReplicaReset) with
+        {
+            Silos = 5,
+            NemesisMs = 100,
+            Primary = plan.Primary with { SyncWindowMs = 250, ClosesCompleteWindow = false },
+        }),
+        (["AppliesKeptTwice"], plan => Only(plan, Fault.Crash) with
+        {
+            Silos = 5,
+            ThinkMs = 3,
+            SliceMsMax = 40,
+            SingleChannelSilo = 0,
+            Primary = plan.Primary with { DualChannel = true, MinInSync = 0 },
+        }),
+        (["SyncsNamedMember"], plan => plan with { NemesisMs = 200, ChaosMs = 6000 }),
+        (["IgnoresOwnerToken"], plan => Only(plan, Fault.Orphan)),
+        (["ClockStandsStill"], plan => Only(plan, Fault.LongFreeze)),
+        (["ReattachesOnAnyChange", "EndsLinksOnAnyChange", "KeepsOldAgreement"], plan => Only(plan, Fault.Settings) with { ChaosMs = 1500 }),
+        (["GrantsWhileTakingOver", "IgnoresOwnGrant", "ReignsBeforeRecord", "ReignsAfterConflict"], plan => Only(plan, Fault.FalseDeath) with
+        {
+            RecordSlow = 0.5,
+        }),
+        (["DecidesCodecEarly"], plan => Only(plan, Fault.Crash) with
+        {
+            Silos = 5,
+            PlainSilo = 0.4,
+            Primary = plan.Primary with { Replicas = 3, Compress = true, MaxCohort = 0, MixedCohort = MixedCohort.And, SyncWindowMs = 200 },
+        }),
+        (["TakesOlderAttach"], plan => Only(plan, Fault.ReplicaReset) with { NemesisMs = 60, CallStuck = 0.3 }),
+        (["ForgetsActiveClient"], plan => Repeats(plan) with
+        {
+            Clients = 4,
+            NemesisMs = 0,
+            CallStuck = 0.3,
+            Paths = [ClientPath.GrainCalls],
+            Primary = plan.Primary with { ClientsMax = 2 },
+        }),
+        (["NeverOverloaded"], plan => plan with { Clients = 4, ThinkMs = 3, NemesisMs = 200, Primary = plan.Primary with { RepliesWaitingMax = 3 } }),
         (["CountsAnyAcknowledgement"], plan => Gaps(ShortBacklog(plan)) with
         {
             Shards = 4,
@@ -62,7 +108,16 @@ internal static class Weather
         (["SilentWhileLoading"], plan => Flood(plan) with { SliceMsMax = 100, NemesisMs = 0, SlowSilo = 0, Replica = plan.Replica with { KeptBytesMax = 2 << 10 } }),
         (["PinsWithoutBound", "UnpinsLinks", "SendsMoreThanKept", "NeverDoublesBudget", "RefusesBeforeLaggards"], plan => Flood(plan) with { SliceMsMax = 100, OutstandingMax = 24 }),
         (["TrustsSavedSnapshot"], plan => Gaps(plan) with { PayloadDamaged = 0.3, ItemDamaged = 0, Primary = plan.Primary with { Transport = SyncTransport.Disk } }),
-        (["NeverAsksForPlaintext"], plan => Gaps(plan) with { PayloadDamaged = 1, ItemDamaged = 0 }),
+        (["NeverAsksForPlaintext"], plan => Gaps(plan) with
+        {
+            Silos = 5,
+            NemesisMs = 0,
+            PlainSilo = 0,
+            OddSilo = 0,
+            PayloadDamaged = 1,
+            ItemDamaged = 0,
+            Primary = plan.Primary with { Compress = true, Checksums = true },
+        }),
         (["JoinsUnreadableSnapshot"], plan => plan with
         {
             Silos = 4,
@@ -70,8 +125,8 @@ internal static class Weather
             NemesisMs = 200,
             Primary = plan.Primary with { Replicas = 3, Compress = true, Transport = SyncTransport.Disk, SavedSnapshotMs = 3000 },
         }),
-        (["EndsSnapshotForAll"], plan => Gaps(plan) with { Silos = 5, SliceMsMax = 40 }),
-        (["EndsLoadedLinks", "FailsWholeCohort"], UnevenCohorts),
+        (["EndsSnapshotForAll"], plan => UnevenCohorts(plan) with { Clients = 1, ThinkMs = 20, SendingFails = 0.4, ItemLost = 0.02, SliceMsMax = 40 }),
+        (["EndsLoadedLinks", "FailsWholeCohort"], plan => UnevenCohorts(plan) with { Clients = 1, ThinkMs = 20, SendingFails = 0.4 }),
         (["TakesOldPermits"], plan => Gaps(ShortBacklog(plan)) with
         {
             Silos = 3,
@@ -82,17 +137,50 @@ internal static class Weather
             Primary = ShortBacklog(plan).Primary with { Replicas = 1, MinInSync = 0, SyncWindowMs = 20 },
         }),
         (["IgnoresMaxCohort"], plan => plan with { Silos = 5, Primary = plan.Primary with { Replicas = 3, MaxCohort = 1 } }),
-        (["CountsLeaseFromAnswer"], plan => Coups(plan) with { CallDelayUsMax = 8000, CallStuck = 0.3 }),
-        (["ClientTakesOldAnswers"], plan => plan with { CallStuck = 0.3, NemesisMs = 200 }),
+        (["CountsLeaseFromAnswer"], plan => Failovers(plan) with
+        {
+            Faults = [Fault.Coup],
+            CallStuck = 0.4,
+            Primary = plan.Primary with { Replicas = 1, MinInSync = 0, LeaseMs = 600 },
+        }),
+        (["ForgetsEarlierAttempts"], plan => OwnKeys(plan) with { Clients = 4, ShortTimeouts = 0.9, Faults = [Fault.Crash, Fault.Orphan] }),
+        (["RepeatsOvertakenReads"], plan => OwnKeys(plan) with
+        {
+            Clients = 4,
+            Paths = [ClientPath.GrainCalls],
+            NemesisMs = 0,
+            HandOverMs = 100,
+            ShortTimeouts = 0,
+            CallStuck = 0.02,
+        }),
         (["EvictsSilently", "IgnoresSessionFloor"], plan => Repeats(plan) with { Clients = 4, Primary = plan.Primary with { SessionsMax = 2 } }),
-        (["RepeatsWithoutLookup", "RepeatsPlainSets", "RepeatsBehindLaterEffects", "TellsUncommittedResult", "ClientRepeatsAsNew"], Repeats),
+        (["RepeatsWithoutLookup", "RepeatsPlainSets", "RepeatsBehindLaterEffects", "TellsUncommittedResult", "RepeatsAsNew"], Repeats),
         (["SplitsCompound", "RepeatsCommands", "ReportsUncommittedPop", "ReadsUncommittedTransfer"], plan => Repeats(plan) with { Commands = true }),
-        (["RecordsOnlyRoutingKey", "ChecksOnlyRoutingKey"], plan => Repeats(plan) with { Commands = true }),
+        (["RecordsOnlyRoutingKey", "ChecksOnlyRoutingKey"], plan => plan with
+        {
+            // A reset connection loses the replies to a move that found nothing and to the calls behind it.
+            Commands = true,
+            Paths = [ClientPath.Connections],
+            Shards = 1,
+            Clients = 4,
+            ThinkMs = 2,
+            OwnKeys = 0,
+            Readers = 0,
+            TightClient = 0,
+            ValueBytesMax = 20,
+            ChaosMs = 5000,
+            NemesisMs = 0,
+            HandOverMs = 0,
+            CallLost = 0.03,
+            CallStuck = 0,
+            Primary = plan.Primary with { MinInSync = 0, ClientsMax = 4096, SessionsMax = 4096, RepliesWaitingMax = 1000 },
+        }),
         (["SnapshotsWithoutReplies"], plan => Gaps(ShortBacklog(plan)) with { Commands = true }),
         (["SurrendersEarly", "ExecutesSealed", "ReignsAfterSurrender"], HandOvers),
         (["ShrinksWithoutMajority", "CountsSilenceWhileCutOff"], Splits),
-        (["SuspendsWithoutQuorum", "SuspendsWithoutCompare", "SuspendedSilosVote", "ResumesWhilePartitioned", "CountsOwnPause",
+        (["SuspendsWithoutQuorum", "SuspendsWithoutCompare", "SuspendedSilosVote", "ResumesWhilePartitioned",
             "WaitsForSuspendedPrimary", "ExecutesAfterPause", "ExpiresAfterPause", Pauses], Suspending),
+        (["CountsOwnPause"], plan => Suspending(plan) with { Shards = 1, Clients = 1, ThinkMs = 50, ChaosMs = 16_000 }),
         (["ForgetsTheSilent"], plan => Splits(plan) with { HandOverMs = 80 }),
         (["ServesBeforeBarrier"], plan => Coups(plan) with { ThinkMs = 3, Keys = 4 }),
         (["RepliesWithoutLease"], plan => Depositions(plan) with
@@ -101,8 +189,8 @@ internal static class Weather
             Shards = 1,
             Keys = 60,
             ValueBytesMax = 200,
-            OutstandingMax = 3,
-            ChaosMs = 12_000,
+            Readers = 1,
+            Paths = [ClientPath.GrainCalls],
             Primary = Depositions(plan).Primary with { UncommittedBytesMax = 2 << 10 },
         }),
         (["VoidsGrantsOfTheLost"], plan => Coups(plan) with { NemesisMs = 0, LeaveMs = 500, Clients = 4, ThinkMs = 5, Primary = plan.Primary with { Replicas = 3, MinInSync = 1, LeaseMs = 1200 } }),
@@ -114,7 +202,8 @@ internal static class Weather
             LossSeeming = 1,
             Primary = AfterLosses(plan).Primary with { ReplicaTimeoutMs = 400, HeartbeatMs = 80, LeaseMs = 200 },
         }),
-        (["AcceptsLossAtOnce", "KeepsLineageAfterLoss", "IgnoresLineage", Losses], AfterLosses),
+        (["AcceptsLossAtOnce", "KeepsLineageAfterLoss", Losses], AfterLosses),
+        (["IgnoresLineage"], plan => AfterLosses(plan) with { Shards = 3, Clients = 2, ThinkMs = 15, LossMs = 600, ValueBytesMax = 100 }),
         (["AnswersAloneUnheard"], plan => AfterLosses(plan) with
         {
             Shards = 1,
@@ -140,12 +229,42 @@ internal static class Weather
         (["RefusesLargeWrites"], plan => plan with { ValueBytesMax = 6000, Primary = plan.Primary with { UncommittedBytesMax = 2 << 10 } }),
         (["KeepsAnyBatches"], plan => plan with { CallStuck = 0.3, OutstandingMax = 24, Primary = plan.Primary with { BatchesBehindHoleMax = 2 } }),
         (["RemembersWithoutBound"], plan => Repeats(plan) with { Clients = 4, Primary = plan.Primary with { SessionsMax = 2, SessionEntriesMax = 4 } }),
-        (["ClientResendsInReverse"], plan => plan with { NemesisMs = 200, ThinkMs = 5, Keys = 3 }),
+        ([Callers, "RequeuesInReverse", "RequeuesLast", "ReportsUnknownAsRefused", "KeepsQueuedCalls", "LeaksCapacity"], OwnKeys),
+        (["ReadsPastWrites", "WritesPastReads"], plan => OwnKeys(plan) with { Paths = [ClientPath.Connections], ThinkMs = 20 }),
+        (["OvertakesParkedWrites"], plan => OwnKeys(plan) with { Silos = 2, Primary = plan.Primary with { Replicas = 1, MinInSync = 1 } }),
+        ([Busy, "RunsStepsDuringCall", "RunsInlineDuringCall"], plan => OwnKeys(plan) with { LongProcedures = 0.3 }),
+        (["AsksNoGrantsDuringCall", "ParksGrants"], plan => plan with
+        {
+            IsReliable = true,
+            NemesisMs = 0,
+            HandOverMs = 0,
+            CallLost = 0,
+            CallStuck = 0,
+            SlowSilo = 0,
+            ItemLost = 0,
+            ItemDamaged = 0,
+            PayloadDamaged = 0,
+            OwnKeys = 1,
+            LongProcedures = 0.3,
+        }),
+        (["LeavesInboxOpen"], plan => HandOvers(plan) with { Paths = [ClientPath.GrainCalls], NemesisMs = 200 }),
+        (["ReadsWithoutLease"], plan => Depositions(plan) with { Paths = [ClientPath.Connections], Readers = 1 }),
         (["IgnoresDraining"], plan => plan with { WishMs = 150, NemesisMs = 300 }),
-        (["VouchesForNewMember"], plan => plan with { WishMs = 150, NemesisMs = 200, CallStuck = 0.3 }),
         (["ShrinksBeforeGrown"], plan => plan with { WishMs = 150 }),
         ([Power, "AnswersBeforeDisks", "SkipsDisksForPlainSets", "ForgetsDisk", "PromisesUnrecorded", "GoesOnWithoutAll", "GoesOnFromShortest", "CountsUnflushed"], PowerLosses),
-        ([BadDisks, "RecordsDiskEarly", "PrefersDisk"], plan => PowerLosses(plan) with { DiskSlow = 0.05, DiskBreaks = 0.03, DiskDamaged = 0.05 }),
+        ([BadDisks, "RecordsDiskEarly"], plan => PowerLosses(plan) with { DiskSlow = 0.05, DiskBreaks = 0.03, DiskDamaged = 0.05 }),
+        (["PrefersDisk"], plan => PowerLosses(plan) with
+        {
+            Silos = 3,
+            Shards = 4,
+            Clients = 1,
+            ThinkMs = 10,
+            PowerMs = 0,
+            NemesisMs = 150,
+            Faults = [Fault.Crash, Fault.Cut, Fault.Freeze],
+            DiskSlow = 0.3,
+            Primary = plan.Primary with { Replicas = 1, MinInSync = 0 },
+        }),
         (["GoesOnFromDamaged"], plan => PowerLosses(plan) with { DiskDamaged = 0.5 }),
         ([Wishes], plan => plan with { WishMs = 150, LeaveMs = 800 }),
         ([Quiet], plan => plan with
@@ -165,138 +284,12 @@ internal static class Weather
     public static IEnumerable<string> Names => ByName.SelectMany(weather => weather.Names);
 
     /// <summary>Applies a mutant's weather to a plan. The plan's parameters are unchanged if the mutant has no weather.</summary>
-    public static SimPlan For(string name, SimPlan plan) =>
-        (ByName.FirstOrDefault(weather => weather.Names.Contains(name)).Change?.Invoke(plan) ?? plan) with { Weather = name };
-
-    /// <summary>Produces many terms, and in-sync sets that keep a silent member.</summary>
-    private static SimPlan Coups(SimPlan plan) => plan with
+    public static SimPlan For(string name, SimPlan plan)
     {
-        Silos = 5,
-        NemesisMs = 200,
-        ChaosMs = 6000,
-        Primary = plan.Primary with { Replicas = 3, MinInSync = 3 },
-    };
+        plan = ByName.FirstOrDefault(weather => weather.Names.Contains(name)).Change?.Invoke(plan) ?? plan;
 
-    /// <summary>
-    /// Declares many isolated primaries dead, so that they answer clients while a successor exists. They reject writes early, because
-    /// otherwise every key would be uncommitted and unreadable. Successors have enough members to accept writes at once.
-    /// </summary>
-    private static SimPlan Depositions(SimPlan plan) => plan with
-    {
-        Silos = 5,
-        NemesisMs = 0,
-        CoupMs = 400,
-        ChaosMs = 6000,
-        Clients = 4,
-        Keys = 6,
-        ThinkMs = 5,
-        Primary = plan.Primary with { Replicas = 3, MinInSync = 2, ReplicaTimeoutMs = 300, HeartbeatMs = 60, LeaseMs = 200 },
-    };
-
-    /// <summary>Hands shards over constantly, under load.</summary>
-    private static SimPlan HandOvers(SimPlan plan) => plan with { HandOverMs = 100, ThinkMs = 5, ChaosMs = 6000 };
-
-    /// <summary>Partitions the cluster constantly.</summary>
-    private static SimPlan Splits(SimPlan plan) => plan with
-    {
-        Silos = 5,
-        NemesisMs = 0,
-        SplitMs = 500,
-        ChaosMs = 6000,
-        SlowSilo = 0,
-        Primary = plan.Primary with { Replicas = 2 },
-    };
-
-    /// <summary>
-    /// Two to five silos, with a copy of every shard on each side of any partition. No calls are lost, so that only the faults of
-    /// <see cref="Nemesis"/> make a silo silent.
-    /// </summary>
-    private static SimPlan Suspending(SimPlan plan)
-    {
-        int silos = 2 + (plan.ChaosMs % 4);
-        return plan with
-        {
-            Silos = silos,
-            NemesisMs = 0,
-            ChaosMs = 8000,
-            SlowSilo = 0,
-            OddSilo = 0,
-            CallLost = 0,
-            CallStuck = 0,
-            RecordSlow = 0,
-            SuspendMs = 400,
-            MaxPauseMs = 1200,
-            Primary = plan.Primary with { Replicas = silos / 2, MinInSync = 0, ReplicaTimeoutMs = 900, LeaseMs = 300, PauseMs = 200 },
-            Replica = plan.Replica with { ReplicaTimeoutMs = 900 },
-        };
+        // A shard that can never have enough replicas would never become writable.
+        int minInSync = Math.Min(plan.Primary.MinInSync, Math.Min(plan.Primary.Replicas, plan.Silos - 1));
+        return plan with { Weather = name, Primary = plan.Primary with { MinInSync = minInSync } };
     }
-
-    /// <summary>Shards lose all their in-sync copies.</summary>
-    private static SimPlan AfterLosses(SimPlan plan) => plan with
-    {
-        Silos = 4,
-        NemesisMs = 0,
-        LossMs = 1500,
-        ChaosMs = 6000,
-        ThinkMs = 5,
-        Primary = plan.Primary with { Replicas = 2, MinInSync = 0 },
-    };
-
-    /// <summary>Cuts the power of all silos occasionally.</summary>
-    private static SimPlan PowerLosses(SimPlan plan) => plan with
-    {
-        FlushMs = 20 * plan.ThinkMs,
-        PowerMs = 1500,
-        ChaosMs = 6000,
-        NemesisMs = plan.NemesisMs == 0 ? 0 : plan.NemesisMs + 200,
-    };
-
-    /// <summary>Drops replies.</summary>
-    private static SimPlan Repeats(SimPlan plan) => plan with { CallLost = 0.1, CallStuck = 0.1, NemesisMs = 200, ThinkMs = 5 };
-
-    private static SimPlan Gaps(SimPlan plan) => plan with { ItemLost = 0.01, ItemDamaged = 0.005, NemesisMs = 200 };
-
-    private static SimPlan ShortBacklog(SimPlan plan) => plan with
-    {
-        ValueBytesMax = 6000,
-        Primary = plan.Primary with { BacklogBytesMax = 1, BacklogMsMax = 200 },
-    };
-
-    /// <summary>
-    /// Produces many snapshots for changing members of very different speeds. Leases are long enough for the slowest member's grant to
-    /// arrive.
-    /// </summary>
-    private static SimPlan UnevenCohorts(SimPlan plan) => ShortBacklog(plan) with
-    {
-        Silos = 5,
-        SlowSilo = 0.4,
-        NemesisMs = 120,
-        ChaosMs = 6000,
-        CallDelayUsMax = 3000,
-        Primary = ShortBacklog(plan).Primary with { Replicas = 4, Transport = SyncTransport.Diskless, MaxCohort = 0, MixedCohort = MixedCohort.And, SyncWindowMs = 200, LeaseMs = 1200 },
-    };
-
-    /// <summary>Writes more than the limits allow.</summary>
-    private static SimPlan Flood(SimPlan plan) => plan with
-    {
-        Clients = 4,
-        Keys = 80,
-        ValueBytesMax = 6000,
-        ThinkMs = 2,
-        Primary = plan.Primary with
-        {
-            Transport = SyncTransport.Diskless,
-            DualChannel = true,
-            ItemBytesMax = 2048,
-            BytesUnsentMax = 6 << 10,
-            BacklogBytesMax = 16 << 10,
-            UncommittedBytesMax = 16 << 10,
-            SnapshotKeptBytesMax = 16 << 10,
-            SyncPinBytes = 8 << 10,
-            SyncPinBytesMax = 32 << 10,
-            RepliesWaitingMax = 100_000,
-            ClientsMax = 4096,
-        },
-        Replica = plan.Replica with { KeptBytesMax = 2 << 10 },
-    };
 }

@@ -64,9 +64,9 @@ internal sealed partial class World
             Touch(shard);
         if (silo.DeclaredDead)
             return;
-        After(Random.Between(200, 1200) * 1000L, null, () => DeclareDead(silo));
+        After(Faults.Between(200, 1200) * 1000L, null, () => DeclareDead(silo));
         if (restart)
-            After(Random.Between(300, 2500) * 1000L, null, () => Rejoin(silo));
+            After(Faults.Between(300, 2500) * 1000L, null, () => Rejoin(silo));
     }
 
     /// <summary>Cuts a machine's power, regardless of its silo's membership state, and restarts it.</summary>
@@ -75,7 +75,7 @@ internal sealed partial class World
         bool isGivenUp = silo.Up && silo.DeclaredDead;
         Crash(silo);
         if (isGivenUp)
-            After(Random.Between(300, 2500) * 1000L, null, () => Rejoin(silo));
+            After(Faults.Between(300, 2500) * 1000L, null, () => Rejoin(silo));
     }
 
     /// <summary>Declares a silo dead although it may be alive. The silo finds out later.</summary>
@@ -88,15 +88,15 @@ internal sealed partial class World
         AnnounceMembership();
         if (silo.Up)
         {
-            After(Random.Between(10, 2500) * 1000L, silo, () =>
+            After(Faults.Between(10, 2500) * 1000L, silo, () =>
             {
                 Crash(silo);
-                After(Random.Between(100, 1000) * 1000L, null, () => Rejoin(silo));
+                After(Faults.Between(100, 1000) * 1000L, null, () => Rejoin(silo));
             });
         }
     }
 
-    public bool Reaches(SimSilo? from, SimSilo to) => from is null || from.Index == to.Index || !_cut.Contains((from.Index, to.Index));
+    public bool Reaches(SimSilo? from, SimSilo? to) => from is null || to is null || from.Index == to.Index || !_cut.Contains((from.Index, to.Index));
 
     /// <summary>Drops all messages in one direction. The other direction is unaffected.</summary>
     public void Cut(SimSilo from, SimSilo to)
@@ -133,7 +133,7 @@ internal sealed partial class World
     }
 
     /// <summary>Sends a one-way message, which may be delayed, lost or reordered.</summary>
-    public void Tell(SimSilo? from, SimSilo to, Action arrives)
+    public void Tell(SimSilo? from, SimSilo? to, Action arrives)
     {
         if (!Reaches(from, to) || (Chaos && Random.Chance(Plan.CallLost)))
             return;
@@ -200,7 +200,7 @@ internal sealed partial class World
     }
 
     /// <summary>Returns any activation of the shard's grain. If there are two, a call may reach either.</summary>
-    private SimSilo? AnyActivation(int shard)
+    public SimSilo? AnyActivation(int shard)
     {
         SimSilo[] active = [.. Running.Where(silo => silo.Slot(shard).Primary is not null)];
         return active.Length > 1 ? Random.Pick(active) : null;

@@ -1,6 +1,9 @@
 using System.Globalization;
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Text;
+using Grid.Client.Routing;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Storage;
@@ -8,7 +11,11 @@ using Grid.Storage;
 namespace Grid.Tests.Simulation;
 
 /// <summary>An invariant violation, with the information needed to reproduce it.</summary>
-public sealed class SimulationException(string message) : Exception(message);
+public sealed class SimulationException(string message, long atMs = 0) : Exception(message)
+{
+    /// <summary>The virtual time of the violation, in milliseconds.</summary>
+    public long AtMs => atMs;
+}
 
 /// <summary>
 /// A single-threaded cluster on virtual time: silos with their copies, primaries and replicas, the calls and streams between them, the
@@ -18,12 +25,16 @@ internal sealed partial class World
 {
     public const long UnixEpochMs = 1_700_000_000_000;
 
-    private const long StepsMax = 500_000;
+    private const long StepsMax = 1_500_000;
 
     private readonly PriorityQueue<Event, (long AtUs, long Order)> _events = new();
     private readonly SortedSet<int> _touched = [];
     private readonly Queue<string> _transcript = new();
     private readonly SimDisk[] _disks;
+    private readonly string[] _tags;
+    private readonly string?[,] _keys;
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private SimulationException? _violation;
     private long _order;
 
     public World(ulong seed, SimPlan plan, SimRandom random, PagePool pages, bool records = false)
@@ -31,6 +42,7 @@ internal sealed partial class World
         Seed = seed;
         Plan = plan;
         Random = random;
+        Faults = RandomOf("faults");
         Pages = pages;
         Records = records;
         Store = new RecordStore(this);
@@ -39,10 +51,15 @@ internal sealed partial class World
         Histories = [.. Enumerable.Range(0, plan.Shards).Select(shard => new ClientHistory(this, shard))];
         Directory = new SimSilo?[plan.Shards];
         _disks = [.. Enumerable.Range(0, plan.Silos).Select(static _ => new SimDisk())];
+        _tags = [.. Enumerable.Range(0, plan.Shards).Select(TagOf)];
+        _keys = new string?[plan.Shards, plan.Keys];
         for (int i = 0; i < plan.Silos; i++)
             Join(i);
         for (int i = 0; i < plan.Clients; i++)
-            Clients.Add(new SimClient(this, (ulong)(i + 1), unordered: i > 0 && random.Chance(0.2)));
+        {
+            ClientPath path = Faults.Pick(plan.Paths);
+            Clients.Add(new SimClient(this, path, path == ClientPath.InProcess ? Faults.Pick(Silos) : null));
+        }
     }
 
     public ulong Seed { get; }
@@ -52,7 +69,17 @@ internal sealed partial class World
 
     public SimPlan Plan { get; }
 
+    /// <summary>Draws delays and the faults of single messages.</summary>
     public SimRandom Random { get; }
+
+    /// <summary>Draws the faults of silos and networks.</summary>
+    public SimRandom Faults { get; }
+
+    /// <summary>
+    /// Returns an independent sequence for one actor. A change that adds or removes messages then leaves the faults, settings and calls of
+    /// a seed much the same, so the seed tends to detect the same mutants.
+    /// </summary>
+    public SimRandom RandomOf(string actor) => new(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(actor), (long)Seed));
 
     /// <summary>The page pool, which consecutive runs on one thread share.</summary>
     public PagePool Pages { get; }
@@ -75,7 +102,11 @@ internal sealed partial class World
     /// <summary>The largest wall clock error of any silo so far.</summary>
     public int ClockErrorMs { get; set; }
 
+    /// <summary>All clients, including those that have ended with their silos.</summary>
     public List<SimClient> Clients { get; } = [];
+
+    /// <summary>Whether the clients start no more calls.</summary>
+    public bool AreClientsStopped { get; set; }
 
     public long NowUs { get; private set; }
 
@@ -91,17 +122,42 @@ internal sealed partial class World
     /// <summary>Whether random faults are enabled.</summary>
     public bool Chaos { get; set; } = true;
 
+    /// <summary>Draws whether a fault with the given probability happens. None does in the calm phase.</summary>
+    public bool Happens(double probability) => Chaos && Random.Chance(probability);
+
+    /// <summary>Returns a key whose hash tag places it on the given shard.</summary>
+    public string KeyOf(int shard, string name) => name + _tags[shard];
+
+    /// <summary>Returns one of the keys of a shard that all clients share.</summary>
+    public string KeyOf(int shard, int number) => _keys[shard, number] ??= KeyOf(shard, $"k{number}");
+
     public Instant Now(SimSilo? silo) => new(silo?.MonotonicMs(NowMs) ?? NowMs, UnixEpochMs + NowMs + (silo?.ClockSkewMs ?? 0));
 
     /// <summary>
     /// Schedules an action. If a silo is given, the action is dropped when that silo is dead and postponed while it is frozen.
     /// </summary>
-    public void After(long delayUs, SimSilo? silo, Action action) =>
-        _events.Enqueue(new Event(silo, action), (NowUs + Math.Max(delayUs, 0), _order++));
+    public void After(long delayUs, SimSilo? silo, Action action)
+    {
+        if (Environment.CurrentManagedThreadId == _thread)
+            _events.Enqueue(new Event(silo, action), (NowUs + Math.Max(delayUs, 0), _order++));
+        else
+            _violation ??= new SimulationException($"Code runs on another thread, so seed {Seed} is not reproducible:\n{Environment.StackTrace}", NowMs);
+    }
 
     public void Touch(int shard) => _touched.Add(shard);
 
     public void RunFor(long ms) => RunUntil(NowMs + ms, () => false);
+
+    /// <summary>Whether a step is suspended in <see cref="RunInsideStep"/>.</summary>
+    public bool IsInsideStep { get; private set; }
+
+    /// <summary>Suspends the current step and runs the other events, as if the step had a thread of its own.</summary>
+    public void RunInsideStep(long untilMs)
+    {
+        IsInsideStep = true;
+        RunUntil(untilMs, () => false);
+        IsInsideStep = false;
+    }
 
     /// <summary>Runs until a condition holds. Returns false on timeout.</summary>
     public bool RunUntil(long untilMs, Func<bool> done)
@@ -144,12 +200,19 @@ internal sealed partial class World
             _transcript.Dequeue();
     }
 
-    public SimulationException Violation(string what) => new(
+    /// <summary>Creates the exception for a violation. The step fails with the first one, even if the code under test catches it.</summary>
+    public SimulationException Violation(string what) => _violation ??= new(
         $"{what}\nat {NowUs / 1000.0:F3} ms, step {Steps}, on purpose {Plan.Broken}; replay: GRID_SEED={Seed} {(Plan.Weather == "" ? "" : $"GRID_WEATHER={Plan.Weather} ")}dotnet test tests/Grid.Tests -c Release --filter FullyQualifiedName~Whatever_goes_wrong"
-        + (Records ? "\n" + string.Join('\n', _transcript) : ""));
+        + (Records ? "\n" + string.Join('\n', _transcript) : ""),
+        NowMs);
+
+    /// <summary>Fails the step when it ends. Use this in callbacks, through whose callers no exception may pass.</summary>
+    public void Fail(string what) => Violation(what);
 
     private void Step(in Event next)
     {
+        if (NowMs > Plan.EndMs && !IsInsideStep)
+            throw new OperationCanceledException();
         if (++Steps > StepsMax)
             throw Violation($"Invariant 12: the run does not come to rest within {StepsMax} steps");
         try
@@ -164,7 +227,13 @@ internal sealed partial class World
         }
 
         _touched.Clear();
+        if (_violation is not null)
+            throw _violation;
     }
+
+    private string TagOf(int shard) => Enumerable.Range(0, int.MaxValue)
+        .Select(static number => $"{{{number}}}")
+        .First(tag => ShardHash.Shard(Encoding.UTF8.GetBytes(tag), Plan.Shards) == shard);
 
     private readonly record struct Event(SimSilo? Silo, Action Action);
 }

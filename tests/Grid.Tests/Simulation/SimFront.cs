@@ -1,0 +1,69 @@
+using System.Diagnostics.Metrics;
+using Grid.Client.Routing;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Silo.Primaries;
+using Grid.Silo.Telemetry;
+
+namespace Grid.Tests.Simulation;
+
+/// <summary>The real entry points of a silo for batches and direct reads.</summary>
+internal sealed class SimFront(SimSilo silo)
+{
+    private static readonly OperationMeter Meter = new(new Meters());
+
+    /// <summary>Forwards the batches of shards on other silos.</summary>
+    public SimGrainCalls Elsewhere { get; } = new(silo.World, silo);
+
+    public LocalShards Shards { get; } = new();
+
+    public BatchDispatcher Batches => field ??= new(Shards, Reads, () => silo.World.Plan.Shards, static (_, _) => { });
+
+    public ReadExecutor Reads => field ??= new(Shards, () => (silo.World.Plan.Shards, KeyspaceRouting.Initial), Meter, () => silo.World.Now(silo));
+
+    public static PooledBuffer HandOver(ReadOnlySpan<byte> bytes)
+    {
+        PooledBuffer buffer = PooledBuffer.Rent(bytes.Length + 1);
+        buffer.Write(bytes);
+        return buffer.HandOver();
+    }
+
+    /// <summary>Executes a request with direct reads, and checks that they are served only under a lease.</summary>
+    public ReadOnlySpan<byte> Read(ReadOnlySpan<byte> request)
+    {
+        ReadOnlySpan<byte> reply = Reads.Execute(request, static _ => true, arrivedAt: 0);
+        SpanReader results = new(reply);
+        for (DirectReadReader reads = new(request); reads.MoveNext();)
+        {
+            bool isServed = OperationResult.Read(ref results).Status != DirectReadReader.Declined;
+            silo.World.Count(isServed ? "DirectRead" : "DirectReadDeclined");
+            int shard = ShardHash.Shard(reads.Key, silo.World.Plan.Shards);
+            if (isServed && silo.World.Now(silo).MonotonicMs >= Shards.Find(shard)!.Copy.VouchedUntilMs)
+                silo.World.Fail($"Shard {shard}, invariant 20: {silo.Name} serves a direct read without a lease.");
+        }
+
+        return reply;
+    }
+
+    private sealed class Meters : IMeterFactory
+    {
+        public Meter Create(MeterOptions options) => new("Grid.Tests.Simulation");
+
+        public void Dispose()
+        {
+        }
+    }
+}
+
+/// <summary>A request whose reply a callback receives, under the lock of the shard.</summary>
+internal sealed class SimToken(bool canExecuteInline, Action<byte[]> answer) : ReplyToken
+{
+    public override bool CanExecuteInline => canExecuteInline;
+
+    protected override void Answer(PooledBuffer reply)
+    {
+        answer(reply.Span.ToArray());
+        reply.ReleaseReceived();
+    }
+}

@@ -1,0 +1,68 @@
+using Grid.Client.Local;
+using Grid.Client.Routes;
+using Grid.Silo.Primaries;
+using Grid.Transport.Connections;
+
+namespace Grid.Tests.Simulation;
+
+/// <summary>
+/// Keeps the routes of a client's real router, as discovery does: it replaces broken routes, and its map of the primaries is late, has
+/// gaps and is sometimes wrong.
+/// </summary>
+internal sealed class SimRoutes
+{
+    private readonly World _world;
+    private readonly SimClient _client;
+    private readonly SimScheduler _scheduler;
+    private readonly SimGrainCalls _grains;
+    private readonly RouteTable _table = new();
+    private readonly Dictionary<SimSilo, SiloRoute> _routes = [];
+    private readonly Dictionary<SimSilo, RequestConnection> _connections = [];
+    private readonly int _maxBundles;
+
+    public SimRoutes(World world, SimClient client, SimScheduler scheduler)
+    {
+        _world = world;
+        _client = client;
+        _scheduler = scheduler;
+        _grains = new SimGrainCalls(world, client.Home);
+        _maxBundles = world.Random.Between(1, 3);
+        LocalChannel? local = client.Home is { Front: var front } ? new(new InProcessShards(front.Shards, front.Reads), scheduler) : null;
+        Router = new ShardRouter(_grains, _table, local);
+        if (client.Path != ClientPath.GrainCalls)
+            world.After(world.Random.Below(100_000), client.Home, Refresh);
+    }
+
+    public ShardRouter Router { get; }
+
+    private void Refresh()
+    {
+        SiloRoute?[] routes = [.. Enumerable.Range(0, _world.Plan.Shards).Select(shard => RouteTo(Locate(shard)))];
+        (_table.Routes, _table.PrimaryRoutes) = (routes, routes);
+        _world.After(_world.Random.Between(200, 700) * 1000L, _client.Home, Refresh);
+    }
+
+    private SimSilo? Locate(int shard)
+    {
+        if (!_world.Chaos || _world.Random.Chance(0.6))
+            return _world.Directory[shard];
+        return _world.AnyActivation(shard) ?? _world.Random.Below(4) switch
+        {
+            0 => null,
+            1 => _world.Random.Pick(_world.Silos),
+            _ => _world.Directory[shard],
+        };
+    }
+
+    private SiloRoute? RouteTo(SimSilo? silo)
+    {
+        if (silo is not { Up: true } || silo == _client.Home)
+            return null;
+        if (_client.Path != ClientPath.Bundles && _connections.GetValueOrDefault(silo) is not { IsOpen: true })
+            _connections[silo] = new SimConnection(_world, _client.Home, _scheduler, silo).Client;
+        if (_routes.GetValueOrDefault(silo) is { IsBroken: false } route)
+            return route;
+        BundleChannel bundles = new(new SimBundleCalls(_world, _client.Home, silo), new ShardRouter(_grains), _maxBundles, _scheduler, new MonotonicClock(_scheduler));
+        return _routes[silo] = new SiloRoute(() => _connections.GetValueOrDefault(silo), bundles);
+    }
+}
