@@ -13,10 +13,7 @@ public sealed class KustomizeTests(Installation installation) : Scenario(install
         string[] commands = Guide.Read("Kustomize", 4);
         await Installation.ResetAsync();
         await Shell.RunAsync(commands[..2]);
-
-        // The overlay has no TLS, so the command exits with the code for warnings.
-        await UnderLoadAsync("Kustomize: apply, `grid doctor`", Disruption.Planned, 6, async _ =>
-            Assert.Contains("0 error(s)", (await Shell.TryRunAsync(commands[2])).Output));
+        await UnderLoadAsync("Kustomize: apply, `grid doctor`", 6, commands[2]);
 
         Container[] before = Containers();
         const string component = "  - ../../components/autoscaling";
