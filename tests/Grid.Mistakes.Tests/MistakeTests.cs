@@ -23,9 +23,11 @@ public sealed class MistakeTests(ITestOutputHelper output)
     {
         [nameof(Mistake.ChecksOnlyRoutingKey)] = 5,
         [nameof(Mistake.CountsOwnPause)] = 8,
+        [nameof(Mistake.CountsSilenceWhileCutOff)] = 22,
         [nameof(Mistake.CutsAppliedData)] = 10,
         [nameof(Mistake.EndsLoadedLinks)] = 10,
         [nameof(Mistake.ForgetsActiveClient)] = 9,
+        [nameof(Mistake.ForgetsFirstWrite)] = 99,
         [nameof(Mistake.IgnoresHigherEpoch)] = 14,
         [nameof(Mistake.IgnoresLineage)] = 9,
         [nameof(Mistake.LeavesInboxOpen)] = 11,
