@@ -1,4 +1,3 @@
-using Grid.Client.Operations;
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
 

@@ -1,8 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Transport.Connections;
 
 namespace Grid.Client.Queries;
 
 /// <summary>Limits a query's slices in flight, so that all silos work on it and other operations wait little. Thread-safe.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphores never create a wait handle.")]
 internal sealed class SlicePermits
 {
     /// <summary>A silo executes the requests of a connection one at a time. A second slice spares it a round trip in between.</summary>

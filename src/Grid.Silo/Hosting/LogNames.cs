@@ -1,5 +1,6 @@
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
+using Grid.Silo.Copies;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
@@ -25,6 +26,7 @@ internal static class LogNames
     /// <summary>Registers a logger with the fixed category for each type.</summary>
     public static void AddTo(IServiceCollection services)
     {
+        Add<ClusterBell>("Copies.ClusterBell");
         Add<CopyCheck>("Elastic.CopyCheck");
         Add<Drainer>("Elastic.Drainer");
         Add<Rebalancer>("Elastic.Rebalancer");

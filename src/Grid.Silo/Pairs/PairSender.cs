@@ -4,7 +4,6 @@ using Grid.Formats.Buffers;
 using Grid.Replication.Pairs;
 using Grid.Silo.Contracts;
 using Grid.Silo.Primaries;
-using Grid.Silo.Requests;
 using Grid.Silo.Services;
 using Grid.Silo.Telemetry;
 using Grid.Streams;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Formats.Buffers;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
@@ -107,6 +108,7 @@ internal sealed partial class ShardGrain : IShardOwner
     private void OnRefused(string silo, long attach, string reason) =>
         _host!.Post(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.reason, now), (silo, attach, reason));
 
+    [SuppressMessage("Usage", "ORLEANS0014", Justification = "Uses only the thread-safe host, and must not wait for a turn.")]
     private async Task ReportSentLaterAsync(Task sending, string silo, long attach)
     {
         try

@@ -15,7 +15,6 @@ using Grid.Silo.Requests;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
 using Grid.Silo.Telemetry;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Placement;

@@ -4,7 +4,6 @@ using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Client.Topics;
-using Grid.Silo.Security;
 
 namespace Grid.Silo.Topics;
 

@@ -3,7 +3,6 @@ using Grid.Client.Routing;
 using Grid.Client.Serialization;
 using Grid.Replication.Copies;
 using Grid.Silo.Commands;
-using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

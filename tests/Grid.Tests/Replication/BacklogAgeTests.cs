@@ -68,7 +68,7 @@ public sealed class BacklogAgeTests
             rig.AttachEmpty("b");
             Assert.Equal(LinkPhase.Syncing, rig.Core.Links.Single().Phase);
             budgets.Add(rig.Core.ViewLinks().Single().PinBudgetBytes);
-            for (int i = 0; rig.Core.Links.Any(); i++)
+            for (int i = 0; !rig.Core.Links.IsEmpty; i++)
                 rig.Do(Op.Set($"k{i}", new string('v', 5000)));
             rig.SnapshotEnds();
         }

@@ -1,7 +1,6 @@
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
-using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Storage;
 using Grid.Tests.Replication.Rigs;

@@ -190,7 +190,8 @@ public sealed class LongCallTests : IDisposable
         long logEnd = _rig.Copy.Log.EndOffset;
         using BlockedCall blocked = new(
             this,
-            context => Assert.True(context.GetSet<string>("big").AddAsync("x").Result && context.GetSet<string>("big").ContainsAsync("x").Result),
+            context => Assert.True(
+                context.GetSet<string>("big").AddAsync("x").AsTask().Result && context.GetSet<string>("big").ContainsAsync("x").AsTask().Result),
             after: context => Set(context, "k", "late"));
         _rig.WhileBusy(() =>
         {

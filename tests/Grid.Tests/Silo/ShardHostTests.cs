@@ -1,5 +1,4 @@
 using Grid.Client.Local;
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Silo.Primaries;
 using Grid.Tests.Replication.Rigs;

@@ -1,6 +1,5 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Silo.Security;
 using Grid.Silo.Topics;
 using Xunit;
 
