@@ -17,7 +17,7 @@ run_idle_tests() {
     # With autogroups, Linux divides the CPU among sessions first, so lower the session too.
     echo 19 2>/dev/null >/proc/self/autogroup
     chrt --idle --pid 0 "$BASHPID"
-    run_tests mutants tests/Grid.Mistakes.Tests -p:VSTestBlameHangTimeout=40m
+    run_tests mutants tests/Grid.Mutants.Tests -p:VSTestBlameHangTimeout=40m
     run_tests computing tests/Grid.Tests -p:VSTestBlameHangTimeout=40m --filter "${only:1}"
 }
 

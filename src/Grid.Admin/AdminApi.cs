@@ -15,7 +15,7 @@ namespace Grid.Admin;
 /// </remarks>
 internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster, TimeProvider time) : IDisposable
 {
-    private const int QuestionsMax = 16;
+    private const int MaxRequests = 16;
     private const int EventsMax = 512;
     private static readonly TimeSpan OverviewCacheDuration = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LostTime = TimeSpan.FromMinutes(30);
@@ -27,8 +27,8 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
     /// </summary>
     public static readonly TimeSpan ActionTime = TimeSpan.FromSeconds(30);
 
-    private readonly SemaphoreSlim _questions = new(QuestionsMax, QuestionsMax);
-    private readonly Lock _gate = new();
+    private readonly SemaphoreSlim _requests = new(MaxRequests, MaxRequests);
+    private readonly Lock _lock = new();
     private Task<Overview>? _overview;
     private long _overviewAt;
 
@@ -43,22 +43,22 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
         routes.MapGet("/api/shards/{shard:int}", ShardAsync);
     }
 
-    public void Dispose() => _questions.Dispose();
+    public void Dispose() => _requests.Dispose();
 
     /// <summary>Sends a request to the cluster and converts failures to JSON error responses.</summary>
     /// <param name="ask">The request.</param>
     /// <param name="json">The serialization metadata of the response.</param>
     /// <param name="gone">Canceled when the client disconnects.</param>
-    /// <param name="patience">The timeout, or null for the default timeout of reads.</param>
-    public async Task<IResult> AnswerAsync<T>(Func<IGridOperatorGrain, Task<T>> ask, JsonTypeInfo<T> json, CancellationToken gone, TimeSpan? patience = null)
+    /// <param name="timeout">The timeout, or null for the default timeout of reads.</param>
+    public async Task<IResult> AnswerAsync<T>(Func<IGridOperatorGrain, Task<T>> ask, JsonTypeInfo<T> json, CancellationToken gone, TimeSpan? timeout = null)
     {
         if (cluster() is not { } grid)
             return Error(StatusCodes.Status503ServiceUnavailable, "the silo has not joined the cluster yet, or has left it");
-        if (!await _questions.WaitAsync(0, CancellationToken.None))
-            return Error(StatusCodes.Status429TooManyRequests, $"more than {QuestionsMax} concurrent requests");
+        if (!await _requests.WaitAsync(0, CancellationToken.None))
+            return Error(StatusCodes.Status429TooManyRequests, $"more than {MaxRequests} concurrent requests");
         try
         {
-            return Json(await ask(grid).WaitAsync(patience ?? AnswerTime, time, gone), json);
+            return Json(await ask(grid).WaitAsync(timeout ?? AnswerTime, time, gone), json);
         }
         catch (ArgumentException wrong)
         {
@@ -70,7 +70,7 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
         }
         finally
         {
-            _questions.Release();
+            _requests.Release();
         }
     }
 
@@ -83,16 +83,16 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
     /// <summary>Returns the overview. Concurrent callers share the result or failure of one request.</summary>
     private Task<Overview> OverviewAsync(IGridOperatorGrain grid)
     {
-        lock (_gate)
+        lock (_lock)
         {
             bool isGood = _overview is { IsCompleted: false } || (_overview is { IsCompletedSuccessfully: true } && time.GetElapsedTime(_overviewAt) < OverviewCacheDuration);
             if (!isGood)
-                _overview = LookAsync(grid).WaitAsync(AnswerTime, time);
+                _overview = InspectAsync(grid).WaitAsync(AnswerTime, time);
             return _overview!;
         }
     }
 
-    private async Task<Overview> LookAsync(IGridOperatorGrain grid)
+    private async Task<Overview> InspectAsync(IGridOperatorGrain grid)
     {
         Task<EventPage> deaths = grid.GetEventsAsync(new EventQuery { After = time.GetUtcNow() - LostTime, Kinds = [EventKind.SiloDead] });
         Task<KeyspacePage> keyspaces = grid.GetKeyspacesAsync(null);

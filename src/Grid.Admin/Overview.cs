@@ -60,10 +60,10 @@ internal sealed record Overview
 internal sealed record LostSilo(string Name, string Address, DateTimeOffset Time)
 {
     /// <summary>Returns the dead silos for which no live silo has the same name or endpoint.</summary>
-    public static IReadOnlyList<LostSilo> Of(EventPage deaths, IReadOnlyList<SiloStatus> living) =>
+    public static IReadOnlyList<LostSilo> Of(EventPage deaths, IReadOnlyList<SiloStatus> live) =>
     [
         .. deaths.Events
-            .Where(dead => !living.Any(silo => silo.Name == dead.AboutName || EndpointOf(silo.Address) == EndpointOf(dead.About)))
+            .Where(dead => !live.Any(silo => silo.Name == dead.AboutName || EndpointOf(silo.Address) == EndpointOf(dead.About)))
             .DistinctBy(static dead => dead.AboutName)
             .Select(static dead => new LostSilo(dead.AboutName, dead.About, dead.Time)),
     ];

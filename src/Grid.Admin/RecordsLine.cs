@@ -5,8 +5,8 @@ namespace Grid.Admin;
 
 /// <summary>A one-sentence summary of the metadata voters.</summary>
 /// <param name="Text">The sentence.</param>
-/// <param name="Mood">The health: good, warn (a voter is unavailable) or bad (there is no quorum).</param>
-internal sealed record RecordsLine(string Text, string Mood)
+/// <param name="Severity">The health: good, warn (a voter is unavailable) or bad (there is no quorum).</param>
+internal sealed record RecordsLine(string Text, string Severity)
 {
     public const string Good = "good";
     public const string Warn = "warn";
@@ -15,23 +15,23 @@ internal sealed record RecordsLine(string Text, string Mood)
     /// <summary>Returns the summary, or null if the cluster does not use embedded clustering.</summary>
     public static RecordsLine? Of(ClusterStatus status)
     {
-        if (status.Records is not { Keepers: [_, ..] keepers } records)
+        if (status.Records is not { Keepers: [_, ..] voters } records)
             return null;
         Dictionary<string, string> names = status.Silos.GroupBy(static silo => SiloAddressText.Endpoint(silo.Address)).ToDictionary(static silos => silos.Key, static silos => silos.First().Name);
-        string[] told = [.. keepers.Select(keeper => NameOf(keeper) + (keeper.State == RecordKeepers.Votes ? "" : $" ({RecordKeepers.Word(keeper)})"))];
-        int voting = RecordKeepers.CountVoting(records);
-        string decide = keepers.Count == 1 ? "only" : voting < records.Majority ? $"quorum of {records.Majority} lost" : $"quorum {records.Majority}";
+        string[] reported = [.. voters.Select(voter => NameOf(voter) + (voter.State == VoterStatus.Votes ? "" : $" ({VoterStatus.Word(voter)})"))];
+        int voting = VoterStatus.CountVoting(records);
+        string decide = voters.Count == 1 ? "only" : voting < records.Majority ? $"quorum of {records.Majority} lost" : $"quorum {records.Majority}";
         return new RecordsLine(
-            $"Metadata: stored on {Join(told)}{(keepers.Count == 1 ? " " : ", ")}{decide}; {Memory(keepers, NameOf)}.",
-            voting < records.Majority ? Bad : keepers.Any(static keeper => keeper.State != RecordKeepers.Votes) ? Warn : Good);
+            $"Metadata: stored on {Join(reported)}{(voters.Count == 1 ? " " : ", ")}{decide}; {Memory(voters, NameOf)}.",
+            voting < records.Majority ? Bad : voters.Any(static voter => voter.State != VoterStatus.Votes) ? Warn : Good);
 
-        string NameOf(RecordKeeper keeper) => names.GetValueOrDefault(keeper.Address, keeper.Address);
+        string NameOf(RecordKeeper voter) => names.GetValueOrDefault(voter.Address, voter.Address);
     }
 
-    private static string Memory(IReadOnlyList<RecordKeeper> keepers, Func<RecordKeeper, string> nameOf)
+    private static string Memory(IReadOnlyList<RecordKeeper> voters, Func<RecordKeeper, string> nameOf)
     {
-        RecordKeeper[] there = [.. keepers.Where(static keeper => keeper.State != RecordKeepers.Away)];
-        RecordKeeper[] durable = [.. there.Where(static keeper => keeper.Durable)];
+        RecordKeeper[] there = [.. voters.Where(static voter => voter.State != VoterStatus.Away)];
+        RecordKeeper[] durable = [.. there.Where(static voter => voter.Durable)];
         return durable.Length == 0 ? "in memory" : durable.Length == there.Length ? "on disk" : $"on disk at {Join([.. durable.Select(nameOf)])} only";
     }
 

@@ -15,7 +15,7 @@ public sealed class ChangePosition
 {
     private const byte Layout = 1;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private (ulong Version, long Lineage)[] _shards = [];
 
     /// <summary>Creates a position that starts at the end of the feed when watching begins.</summary>
@@ -65,7 +65,7 @@ public sealed class ChangePosition
     /// </summary>
     public override string ToString()
     {
-        lock (_gate)
+        lock (_lock)
         {
             byte[] bytes = new byte[1 + BufferFields.VarIntBytesMax + (_shards.Length * 17)];
             bytes[0] = Layout;
@@ -90,7 +90,7 @@ public sealed class ChangePosition
     /// </summary>
     internal void Open(int shardCount)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_shards.Length == shardCount)
                 return;
@@ -103,13 +103,13 @@ public sealed class ChangePosition
 
     internal (ulong Version, long Lineage) Of(int shard)
     {
-        lock (_gate)
+        lock (_lock)
             return _shards[shard];
     }
 
     internal void Set(int shard, ulong version, long lineage)
     {
-        lock (_gate)
+        lock (_lock)
             _shards[shard] = (version, lineage);
     }
 }

@@ -209,8 +209,8 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     /// <exception cref="CommandException">The level is being raised, or older silos prevent that.</exception>
     public void DemandFormatLevel(int level, string feature)
     {
-        if (AwaitFormatLevel(level, feature) is { } obstacle)
-            throw CommandException.FormatLevel(level, feature, obstacle);
+        if (AwaitFormatLevel(level, feature) is { } problem)
+            throw CommandException.FormatLevel(level, feature, problem);
     }
 
     /// <summary>Like <see cref="DemandFormatLevel"/>, but returns false if older silos prevent the level.</summary>
@@ -289,10 +289,10 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     {
         if (HasFormatLevel(level))
             return null;
-        if (_call.Host.RequestFormatLevel(level) is { } obstacle)
-            return obstacle;
+        if (_call.Host.RequestFormatLevel(level) is { } problem)
+            return problem;
         AwaitedFormatLevel = level;
-        throw CommandException.FormatLevel(level, feature, obstacle: null);
+        throw CommandException.FormatLevel(level, feature, problem: null);
     }
 
     private static string Describe(Exception failure) => failure switch

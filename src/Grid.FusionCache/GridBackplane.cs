@@ -95,7 +95,7 @@ internal sealed partial class GridBackplane(IKeyspace messages, ILogger<GridBack
             }
             catch (Exception failure) when (failure is not OutOfMemoryException)
             {
-                LogNotTold(failure, subscription.Options.CacheName);
+                LogNotifyFailed(failure, subscription.Options.CacheName);
             }
 
             subscription.FirstAttempt.TrySetResult();
@@ -150,7 +150,7 @@ internal sealed partial class GridBackplane(IKeyspace messages, ILogger<GridBack
         EventId = 1301,
         Level = LogLevel.Warning,
         Message = "Failed to watch the backplane of cache '{Cache}'; it can serve stale values from memory until a retry succeeds")]
-    private partial void LogNotTold(Exception failure, string cache);
+    private partial void LogNotifyFailed(Exception failure, string cache);
 
     [LoggerMessage(EventId = 1302, Level = LogLevel.Warning, Message = "Failed to process a backplane message for cache '{Cache}'")]
     private partial void LogNotTaken(Exception failure, string cache);

@@ -7,7 +7,7 @@ internal static class RunErrors
 {
     /// <summary>Runs a command and converts an I/O failure after the command has cleaned up.</summary>
     /// <exception cref="CommandException">An I/O operation failed.</exception>
-    public static async Task<int> ToldAsync(Func<Task<int>> run)
+    public static async Task<int> ReportedAsync(Func<Task<int>> run)
     {
         try
         {

@@ -12,43 +12,43 @@ namespace Grid.Histories;
 /// </para>
 /// <para>
 /// Three rules prune the search: versions order the writes that returned one, a read is linearized as soon as it matches, and indeterminate
-/// operations are tried only where needed (<see cref="Doubts"/>). If there are too many configurations, the search keeps those with the
+/// operations are tried only where needed (<see cref="UncertainSteps"/>). If there are too many configurations, the search keeps those with the
 /// fewest assumptions. It can then still find a linearization, but cannot prove a violation.
 /// </para>
 /// </remarks>
 internal sealed class KeySearch
 {
     private readonly Register _register;
-    private readonly Doubts _doubts;
+    private readonly UncertainSteps _uncertainSteps;
     private readonly Budget _budget;
     private readonly LinearizabilityOptions _options;
     private readonly RegisterStep[] _steps;
-    private readonly RegisterStep?[] _underWay;
+    private readonly RegisterStep?[] _inFlight;
     private readonly RegisterState[][] _atCall;
     private readonly Frontier _visited = new();
     private readonly Frontier _results = new();
     private List<Configuration> _frontier;
     private bool _isCut;
 
-    public KeySearch(IReadOnlyList<HistoryOperation> operations, long originUnixMs, LinearizabilityOptions options, bool foresees = true)
+    public KeySearch(IReadOnlyList<HistoryOperation> operations, long originUnixMs, LinearizabilityOptions options, bool looksAhead = true)
     {
         _options = options;
         _budget = new Budget(options.StepsMax);
-        Values = new Values { Foresees = foresees };
+        Values = new Values { LooksAhead = looksAhead };
         _register = new Register(Values, options.ClockErrorMs);
-        _doubts = new Doubts(_register, Values, _budget, configuration => Values.OnlyGrows && HasMissed(configuration));
+        _uncertainSteps = new UncertainSteps(_register, Values, _budget, configuration => Values.OnlyGrows && HasMissed(configuration));
         _steps = [.. operations
             .Where(operation => operation.Outcome != HistoryOutcome.Refused && (operation.Outcome != HistoryOutcome.Unknown || !operation.ChangesNothing))
             .Select((operation, i) => new RegisterStep(operation, i, Values, originUnixMs))];
         Values.Know(_steps);
-        GiveShapes();
+        AssignShapes();
         Events = [.. _steps.Select(step => new Event(step.Source.CallUs, false, step))
             .Concat(_steps.Where(step => step.IsSure).Select(step => new Event(step.ReturnUs, true, step)))
             .OrderBy(one => one.AtUs).ThenBy(one => one.IsReturn)];
-        int doubtful = _steps.Count(step => !step.IsSure);
-        _underWay = new RegisterStep?[MostUnderWay()];
-        _atCall = new RegisterState[_underWay.Length][];
-        _frontier = [new Configuration(RegisterState.Empty, new ulong[(_underWay.Length + 63) / 64], new ulong[(doubtful + 63) / 64])];
+        int uncertain = _steps.Count(step => !step.IsSure);
+        _inFlight = new RegisterStep?[MaxInFlight()];
+        _atCall = new RegisterState[_inFlight.Length][];
+        _frontier = [new Configuration(RegisterState.Empty, new ulong[(_inFlight.Length + 63) / 64], new ulong[(uncertain + 63) / 64])];
     }
 
     public Values Values { get; }
@@ -68,7 +68,7 @@ internal sealed class KeySearch
 
     public LinearizabilityVerdict Run()
     {
-        Stack<int> free = new(Enumerable.Range(0, _underWay.Length).Reverse());
+        Stack<int> free = new(Enumerable.Range(0, _inFlight.Length).Reverse());
         int[] slotOf = new int[_steps.Length];
         foreach (Event next in Events)
         {
@@ -77,7 +77,7 @@ internal sealed class KeySearch
                 if (next.Step.IsSure)
                     Call(next.Step, slotOf[next.Step.Index] = free.Pop());
                 else
-                    _doubts.Begin(next.Step);
+                    _uncertainSteps.Begin(next.Step);
                 continue;
             }
 
@@ -94,7 +94,7 @@ internal sealed class KeySearch
                 return LinearizabilityVerdict.Violated;
             }
 
-            _underWay[slot] = null;
+            _inFlight[slot] = null;
             free.Push(slot);
         }
 
@@ -103,7 +103,7 @@ internal sealed class KeySearch
 
     private void Call(RegisterStep step, int slot)
     {
-        _underWay[slot] = step;
+        _inFlight[slot] = step;
         _atCall[slot] = Some(_frontier);
         foreach (Configuration configuration in _frontier)
         {
@@ -157,9 +157,9 @@ internal sealed class KeySearch
             }
 
             ulong lowest = LowestVersionToCome(from);
-            for (int slot = 0; slot < _underWay.Length; slot++)
+            for (int slot = 0; slot < _inFlight.Length; slot++)
             {
-                if (_underWay[slot] is not { } step || Configuration.Has(from.Done, slot) || (step.IsVersioned && step.Version > lowest) || HasEarlierTwin(from, step))
+                if (_inFlight[slot] is not { } step || Configuration.Has(from.Done, slot) || (step.IsVersioned && step.Version > lowest) || HasEarlierTwin(from, step))
                     continue;
                 if (!_budget.Spend())
                     return;
@@ -169,7 +169,7 @@ internal sealed class KeySearch
                 bool guesses = step.Observes && next[..count].Contains(from.State) is false;
                 if (count > 0 && !step.Carries && !guesses)
                     continue;
-                foreach (Configuration chained in _doubts.Before(from, step, count > 0, due))
+                foreach (Configuration chained in _uncertainSteps.Before(from, step, count > 0, due))
                 {
                     count = _register.Apply(chained.State, step, due, next);
                     for (int i = 0; i < count; i++)
@@ -186,9 +186,9 @@ internal sealed class KeySearch
         Configuration.Add(to.Done, slot);
         if (Values.OnlyGrows && HasMissed(to))
             return;
-        for (int i = 0; i < _underWay.Length; i++)
+        for (int i = 0; i < _inFlight.Length; i++)
         {
-            if (_underWay[i] is { } step && !Configuration.Has(to.Done, i) && _register.IsSeen(state, step))
+            if (_inFlight[i] is { } step && !Configuration.Has(to.Done, i) && _register.IsSeen(state, step))
                 Configuration.Add(to.Done, i);
         }
 
@@ -207,9 +207,9 @@ internal sealed class KeySearch
     private ulong LowestVersionToCome(Configuration from)
     {
         ulong lowest = ulong.MaxValue;
-        for (int slot = 0; slot < _underWay.Length; slot++)
+        for (int slot = 0; slot < _inFlight.Length; slot++)
         {
-            if (_underWay[slot] is { IsVersioned: true } step && step.Version < lowest && !Configuration.Has(from.Done, slot))
+            if (_inFlight[slot] is { IsVersioned: true } step && step.Version < lowest && !Configuration.Has(from.Done, slot))
                 lowest = step.Version;
         }
 
@@ -222,9 +222,9 @@ internal sealed class KeySearch
     /// </summary>
     private bool HasEarlierTwin(Configuration from, RegisterStep step)
     {
-        for (int slot = 0; slot < _underWay.Length && step.Shape >= 0; slot++)
+        for (int slot = 0; slot < _inFlight.Length && step.Shape >= 0; slot++)
         {
-            if (_underWay[slot] is { } other && other.Shape == step.Shape && !Configuration.Has(from.Done, slot) && (other.ReturnUs, other.Index).CompareTo((step.ReturnUs, step.Index)) < 0)
+            if (_inFlight[slot] is { } other && other.Shape == step.Shape && !Configuration.Has(from.Done, slot) && (other.ReturnUs, other.Index).CompareTo((step.ReturnUs, step.Index)) < 0)
                 return true;
         }
 
@@ -235,16 +235,16 @@ internal sealed class KeySearch
     private bool HasMissed(Configuration configuration)
     {
         long counter = configuration.State.IsPresent ? Values.CounterOf(configuration.State.Value) ?? long.MinValue : long.MinValue;
-        for (int slot = 0; slot < _underWay.Length; slot++)
+        for (int slot = 0; slot < _inFlight.Length; slot++)
         {
-            if (_underWay[slot]?.Source.Number <= counter && !Configuration.Has(configuration.Done, slot))
+            if (_inFlight[slot]?.Source.Number <= counter && !Configuration.Has(configuration.Done, slot))
                 return true;
         }
 
         return false;
     }
 
-    private void GiveShapes()
+    private void AssignShapes()
     {
         if (_steps.Any(step => step.Source.TimeToLiveMs > 0 || step.Source.ExpiresAtMs > 0))
             return;
@@ -256,7 +256,7 @@ internal sealed class KeySearch
         }
     }
 
-    private int MostUnderWay()
+    private int MaxInFlight()
     {
         int now = 0, most = 1;
         foreach (Event next in Events.Where(next => next.Step.IsSure))

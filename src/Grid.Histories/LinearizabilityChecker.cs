@@ -28,7 +28,7 @@ public static class LinearizabilityChecker
         if (verdict == LinearizabilityVerdict.Violated)
         {
             // Repeat without lookahead, which stops at a point that is easier to understand. Keep the first result if this hits a limit.
-            KeySearch plain = new(operations, originUnixMs, options, foresees: false);
+            KeySearch plain = new(operations, originUnixMs, options, looksAhead: false);
             search = plain.Run() == LinearizabilityVerdict.Violated ? plain : search;
         }
 

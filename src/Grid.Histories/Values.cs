@@ -15,7 +15,7 @@ internal sealed class Values
     private bool _counts;
 
     /// <summary>Whether the search uses later reads for pruning. Without this, it stops at a point that is easier to understand.</summary>
-    public bool Foresees { get; init; } = true;
+    public bool LooksAhead { get; init; } = true;
 
     /// <summary>Whether the key is a counter that is never decremented or reset.</summary>
     public bool OnlyGrows { get; private set; }
@@ -71,5 +71,5 @@ internal sealed class Values
 
     /// <summary>Returns the call time of the last read of a value that has only one writer, or the minimum time for other values.</summary>
     public long LastShownUs(int value) =>
-        Foresees && !_counts && _writers.GetValueOrDefault(value) == 1 ? _lastShownUs.GetValueOrDefault(value, long.MinValue) : long.MinValue;
+        LooksAhead && !_counts && _writers.GetValueOrDefault(value) == 1 ? _lastShownUs.GetValueOrDefault(value, long.MinValue) : long.MinValue;
 }

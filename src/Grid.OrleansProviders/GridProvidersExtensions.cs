@@ -92,7 +92,7 @@ public static class GridProvidersExtensions
     {
         // Membership is not enough, because a silo stays active while it drains.
         services.TryAddSingleton(static services =>
-            new ShutdownMonitor(() => services.GetRequiredService<SiloBook>().Active.Any(static silo => !silo.Leaving)));
+            new ShutdownMonitor(() => services.GetRequiredService<SiloFactsCache>().Active.Any(static silo => !silo.Leaving)));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ShutdownMonitor>(
             static services => services.GetRequiredService<ShutdownMonitor>()));
     }

@@ -21,13 +21,13 @@ internal static partial class CommandLines
         {
             // A validator read a value that could not be converted.
             parsed = null;
-            Tell([unreadable.Message], null, errors);
+            Announce([unreadable.Message], null, errors);
             return false;
         }
 
         if (parsed.Action is not ParseErrorAction)
             return true;
-        Tell(parsed.Errors.Select(static error => error.Message), parsed.CommandResult, errors);
+        Announce(parsed.Errors.Select(static error => error.Message), parsed.CommandResult, errors);
         parsed = null;
         return false;
     }
@@ -49,7 +49,7 @@ internal static partial class CommandLines
         return $"{conversion.Groups["name"].Value}: '{conversion.Groups["value"].Value}' is invalid; expected {expected}.";
     }
 
-    private static void Tell(IEnumerable<string> wrong, CommandResult? at, TextWriter errors)
+    private static void Announce(IEnumerable<string> wrong, CommandResult? at, TextWriter errors)
     {
         foreach (string error in wrong.Select(Readable).Distinct())
         {

@@ -30,7 +30,7 @@ internal static class GridCommand
         Began = Stopwatch.GetTimestamp();
         if (HarnessCommands.TryRunChild(args) is { } child)
             return await child;
-        Command serve = ServeVerb.Create();
+        Command serve = ServeCommand.Create();
         if (!CommandLines.TryParse(Create(serve), args, Console.Error, out ParseResult? parsed))
             return ExitCode.Usage;
         InvocationConfiguration invocation = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };
@@ -58,7 +58,7 @@ internal static class GridCommand
             await Console.Error.WriteLineAsync($"grid: the cluster is not responding: {failure.Message}");
             return ExitCode.Unreachable;
         }
-        catch (NobodyReadsException)
+        catch (OutputClosedException)
         {
             return ExitCode.BrokenPipe;
         }
@@ -72,32 +72,32 @@ internal static class GridCommand
     /// <summary>Creates the root command with all subcommands.</summary>
     public static RootCommand Create(Command? serve = null) => new("Run and manage Grid, a clustered in-memory data grid.")
     {
-        serve ?? ServeVerb.Create(),
-        ConfigVerb.Create(),
-        StatusVerb.Create(),
-        TopVerb.Create(),
-        EventsVerb.Create(),
-        GetVerb.Create(),
-        SetVerb.Create(),
-        IncrVerb.Create(),
-        DelVerb.Create(),
-        ScanVerb.Create(),
-        QueryVerb.Create(),
-        IndexVerb.Create(),
-        WatchVerb.Create(),
-        ImportVerb.Create(),
-        ExportVerb.Create(),
-        BackupVerb.Create(),
-        RestoreVerb.Create(),
-        DigestVerb.Create(),
-        DoctorVerb.Create(),
-        DropVerb.Create(),
-        DrainVerb.Create(),
-        ShardVerb.Create(),
-        RecordsVerb.Create(),
-        KeyspaceVerb.Create(),
-        UserVerb.Create(),
-        CertificateVerb.Create(),
+        serve ?? ServeCommand.Create(),
+        ConfigCommand.Create(),
+        StatusCommand.Create(),
+        TopCommand.Create(),
+        EventsCommand.Create(),
+        GetCommand.Create(),
+        SetCommand.Create(),
+        IncrCommand.Create(),
+        DelCommand.Create(),
+        ScanCommand.Create(),
+        QueryCommand.Create(),
+        IndexCommand.Create(),
+        WatchCommand.Create(),
+        ImportCommand.Create(),
+        ExportCommand.Create(),
+        BackupCommand.Create(),
+        RestoreCommand.Create(),
+        DigestCommand.Create(),
+        DoctorCommand.Create(),
+        DropCommand.Create(),
+        DrainCommand.Create(),
+        ShardCommand.Create(),
+        RecordsCommand.Create(),
+        KeyspaceCommand.Create(),
+        UserCommand.Create(),
+        CertificateCommand.Create(),
         HarnessCommands.CreateBench(),
         HarnessCommands.CreateChaos(),
     };

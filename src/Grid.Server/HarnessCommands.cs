@@ -16,7 +16,7 @@ internal static class HarnessCommands
     public static Command CreateBench()
     {
         ConnectOptions connect = new();
-        Command bench = BenchVerb.Create(async (parsed, load, cancellation) =>
+        Command bench = BenchCommand.Create(async (parsed, load, cancellation) =>
         {
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             return await load(cluster.Grid);
@@ -25,13 +25,13 @@ internal static class HarnessCommands
         return bench;
     }
 
-    public static Command CreateChaos() => ChaosVerb.Create();
+    public static Command CreateChaos() => ChaosCommand.Create();
 
     /// <summary>Runs a benchmark's child process if the arguments name one of the hidden commands. Otherwise returns null.</summary>
     public static Task<int>? TryRunChild(string[] args) => args switch
     {
-        [StreamsBench.SiloVerb, .. string[] ports] => StreamsBench.RunSiloAsync(ports),
-        [SyncBenchSilo.SiloVerb, .. string[] settings] =>
+        [StreamsBench.SiloCommand, .. string[] ports] => StreamsBench.RunSiloAsync(ports),
+        [SyncBenchSilo.SiloCommand, .. string[] settings] =>
             SyncBenchSilo.RunAsync(SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, []))))),
         [BenchApplication.EmbeddedCommand, .. string[] settings] => BenchApplication.RunEmbeddedAsync(settings),
         [BenchApplication.ExternalCommand, .. string[] gateways] => BenchApplication.RunExternalAsync(gateways),

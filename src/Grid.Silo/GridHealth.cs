@@ -17,21 +17,21 @@ public sealed class GridHealth
     private readonly SiloMembership _membership;
     private readonly SiloRole _role;
     private readonly ShardSupervisor _supervisor;
-    private readonly SiloPulse _pulse;
+    private readonly SiloLiveness _liveness;
     private readonly InitialCopiesReadiness _fill;
     private readonly CopyDisk _disk;
-    private readonly RecordKeepers? _keepers;
+    private readonly VoterStatus? _voters;
     private volatile bool _started;
 
-    internal GridHealth(SiloMembership membership, SiloRole role, ShardSupervisor supervisor, SiloPulse pulse, InitialCopiesReadiness fill, CopyDisk disk, RecordKeepers? keepers)
+    internal GridHealth(SiloMembership membership, SiloRole role, ShardSupervisor supervisor, SiloLiveness liveness, InitialCopiesReadiness fill, CopyDisk disk, VoterStatus? voters)
     {
         _membership = membership;
         _role = role;
         _supervisor = supervisor;
-        _pulse = pulse;
+        _liveness = liveness;
         _fill = fill;
         _disk = disk;
-        _keepers = keepers;
+        _voters = voters;
     }
 
     /// <summary>Gets whether the silo has joined the cluster. Once true, it stays true.</summary>
@@ -43,8 +43,8 @@ public sealed class GridHealth
     /// </summary>
     public string? Hang()
     {
-        TimeSpan stall = _pulse.Stall;
-        return stall >= SiloPulse.StallMax ? $"the silo has not responded to its own liveness check for {stall.TotalSeconds:0} s" : null;
+        TimeSpan stall = _liveness.Stall;
+        return stall >= SiloLiveness.StallMax ? $"the silo has not responded to its own liveness check for {stall.TotalSeconds:0} s" : null;
     }
 
     /// <summary>
@@ -54,31 +54,31 @@ public sealed class GridHealth
     /// </summary>
     public IReadOnlyList<string> Obstacles()
     {
-        List<string> obstacles = [];
+        List<string> problems = [];
         if (_role.Leaves)
-            obstacles.Add("the silo is about to stop");
+            problems.Add("the silo is about to stop");
         else if (_membership.Current.Suspended.Contains(_membership.Local))
-            obstacles.Add("the silo is suspended until it reaches the other silos again");
+            problems.Add("the silo is suspended until it reaches the other silos again");
         else if (!HasJoined)
-            obstacles.Add($"the silo has not joined the cluster yet, or has left it{((_disk.Restoring ?? _keepers?.Waiting) is { } why ? $": {why}" : "")}");
+            problems.Add($"the silo has not joined the cluster yet, or has left it{((_disk.Restoring ?? _voters?.Waiting) is { } why ? $": {why}" : "")}");
         else if (_fill.Obstacle() is { } missing)
-            obstacles.Add(missing);
-        if (_keepers?.Obstacle() is { } keepers)
-            obstacles.Add(keepers);
+            problems.Add(missing);
+        if (_voters?.Obstacle() is { } voters)
+            problems.Add(voters);
         if (_role.DrainsByHand)
-            obstacles.Add("the silo is draining at an operator's request");
+            problems.Add("the silo is draining at an operator's request");
         if (_supervisor.RecordsProblem is { } records)
-            obstacles.Add($"the cluster metadata has a problem: {records}");
+            problems.Add($"the cluster metadata has a problem: {records}");
         KeyValuePair<int, string>[] shards = [.. _supervisor.Problems.OrderBy(shard => shard.Key)];
-        obstacles.AddRange(shards.Take(ShardsNamedMax).Select(shard => $"shard {shard.Key} is not served: {shard.Value}"));
+        problems.AddRange(shards.Take(ShardsNamedMax).Select(shard => $"shard {shard.Key} is not served: {shard.Value}"));
         if (shards.Length > ShardsNamedMax)
-            obstacles.Add($"{shards.Length - ShardsNamedMax} more shards are not served");
-        return obstacles;
+            problems.Add($"{shards.Length - ShardsNamedMax} more shards are not served");
+        return problems;
     }
 
     /// <summary>Returns warnings that do not affect readiness. For example, reads and writes continue without a metadata quorum.</summary>
     internal IReadOnlyList<string> Remarks() =>
-        [.. RegisterWarnings.Of(_keepers?.Last), .. _disk.Trouble is { } trouble ? (string[])[$"the silo cannot write its data to disk: {trouble}"] : []];
+        [.. RegisterWarnings.Of(_voters?.Last), .. _disk.Trouble is { } failureReason ? (string[])[$"the silo cannot write its data to disk: {failureReason}"] : []];
 
     private bool HasJoined => _membership.Current.Joined.Contains(_membership.Local);
 }

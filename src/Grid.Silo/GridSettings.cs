@@ -71,10 +71,10 @@ public sealed class GridSettings
     private void Take(GridOptions next)
     {
         Volatile.Write(ref _current, next);
-        Tell(next);
+        Announce(next);
     }
 
-    private void Tell(GridOptions next)
+    private void Announce(GridOptions next)
     {
         List<Exception> failures = [];
         foreach (Action<GridOptions> listener in Delegate.EnumerateInvocationList(Changed))

@@ -66,7 +66,7 @@ public static class GridSiloExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, MemoryLimit>();
         services.AddSingleton<CopyHost>();
         services.AddSingleton<CopyClock>();
-        services.AddLoop<ClusterBell>();
+        services.AddLoop<MembershipWaker>();
         services.AddSingleton<CopyDisk>();
         services.AddSingleton<CopyBases>();
         services.AddSingleton<CopyWriter>();
@@ -104,7 +104,7 @@ public static class GridSiloExtensions
         services.AddSingleton<SiloExaminer>();
         services.AddSingleton<SiloRole>();
         services.AddSingleton<AwaitedSilos>();
-        services.AddLoop<SiloBook>();
+        services.AddLoop<SiloFactsCache>();
         services.AddSingleton<HandOvers>();
         services.AddLoop<Rebalancer>();
         services.AddSingleton<Drainer>();
@@ -114,7 +114,7 @@ public static class GridSiloExtensions
         services.AddLoop<SiloStalls>();
         services.AddLoop<Suspicions>();
         services.AddGridSuspension();
-        services.AddLoop<SiloPulse>();
+        services.AddLoop<SiloLiveness>();
         services.AddLoop<ClockWatch>();
         SteadyTime.AddTo(services);
         PoolWatchTime.AddTo(services);
@@ -128,10 +128,10 @@ public static class GridSiloExtensions
             sp.GetRequiredService<SiloMembership>(),
             sp.GetRequiredService<SiloRole>(),
             sp.GetRequiredService<ShardSupervisor>(),
-            sp.GetRequiredService<SiloPulse>(),
+            sp.GetRequiredService<SiloLiveness>(),
             sp.GetRequiredService<InitialCopiesReadiness>(),
             sp.GetRequiredService<CopyDisk>(),
-            sp.GetService<RecordKeepers>()));
+            sp.GetService<VoterStatus>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<Drainer>());
         services.AddSingleton<RecordsRenewal>();
         services.AddKeyedSingleton<Func<byte[], Task<byte[]>>>(VoterFrameKind.Renewal, static (sp, _) => sp.GetRequiredService<RecordsRenewal>().AnswerAsync);
@@ -181,7 +181,7 @@ public static class GridSiloExtensions
         EncryptedListeners.AddTo(services);
         services.AddLoop<RecordsMover>();
         MovingTable.AddTo(services);
-        VotesOfTheLiving.AddTo(services);
+        LiveVoteFilter.AddTo(services);
         services.AddSingleton<IRecordStorageWarnings, MembershipWarnings>();
         return builder;
     }

@@ -123,7 +123,7 @@ public sealed partial class Keyspace
     {
         try
         {
-            SetAnew(contents, key, hash, collection.Stored, expiryMs, version, Record.CollectionFlag);
+            SetNewEntry(contents, key, hash, collection.Stored, expiryMs, version, Record.CollectionFlag);
             contents.TreeBytes += collection.IsTree ? collection.Tree.Bytes : 0;
         }
         catch (OutOfMemoryException) when (collection.IsTree)

@@ -26,8 +26,8 @@ public sealed partial class Keyspace
     private KeyUsageTracker? _uses;
     private VictimSearch? _search;
     private ulong _sampledTo;
-    private long _freeBytesTold;
-    private long _usesBytesTold;
+    private long _reportedFreeBytes;
+    private long _reportedUsageBytes;
 
     /// <summary>The memory used by the entries' slots, arrays and trees and by secondary indexes, without the hash index and free slots.</summary>
     public long EntryBytes => _contents is { } contents ? contents.Heap.UsedBytes + contents.Heap.LargeBytes + TreeBytes : 0;
@@ -124,9 +124,9 @@ public sealed partial class Keyspace
     private void ReportMemoryUsage()
     {
         long free = _contents?.Heap.FreeBytes ?? 0, uses = (_uses?.Bytes ?? 0) + (_idle?.Bytes ?? 0);
-        if ((free, uses) == (_freeBytesTold, _usesBytesTold))
+        if ((free, uses) == (_reportedFreeBytes, _reportedUsageBytes))
             return;
-        _store.Memory.Take(uses - _usesBytesTold - free + _freeBytesTold);
-        (_freeBytesTold, _usesBytesTold) = (free, uses);
+        _store.Memory.Take(uses - _reportedUsageBytes - free + _reportedFreeBytes);
+        (_reportedFreeBytes, _reportedUsageBytes) = (free, uses);
     }
 }

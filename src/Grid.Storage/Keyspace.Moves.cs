@@ -35,7 +35,7 @@ public sealed partial class Keyspace
         if (contents != moving.Source)
             _store.RetainForSnapshots(contents);
         _indexes?.BeforeChange(key, hash);
-        SetAnew(contents, key, hash, moving.Stored, expiryMs, version, Record.CollectionFlag);
+        SetNewEntry(contents, key, hash, moving.Stored, expiryMs, version, Record.CollectionFlag);
         contents.TreeBytes += moving.TreeBytes;
         _store.Moving = null;
         _indexes?.AfterChange(key, hash);

@@ -25,7 +25,7 @@ public sealed partial class Keyspace
         KeyspaceContents contents = _contents ?? MakeContents();
         _indexes?.BeforeChange(key, hash);
         if (_store.HasSnapshots || !contents.TryRewrite(key, hash, value, expiryMs, version))
-            SetAnew(contents, key, hash, value, expiryMs, version);
+            SetNewEntry(contents, key, hash, value, expiryMs, version);
         _indexes?.AfterChange(key, hash);
         AfterMutation(contents, version);
     }
@@ -159,7 +159,7 @@ public sealed partial class Keyspace
         _store.NoteVersion(version);
         if (contents.Heap.NeedsCompaction(_freeSlotsDivisor))
             contents.Compact(MovesPerWrite);
-        if (Math.Abs(contents.Heap.FreeBytes - _freeBytesTold) > MaxUnreportedBytes)
+        if (Math.Abs(contents.Heap.FreeBytes - _reportedFreeBytes) > MaxUnreportedBytes)
             ReportMemoryUsage();
         _store.ReclaimAlongWrite();
     }
@@ -179,7 +179,7 @@ public sealed partial class Keyspace
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void SetAnew(
+    private void SetNewEntry(
         KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs, ulong version, uint flags = 0)
     {
         if (contents.Index.Locate(key, hash, out SlotPlace place))

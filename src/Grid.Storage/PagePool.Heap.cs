@@ -40,7 +40,7 @@ public sealed partial class PagePool
             return false;
         }
 
-        lock (_gate)
+        lock (_lock)
             _freed.Add((slab, time.GetTimestamp()));
         Memory.NoteRoom();
         return true;

@@ -22,7 +22,7 @@ public sealed unsafe partial class PagePool
         for (int number = 1; number < Volatile.Read(ref _numbers); number++)
         {
             // Lock for each slab, so that an allocation waits for at most one.
-            lock (_gate)
+            lock (_lock)
             {
                 if (_pages[number] is { } pages)
                     bytes += GiveBackIdle(pages);
@@ -43,7 +43,7 @@ public sealed unsafe partial class PagePool
         for (int number = 1; number < Volatile.Read(ref _numbers); number++)
         {
             (byte[] Data, int Length) used;
-            lock (_gate)
+            lock (_lock)
             {
                 if (_pages[number] is not { IsThinned: false } pages || pages.TouchedBytes - pages.HugeBytes < HugePages.PageBytes / 2)
                     continue;
@@ -61,7 +61,7 @@ public sealed unsafe partial class PagePool
     {
         Slab slab = _slabs[pages.Slab];
         ReadOnlySpan<ushort> idle = pages.TakeIdle();
-        int more = idle.Length - pages.Hollow;
+        int more = idle.Length - pages.UnusedPages;
         if (more * IdlePart < pages.Pages || _freePages[pages.PageLog2 - SmallestPageLog2] <= ReadySlabs * pages.Pages)
         {
             if (pages.IsThinned && pages.Free * IdlePart < pages.Pages)
@@ -90,7 +90,7 @@ public sealed unsafe partial class PagePool
             SystemPages.Release((nint)slab.Base + (inOrder[first] << pages.PageLog2), (long)(i - first) << pages.PageLog2);
         }
 
-        pages.Hollow = idle.Length;
+        pages.UnusedPages = idle.Length;
         return (long)more << pages.PageLog2;
     }
 }

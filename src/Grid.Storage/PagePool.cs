@@ -40,7 +40,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Page sizes with fewer slabs do not trigger preparation, so that a small data set uses little memory.</summary>
     private const int LowFromSlabs = 2;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<SlabPages>[] _withFree = [[], [], [], [], []];
     private readonly int[] _wholeFree = new int[LargestPageLog2 - SmallestPageLog2 + 1];
     private readonly int[] _slabsOfSize = new int[LargestPageLog2 - SmallestPageLog2 + 1];
@@ -52,7 +52,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     private int _numbers = 1;
     private long _rentedBytes;
     private int _slabCount;
-    private bool _isLowTold;
+    private bool _isLowReported;
 
     /// <summary>Creates a pool that does not retain freed slabs.</summary>
     public PagePool()
@@ -80,7 +80,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return (long)(_slabCount + _freed.Count) * SlabBytes;
         }
     }
@@ -90,7 +90,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _rentedBytes;
         }
     }
@@ -118,9 +118,9 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
         int made = 0;
         for (int size = 0; size < _slabsOfSize.Length; size++)
         {
-            lock (_gate)
+            lock (_lock)
             {
-                _isLowTold = false;
+                _isLowReported = false;
                 if (_slabsOfSize[size] == 0 || !IsLow(size) || _slabCount == SlabsMost)
                     continue;
             }
@@ -135,7 +135,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
                 return made;
             }
 
-            lock (_gate)
+            lock (_lock)
             {
                 List<SlabPages> list = _withFree[size];
                 Link(list, AddSlab(size + SmallestPageLog2, data));
@@ -157,7 +157,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     public long GiveBack()
     {
         List<(byte[] Data, long FreedAt)> gone;
-        lock (_gate)
+        lock (_lock)
         {
             int old = 0;
             while (old < _freed.Count && time.GetElapsedTime(_freed[old].FreedAt) >= keepsFreed)
@@ -177,7 +177,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Releases every empty slab, including spare and recently freed ones.</summary>
     public void Trim()
     {
-        lock (_gate)
+        lock (_lock)
         {
             for (int number = 1; number < _numbers; number++)
             {
@@ -203,7 +203,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Rents a page of 2^<paramref name="pageLog2"/> bytes with undefined contents.</summary>
     internal ulong Rent(int pageLog2)
     {
-        lock (_gate)
+        lock (_lock)
         {
             int size = pageLog2 - SmallestPageLog2;
             List<SlabPages> list = _withFree[size];
@@ -226,9 +226,9 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
                 Unlink(list, pages);
             _rentedBytes += 1L << pageLog2;
             Memory.Take(1L << pageLog2);
-            if (!_isLowTold && _slabsOfSize[size] >= LowFromSlabs && IsLow(size))
+            if (!_isLowReported && _slabsOfSize[size] >= LowFromSlabs && IsLow(size))
             {
-                _isLowTold = true;
+                _isLowReported = true;
                 RunsLow?.Invoke();
             }
 
@@ -239,14 +239,14 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Returns whether a page of 2^<paramref name="pageLog2"/> bytes is available without allocating a slab.</summary>
     internal bool HasFree(int pageLog2)
     {
-        lock (_gate)
+        lock (_lock)
             return _freePages[pageLog2 - SmallestPageLog2] > 0 || _freed.Count > 0;
     }
 
     /// <summary>Returns the page at <paramref name="address"/> to the pool.</summary>
     internal void Return(ulong address)
     {
-        lock (_gate)
+        lock (_lock)
         {
             SlabPages pages = _pages[(int)(address >> SlabUnitsLog2)]!;
             int size = pages.PageLog2 - SmallestPageLog2;
@@ -303,7 +303,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     private byte[] PrepareSlab()
     {
         byte[]? freed;
-        lock (_gate)
+        lock (_lock)
             freed = TakeFreed();
 
         // Parts of a freed slab might have been released to the OS.

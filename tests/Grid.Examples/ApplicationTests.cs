@@ -74,7 +74,7 @@ public sealed class ApplicationTests
         builder.ConfigureSilo((_, silo) => silo.AddGrid(grid => grid.ShardCount = 8));
         #endregion
         builder.Options.ConfigureFileLogging = false;
-        builder.ConfigureSilo((_, silo) => silo.AddGrid(grid => grid.ProbeTimeoutMs = 5000).Configure<GridClientOptions>(Running.Program.BePatient));
+        builder.ConfigureSilo((_, silo) => silo.AddGrid(grid => grid.ProbeTimeoutMs = 5000).Configure<GridClientOptions>(Running.Program.UseLongTimeout));
         #region test-cluster
         await using InProcessTestCluster cluster = builder.Build();
         await cluster.DeployAsync();

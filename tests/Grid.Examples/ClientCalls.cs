@@ -8,7 +8,7 @@ namespace Grid.Examples;
 public sealed class ClientCalls(RunningGrid running)
 {
     [Fact]
-    public async Task Every_call_does_what_the_page_says()
+    public async Task Every_call_behaves_as_documented()
     {
         IGrid grid = running.Grid;
         User user = new("Ada", 1), changed = new("Ada", 2);

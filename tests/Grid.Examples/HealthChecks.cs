@@ -15,7 +15,7 @@ public sealed class HealthChecks
     public Task The_application_is_healthy_once_its_silo_is_ready() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
-        using CancellationTokenSource deadline = new(Program.Patience);
+        using CancellationTokenSource deadline = new(Program.WaitLimit);
         while ((await http.GetAsync("/health", deadline.Token)).StatusCode != HttpStatusCode.OK)
             await Task.Delay(100, deadline.Token);
     });

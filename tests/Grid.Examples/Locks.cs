@@ -7,7 +7,7 @@ namespace Grid.Examples;
 public sealed class Locks(RunningGrid running)
 {
     [Fact]
-    public async Task Who_had_the_lock_before_can_write_no_more()
+    public async Task The_previous_lock_holder_can_no_longer_write()
     {
         IGrid grid = running.Grid;
         Ledger ledger = new();

@@ -23,7 +23,7 @@ public sealed class Metrics
         await Program.RunAsync(PrintedProgram, args, async host =>
         {
             await host.Services.GetRequiredService<Client.IGrid>().GetKeyspace<string, int>("metered").SetAsync("a", 1);
-            await collector.HearOf("/v1/metrics", "grid.");
+            await collector.WaitForText("/v1/metrics", "grid.");
         });
     }
 

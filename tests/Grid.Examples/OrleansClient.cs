@@ -17,7 +17,7 @@ public sealed class OrleansClient(RunningGrid running)
         builder.UseOrleansClient(orleans => orleans
             .UseStaticClustering(IPEndPoint.Parse(running.ConnectionString))
             .Configure<ClusterOptions>(static cluster => cluster.ClusterId = cluster.ServiceId = "grid")
-            .Configure<GridClientOptions>(Program.BePatient));
+            .Configure<GridClientOptions>(Program.UseLongTimeout));
 
         #region keep-orleans-transport
         builder.Services.Configure<GridTransportOptions>(transport => transport.KeepOrleansTransport = true);

@@ -20,14 +20,14 @@ public sealed class OrleansTestClusterTests
         builder.ConfigureSiloHost(static (_, host) =>
         {
             host.AddGrid(static grid => (grid.ShardCount, grid.ProbeTimeoutMs, grid.DrainMs) = (4, 5000, 90_000));
-            host.Services.Configure<GridClientOptions>(static client => client.Timeout = Program.Patience);
-            host.Services.PostConfigure<HostOptions>(static options => options.ShutdownTimeout = Program.Patience);
+            host.Services.Configure<GridClientOptions>(static client => client.Timeout = Program.WaitLimit);
+            host.Services.PostConfigure<HostOptions>(static options => options.ShutdownTimeout = Program.WaitLimit);
         });
         await using InProcessTestCluster cluster = builder.Build();
-        await cluster.DeployAsync().WaitAsync(Program.Patience, Token);
+        await cluster.DeployAsync().WaitAsync(Program.WaitLimit, Token);
         (InProcessSiloHandle first, InProcessSiloHandle second) = (cluster.Silos[0], cluster.Silos[1]);
         await KeysOf(first).SetManyAsync([.. Enumerable.Range(0, 50).Select(static n => KeyValuePair.Create(n, n))], cancellationToken: Token);
-        await cluster.StopSiloAsync(first).WaitAsync(Program.Patience, Token);
+        await cluster.StopSiloAsync(first).WaitAsync(Program.WaitLimit, Token);
         Assert.Equal(50, (await KeysOf(second).GetStatisticsAsync(cancellationToken: Token)).Entries);
     }
 

@@ -21,7 +21,7 @@ public sealed class RateLimiting
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseTestServer();
         builder.Logging.ClearProviders();
-        builder.Services.AddSingleton<IGrid>(static _ => new InProcessGrid(new FakeTimeProvider(), configureClient: Program.BePatient));
+        builder.Services.AddSingleton<IGrid>(static _ => new InProcessGrid(new FakeTimeProvider(), configureClient: Program.UseLongTimeout));
 
         #region rate-limiting
         GridRateLimiterOptions perUser = GridRateLimiterOptions.SlidingWindow(permitLimit: 20, TimeSpan.FromMinutes(1), segmentsPerWindow: 6);

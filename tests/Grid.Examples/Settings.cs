@@ -18,7 +18,7 @@ public sealed class Settings
         builder.AddGrid(grid => grid.Replicas = 2);
         #endregion
 
-        builder.Services.Configure<GridClientOptions>(Program.BePatient);
+        builder.Services.Configure<GridClientOptions>(Program.UseLongTimeout);
         using IHost host = builder.Build();
         await host.StartAsync();
 

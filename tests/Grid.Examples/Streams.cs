@@ -20,10 +20,10 @@ namespace Grid.Examples;
 public sealed class Streams
 {
     [Fact]
-    public Task What_is_posted_arrives_at_the_lamps_grain_in_order() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task Posted_messages_reach_the_lamp_grain_in_order() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
     {
         // A stream fails after ten seconds without an acknowledgement, and the lamp's grain has yet to be activated.
-        host.Services.GetRequiredService<IOptionsMonitor<GridStreamOptions>>().Get("lamps").DeliveryTimeMax = Program.Patience;
+        host.Services.GetRequiredService<IOptionsMonitor<GridStreamOptions>>().Get("lamps").DeliveryTimeMax = Program.WaitLimit;
         using HttpClient http = Program.HttpOf(host);
         (await http.PostAsync("/lamps/kitchen/on", null)).EnsureSuccessStatusCode();
         (await http.PostAsync("/lamps/kitchen/dim", null)).EnsureSuccessStatusCode();
@@ -37,7 +37,7 @@ public sealed class Streams
         #endregion
 
         Assert.Equal(0, dropped);
-        Assert.Equal("on dim", await services.GetRequiredService<IGrainFactory>().GetGrain<ILampGrain>("kitchen").HeardAsync());
+        Assert.Equal("on dim", await services.GetRequiredService<IGrainFactory>().GetGrain<ILampGrain>("kitchen").ReceivedAsync());
     });
 
     private static async Task PrintedProgram(string[] args)
@@ -63,25 +63,25 @@ public sealed class Streams
 #region streams
 public interface ILampGrain : IGrainWithStringKey
 {
-    Task<string> HeardAsync();
+    Task<string> ReceivedAsync();
 }
 
 [ImplicitStreamSubscription("commands")]                                    // Activates one grain per stream on its first item.
 public class LampGrain : Grain, ILampGrain, IStreamSubscriptionObserver, IAsyncObserver<PooledBuffer>
 {
-    private readonly List<string> _heard = [];
+    private readonly List<string> _received = [];
 
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<PooledBuffer>().ResumeAsync(this);
 
     public Task OnNextAsync(PooledBuffer item, StreamSequenceToken? token = null)
     {
-        _heard.Add(Encoding.UTF8.GetString(item.Span));
+        _received.Add(Encoding.UTF8.GetString(item.Span));
         item.ReleaseReceived();
         return Task.CompletedTask;
     }
 
     public Task OnErrorAsync(Exception ex) => Task.CompletedTask;
 
-    public Task<string> HeardAsync() => Task.FromResult(string.Join(' ', _heard));
+    public Task<string> ReceivedAsync() => Task.FromResult(string.Join(' ', _received));
 }
 #endregion

@@ -14,7 +14,7 @@ public sealed class Topics(RunningGrid running)
     public async Task A_subscriber_receives_what_is_published()
     {
         IGrid grid = running.Grid;
-        using CancellationTokenSource ending = new(Program.Patience);
+        using CancellationTokenSource ending = new(Program.WaitLimit);
         CancellationToken stopping = ending.Token;
         PriceBoard board = new(ending);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () =>

@@ -7,12 +7,12 @@ namespace Grid.Examples;
 public sealed class Watch(RunningGrid running)
 {
     [Fact]
-    public async Task Changes_are_told_from_a_position_on()
+    public async Task Changes_are_delivered_from_a_position()
     {
         IKeyspace<string, int> stock = running.Grid.GetKeyspace<string, int>("watched-stock");
         ChangePosition position = await stock.GetPositionAsync();
         await stock.SetAsync("tea", 3);
-        using CancellationTokenSource ending = new(Program.Patience);
+        using CancellationTokenSource ending = new(Program.WaitLimit);
         string before = position.ToString();
         Task loop = WatchAsync(stock, position, ending.Token);
         while (position.ToString() == before)

@@ -15,10 +15,10 @@ internal static class Wait
     public static async Task UntilAsync(string goal, Func<Task<string?>> findObstacle)
     {
         long start = Stopwatch.GetTimestamp();
-        while (await findObstacle() is { } obstacle)
+        while (await findObstacle() is { } problem)
         {
             if (Stopwatch.GetElapsedTime(start) > Timeout)
-                throw new TimeoutException($"Timed out waiting until {goal}. {obstacle}");
+                throw new TimeoutException($"Timed out waiting until {goal}. {problem}");
             await Task.Delay(Period);
         }
     }

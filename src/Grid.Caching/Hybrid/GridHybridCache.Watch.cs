@@ -59,7 +59,7 @@ internal sealed partial class GridHybridCache
             }
             catch (Exception failure) when (failure is not OutOfMemoryException)
             {
-                LogNotTold(failure);
+                LogNotifyFailed(failure);
             }
             finally
             {
@@ -121,5 +121,5 @@ internal sealed partial class GridHybridCache
 
     [LoggerMessage(EventId = 1106, Level = LogLevel.Warning,
         Message = "Failed to watch the cache's keyspace; the local cache is disabled until a retry succeeds")]
-    private partial void LogNotTold(Exception failure);
+    private partial void LogNotifyFailed(Exception failure);
 }

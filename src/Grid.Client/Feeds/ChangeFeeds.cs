@@ -6,7 +6,7 @@ namespace Grid.Client.Feeds;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ChangeFeeds(OperationDispatcher dispatcher)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly ulong _client = BitConverter.ToUInt64(Guid.NewGuid().ToByteArray()) | 1;
     private ShardPipeline[]? _shards;
     private ShardFeed?[] _feeds = [];
@@ -14,7 +14,7 @@ internal sealed class ChangeFeeds(OperationDispatcher dispatcher)
     /// <summary>Returns the feed for a shard. A re-created cluster gets new feeds.</summary>
     public ShardFeed Of(ShardPipeline[] shards, int shard)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_shards != shards)
                 (_shards, _feeds) = (shards, new ShardFeed?[shards.Length]);
@@ -25,7 +25,7 @@ internal sealed class ChangeFeeds(OperationDispatcher dispatcher)
     /// <summary>Ends all enumerations when the client is disposed.</summary>
     public void Close()
     {
-        lock (_gate)
+        lock (_lock)
         {
             foreach (ShardFeed? feed in _feeds)
                 feed?.Close();

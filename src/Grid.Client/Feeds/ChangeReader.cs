@@ -131,12 +131,12 @@ internal sealed class ShardReader
     /// <summary>A position that no shard has, so the response reports missed changes and has the current position.</summary>
     private const ulong UnknownPosition = ulong.MaxValue;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private ulong _next;
     private long _lineage;
     private int _pages;
-    private bool _tellsSilence;
-    private long _silenceToldAtMs = long.MinValue / 2;
+    private bool _reportsSilence;
+    private long _silenceReportedAtMs = long.MinValue / 2;
 
     /// <param name="reader">The enumeration.</param>
     /// <param name="feed">The shard's feed.</param>
@@ -165,7 +165,7 @@ internal sealed class ShardReader
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _pages < PagesMax;
         }
     }
@@ -175,7 +175,7 @@ internal sealed class ShardReader
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return (_next, _lineage);
         }
     }
@@ -187,7 +187,7 @@ internal sealed class ShardReader
     public void Take(ulong next, long lineage, byte[]? page)
     {
         bool starts;
-        lock (_gate)
+        lock (_lock)
         {
             starts = _next == 0 && next != 0;
             (_next, _lineage) = (next, lineage);
@@ -204,14 +204,14 @@ internal sealed class ShardReader
     }
 
     /// <summary>Reports silence once per interval while the shard does not respond.</summary>
-    public void ReportSilence(long heardAtMs, long nowMs)
+    public void ReportSilence(long receivedAtMs, long nowMs)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (Reader.SilentAfterMs == 0 || _tellsSilence || nowMs - Math.Max(heardAtMs, _silenceToldAtMs) < Reader.SilentAfterMs)
+            if (Reader.SilentAfterMs == 0 || _reportsSilence || nowMs - Math.Max(receivedAtMs, _silenceReportedAtMs) < Reader.SilentAfterMs)
                 return;
-            _tellsSilence = true;
-            _silenceToldAtMs = nowMs;
+            _reportsSilence = true;
+            _silenceReportedAtMs = nowMs;
         }
 
         Reader.Add(new ReadPage(this, null));
@@ -221,11 +221,11 @@ internal sealed class ShardReader
     public void Finish(in ReadPage page)
     {
         bool wasFull;
-        lock (_gate)
+        lock (_lock)
         {
             if (page.Bytes is null)
             {
-                _tellsSilence = false;
+                _reportsSilence = false;
                 return;
             }
 
@@ -235,6 +235,6 @@ internal sealed class ShardReader
         }
 
         if (wasFull)
-            Feed.Stir();
+            Feed.SignalActivity();
     }
 }

@@ -23,24 +23,24 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     private const int PageEntriesMax = 1024;
     private const int PageBytesMax = 64 << 10;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<ShardReader> _readers = [];
-    private TaskCompletionSource _stirred = NewSignal();
+    private TaskCompletionSource _activity = NewSignal();
     private bool _runs;
-    private long _heardAtMs;
+    private long _receivedAtMs;
 
     public void Add(ShardReader reader)
     {
-        lock (_gate)
+        lock (_lock)
         {
             // Check under the lock: disposal sets the flag before it takes the lock to fail the existing readers.
             ObjectDisposedException.ThrowIf(dispatcher.IsClosed, typeof(IGrid));
             _readers.Add(reader);
-            _stirred.TrySetResult();
+            _activity.TrySetResult();
             if (_runs)
                 return;
             _runs = true;
-            _heardAtMs = dispatcher.Clock.NowMs;
+            _receivedAtMs = dispatcher.Clock.NowMs;
         }
 
         // Do not capture the caller's context, because the loop outlives the first reader.
@@ -49,25 +49,25 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
     public void Remove(ShardReader reader)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_readers.Remove(reader) && _readers.Count == 0)
-                _stirred.TrySetResult();
+                _activity.TrySetResult();
         }
     }
 
     /// <summary>Restarts the poll to include a reader that has buffer space again.</summary>
-    public void Stir()
+    public void SignalActivity()
     {
-        lock (_gate)
-            _stirred.TrySetResult();
+        lock (_lock)
+            _activity.TrySetResult();
     }
 
     /// <summary>Fails all readers when the client is disposed.</summary>
     public void Close()
     {
         ShardReader[] all;
-        lock (_gate)
+        lock (_lock)
             all = [.. _readers];
         Fail(all, new ObjectDisposedException(typeof(IGrid).FullName));
     }
@@ -79,7 +79,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     private async Task RunAsync()
     {
         int failures = 0;
-        while (TryBegin(out ShardReader[] asking, out Task stirred))
+        while (TryBegin(out ShardReader[] asking, out Task activity))
         {
             // Disposal closes only the current feeds. A feed of a previous cluster must close itself.
             if (dispatcher.IsClosed)
@@ -90,18 +90,18 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
             if (asking.Length == 0)
             {
-                await stirred.ConfigureAwait(false);
+                await activity.ConfigureAwait(false);
                 continue;
             }
 
             bool isWell;
             try
             {
-                isWell = await AskAsync(asking, stirred).ConfigureAwait(false);
+                isWell = await AskAsync(asking, activity).ConfigureAwait(false);
             }
-            catch (Exception defect) when (defect is not OutOfMemoryException)
+            catch (Exception internalError) when (internalError is not OutOfMemoryException)
             {
-                Fail(asking, new GridException($"Failed to read the changes of shard {shard}: {defect.Message}", defect) { Shard = shard });
+                Fail(asking, new GridException($"Failed to read the changes of shard {shard}: {internalError.Message}", internalError) { Shard = shard });
                 isWell = true;
             }
 
@@ -114,32 +114,32 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     }
 
     /// <summary>Gets the readers that have buffer space. Returns false if the feed has no readers.</summary>
-    private bool TryBegin(out ShardReader[] asking, out Task stirred)
+    private bool TryBegin(out ShardReader[] asking, out Task activity)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _runs = _readers.Count > 0;
             asking = [.. _readers.Where(static reader => reader.WantsMore)];
-            _stirred = NewSignal();
-            stirred = _stirred.Task;
+            _activity = NewSignal();
+            activity = _activity.Task;
             return _runs;
         }
     }
 
     /// <returns>False if the poll failed and must be retried after a delay.</returns>
-    private async Task<bool> AskAsync(ShardReader[] asking, Task stirred)
+    private async Task<bool> AskAsync(ShardReader[] asking, Task activity)
     {
         KeyspaceRouting routing = dispatcher.Routing;
         if (shardCount == dispatcher.ShardCount && Array.Exists(asking, reader => reader.Reader.TryMove(routing)))
             return true;
         Task<PooledBuffer> call = SendAsync(Write(asking, routing.Version));
         using CancellationTokenSource over = new();
-        await Task.WhenAny(call, stirred, Task.Delay(TimeSpan.FromMilliseconds(WaitMs + LateMs), dispatcher.Clock.Time, over.Token)).ConfigureAwait(false);
+        await Task.WhenAny(call, activity, Task.Delay(TimeSpan.FromMilliseconds(WaitMs + LateMs), dispatcher.Clock.Time, over.Token)).ConfigureAwait(false);
         await over.CancelAsync().ConfigureAwait(false);
         if (!call.IsCompleted)
         {
             _ = call.ContinueWith(static late => Drop(late), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            return stirred.IsCompleted;
+            return activity.IsCompleted;
         }
 
         // Retry after any transport failure. Readers learn of a long outage through silence notifications.
@@ -229,7 +229,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
                 return false;
         }
 
-        Volatile.Write(ref _heardAtMs, dispatcher.Clock.NowMs);
+        Volatile.Write(ref _receivedAtMs, dispatcher.Clock.NowMs);
         SpanReader results = new(reply[ReplyHeader.Length..]);
         bool isRoutingCurrent = true;
         foreach (ShardReader reader in asking)
@@ -271,7 +271,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     private void ReportSilence(ShardReader[] asking)
     {
         foreach (ShardReader reader in asking)
-            reader.ReportSilence(Volatile.Read(ref _heardAtMs), dispatcher.Clock.NowMs);
+            reader.ReportSilence(Volatile.Read(ref _receivedAtMs), dispatcher.Clock.NowMs);
     }
 
     private TimeSpan PauseAfter(int failures)

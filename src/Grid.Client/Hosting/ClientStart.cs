@@ -21,19 +21,19 @@ internal sealed class ClientStart(IServiceProvider services, IOptions<GridClient
         if (!NeedsOwnClient(services))
             return;
         OwnClient client = services.GetRequiredService<OwnClient>();
-        TimeSpan patience = options.Value.ConnectTimeout;
+        TimeSpan timeout = options.Value.ConnectTimeout;
         long began = Stopwatch.GetTimestamp();
         Task connected = client.ConnectAsync();
         try
         {
-            await connected.WaitAsync(patience, cancellationToken).ConfigureAwait(false);
+            await connected.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException) when (!connected.IsCompleted)
         {
-            throw client.Missing(patience);
+            throw client.Missing(timeout);
         }
 
-        TimeSpan rest = patience - Stopwatch.GetElapsedTime(began);
+        TimeSpan rest = timeout - Stopwatch.GetElapsedTime(began);
         await services.GetRequiredService<IGrid>().WaitUntilReadyAsync(rest > ShortestWait ? rest : ShortestWait, cancellationToken).ConfigureAwait(false);
     }
 

@@ -15,7 +15,7 @@ namespace Grid.Client.Hosting;
 /// <summary>The part of the Orleans gateway handshake that is needed here. Orleans tolerates the missing fields.</summary>
 [GenerateSerializer]
 [Alias("Grid.GatewayGreeting")]
-internal sealed class GatewayGreeting
+internal sealed class GatewayPreamble
 {
     /// <summary>The sender's cluster id.</summary>
     [Id(3)]
@@ -27,19 +27,19 @@ internal sealed class GatewayGreeting
 /// Orleans keeps retrying and rarely learns the cause, because the gateway closes before its response is sent.
 /// </summary>
 /// <remarks>
-/// An earlier silo version delivers about one handshake response in twenty, so the probe repeats for up to <see cref="Patience"/>. A client
+/// An earlier silo version delivers about one handshake response in twenty, so the probe repeats for up to <see cref="WaitLimit"/>. A client
 /// that encrypts does not probe, because it always receives the response. An inconclusive probe is repeated after 10 s at the earliest. Not
 /// thread-safe.
 /// </remarks>
 internal sealed class ClusterQuery(IServiceProvider client)
 {
     private const int GatewaysMax = 4;
-    private const int GreetingBytesMax = 1024;
+    private const int MaxPreambleBytes = 1024;
 
     /// <summary>The placeholder cluster id for a gateway that responds with a TLS alert.</summary>
     private const string Encrypted = "";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AgainAfter = TimeSpan.FromSeconds(10);
 
     private long _asked;
@@ -74,7 +74,7 @@ internal sealed class ClusterQuery(IServiceProvider client)
         IPEndPoint[] endpoints = [.. gateways.Take(GatewaysMax).Select(static uri => uri.ToIPEndPoint()!)];
         if (client.GetService<ClusterSecurity>() is { Connects: true } security)
         {
-            CertificateProblem = await CertificateProbe.FindProblemAsync(security, endpoints, Patience, cancellation).ConfigureAwait(false);
+            CertificateProblem = await CertificateProbe.FindProblemAsync(security, endpoints, WaitLimit, cancellation).ConfigureAwait(false);
             return null;
         }
 
@@ -111,15 +111,15 @@ internal sealed class ClusterQuery(IServiceProvider client)
     /// <summary>Returns a gateway's cluster id, or null if the gateway does not report one.</summary>
     private async Task<string?> AskAsync(IPEndPoint gateway, string ours, CancellationToken cancellation)
     {
-        Serializer<GatewayGreeting> serializer = client.GetRequiredService<Serializer<GatewayGreeting>>();
-        byte[] greeting = serializer.SerializeToArray(new GatewayGreeting { ClusterId = ours });
-        byte[] message = new byte[sizeof(int) + greeting.Length];
-        BinaryPrimitives.WriteInt32LittleEndian(message, greeting.Length);
-        greeting.CopyTo(message, sizeof(int));
-        byte[] answer = new byte[sizeof(int) + GreetingBytesMax];
+        Serializer<GatewayPreamble> serializer = client.GetRequiredService<Serializer<GatewayPreamble>>();
+        byte[] handshake = serializer.SerializeToArray(new GatewayPreamble { ClusterId = ours });
+        byte[] message = new byte[sizeof(int) + handshake.Length];
+        BinaryPrimitives.WriteInt32LittleEndian(message, handshake.Length);
+        handshake.CopyTo(message, sizeof(int));
+        byte[] answer = new byte[sizeof(int) + MaxPreambleBytes];
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        deadline.CancelAfter(Patience);
-        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < Patience;)
+        deadline.CancelAfter(WaitLimit);
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < WaitLimit;)
         {
             try
             {
@@ -155,7 +155,7 @@ internal sealed class ClusterQuery(IServiceProvider client)
             if (have < sizeof(int))
                 continue;
             int length = BinaryPrimitives.ReadInt32LittleEndian(answer);
-            if (length is < 1 or > GreetingBytesMax)
+            if (length is < 1 or > MaxPreambleBytes)
                 return -1;
             if (have >= sizeof(int) + length)
                 return length;

@@ -142,20 +142,20 @@ internal sealed class FrontTransport : IGridTransport
             keys.Add(_nextKey++);
         (int Key, FrontInfo? Info)[] answers = await Task.WhenAll(keys.Select(AskAsync)).ConfigureAwait(false);
         FrontInfo? newest = null;
-        HashSet<string> heard = [];
+        HashSet<string> received = [];
         foreach ((int key, FrontInfo? info) in answers)
         {
             if (info is null)
                 continue;
             newest = info;
-            if (!heard.Add(info.Silo))
+            if (!received.Add(info.Silo))
                 continue;
             Front front = _fronts[info.Silo] = Renew(_fronts.GetValueOrDefault(info.Silo), key);
             if (_connector is { } connector && info.BundleAddress is not null)
                 front.Connection.EnsureConnected(cancellation => connector.ConnectAsync(info, cancellation));
         }
 
-        foreach (string silo in _fronts.Keys.Where(silo => !heard.Contains(silo)).ToArray())
+        foreach (string silo in _fronts.Keys.Where(silo => !received.Contains(silo)).ToArray())
         {
             _fronts.Remove(silo, out Front? gone);
             gone!.Route.Abandon("The silo stopped responding.");

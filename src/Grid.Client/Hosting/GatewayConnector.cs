@@ -21,11 +21,11 @@ namespace Grid.Client.Hosting;
 internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue work, TimeProvider time) : IConnector
 {
     private readonly ConnectionDelegate _pipeline = Build(services);
-    private readonly bool _isKnownWay = !ClientMiddleware.HasApplicationMiddleware(services);
+    private readonly bool _isStandardConnection = !ClientMiddleware.HasApplicationMiddleware(services);
 
     public async Task<RequestConnection?> ConnectAsync(FrontInfo front, CancellationToken cancellation)
     {
-        if (!_isKnownWay || !IPEndPoint.TryParse(front.BundleAddress ?? "", out IPEndPoint? address) || services.GetService<IGatewayListProvider>() is not { } gateways)
+        if (!_isStandardConnection || !IPEndPoint.TryParse(front.BundleAddress ?? "", out IPEndPoint? address) || services.GetService<IGatewayListProvider>() is not { } gateways)
             return null;
         if (!(await gateways.GetGateways().ConfigureAwait(false)).Any(gateway => address.Equals(gateway.ToGatewayAddress()?.Endpoint)))
             return null;

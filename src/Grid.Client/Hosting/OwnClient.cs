@@ -29,10 +29,10 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     private readonly string _where;
     private readonly ILogger<OwnClient> _logger;
     private readonly CancellationTokenSource _closing = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private Task? _connected;
-    private bool _told;
-    private volatile string _trouble = "no response yet";
+    private bool _reported;
+    private volatile string _failureReason = "no response yet";
 
     /// <summary>Builds the client without connecting.</summary>
     /// <param name="application">The application's service registrations.</param>
@@ -75,7 +75,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     /// <summary>Connects, retrying as needed. Fails on a permanent error, such as a gateway of another cluster.</summary>
     public Task ConnectAsync()
     {
-        lock (_gate)
+        lock (_lock)
             return _connected ??= Task.Run(StartAsync);
     }
 
@@ -95,7 +95,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     /// <param name="waited">The time waited, or null to omit it from the message.</param>
     public GridUnavailableException Missing(TimeSpan? waited) => new(_query.CertificateProblem is { } problem
         ? $"Cannot connect to cluster '{_clusterId}': {problem}."
-        : $"No silo of cluster '{_clusterId}' responded at {_where}{(waited is { } time ? $" within {time.TotalSeconds:0.#} s" : "")}: {_trouble}. " +
+        : $"No silo of cluster '{_clusterId}' responded at {_where}{(waited is { } time ? $" within {time.TotalSeconds:0.#} s" : "")}: {_failureReason}. " +
             $"Start one, for example with 'grid serve', or set ConnectionStrings:{ConnectionText.Name} to the HOST:PORT of a running gateway.");
 
     /// <summary>
@@ -105,10 +105,10 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     {
         if (await _query.ExplainAsync(exception, cancellationToken).ConfigureAwait(false) is { } reason)
             throw reason;
-        _trouble = _query.CertificateProblem ?? Root(exception).Message.TrimEnd('.');
-        if (!_told)
-            LogWaiting(_clusterId, _where, _trouble);
-        _told = true;
+        _failureReason = _query.CertificateProblem ?? Root(exception).Message.TrimEnd('.');
+        if (!_reported)
+            LogWaiting(_clusterId, _where, _failureReason);
+        _reported = true;
         await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
         return true;
     }
@@ -135,7 +135,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     {
         foreach (IHostedService part in _parts)
             await part.StartAsync(_closing.Token).ConfigureAwait(false);
-        if (_told)
+        if (_reported)
             LogConnected(_clusterId, _where);
     }
 

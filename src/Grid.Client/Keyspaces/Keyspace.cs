@@ -154,7 +154,7 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
         Func<TState, CancellationToken, ValueTask<byte[]>> factory,
         TimeSpan? timeToLive,
         CallOptions options,
-        CancellationToken cancellationToken) => calls.Dispatcher.Makings.GetOrMakeAsync(
+        CancellationToken cancellationToken) => calls.Dispatcher.FactoryCalls.GetOrMakeAsync(
             (Name, Encoding.Latin1.GetString(key.Span)),
             token => GetEntryAsync(key.Span, options with { ReadMode = ReadMode.Linearizable }, token),
             async token =>

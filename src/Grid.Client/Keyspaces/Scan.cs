@@ -111,11 +111,11 @@ internal static class Scan
 
             return (reader.Cursor, reader.Done);
         }
-        catch (MalformedException damaged)
+        catch (MalformedException corrupt)
         {
             throw new GridException(
-                $"A scan page of keyspace '{calls.Name}' (shard {shard}) is corrupt: {damaged.Message} " +
-                "The silo and the client probably run different versions.", damaged)
+                $"A scan page of keyspace '{calls.Name}' (shard {shard}) is corrupt: {corrupt.Message} " +
+                "The silo and the client probably run different versions.", corrupt)
             { Shard = shard, Keyspace = calls.Name };
         }
     }

@@ -217,7 +217,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         Func<TState, CancellationToken, ValueTask<TValue>> factory,
         TimeSpan? timeToLive,
         CallOptions options,
-        CancellationToken cancellationToken) => _calls.Dispatcher.Makings.GetOrMakeAsync(
+        CancellationToken cancellationToken) => _calls.Dispatcher.FactoryCalls.GetOrMakeAsync(
             (Name, TextOf(key)),
             token => GetEntryAsync(key, options with { ReadMode = ReadMode.Linearizable }, token),
             async token =>

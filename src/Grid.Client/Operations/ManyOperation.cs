@@ -11,7 +11,7 @@ namespace Grid.Client.Operations;
 internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<GridSerializationException, T>? unreadable = null) : PendingOperation, IValueTaskSource<T[]>
 {
     private T[] _results = new T[count];
-    private readonly Lock _failuresGate = new();
+    private readonly Lock _failuresLock = new();
     private ManualResetValueTaskSourceCore<T[]> _core;
     private List<GridFailure>? _failures;
     private OperationCanceledException? _cancelled;
@@ -56,7 +56,7 @@ internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<G
 
     public override bool Fail(int index, Exception error)
     {
-        lock (_failuresGate)
+        lock (_failuresLock)
             (_failures ??= []).Add(new GridFailure(index, error));
         return EndOne();
     }

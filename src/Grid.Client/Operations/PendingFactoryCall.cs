@@ -3,7 +3,7 @@ namespace Grid.Client.Operations;
 /// <summary>A get-or-add factory call in progress. One caller runs the factory for a missing key while the others wait.</summary>
 /// <remarks>
 /// <para>The factory runs in its caller's context. Its token is cancelled when no caller is waiting for the value.</para>
-/// <para>The lock of <see cref="ValueMakings"/> guards all state except the task.</para>
+/// <para>The lock of <see cref="PendingFactoryCalls"/> guards all state except the task.</para>
 /// </remarks>
 internal sealed class PendingFactoryCall(PendingFactoryCall? outer, CancellationTokenSource abandoned, CancellationToken maker)
 {
@@ -27,12 +27,12 @@ internal sealed class PendingFactoryCall(PendingFactoryCall? outer, Cancellation
 }
 
 /// <summary>Coalesces concurrent get-or-add factory calls for the same key within one client.</summary>
-internal sealed class ValueMakings
+internal sealed class PendingFactoryCalls
 {
     private static readonly AsyncLocal<PendingFactoryCall?> Current = new();
 
-    private readonly Lock _gate = new();
-    private readonly Dictionary<(string Keyspace, string Key), PendingFactoryCall> _makings = [];
+    private readonly Lock _lock = new();
+    private readonly Dictionary<(string Keyspace, string Key), PendingFactoryCall> _factoryCalls = [];
 
     /// <summary>Returns the value of a key that was missing, and runs the factory unless another caller is already running one.</summary>
     /// <param name="place">The keyspace, and the key's bytes as a Latin-1 string.</param>
@@ -156,15 +156,15 @@ internal sealed class ValueMakings
 
     private (PendingFactoryCall Making, bool IsMaker) Join((string Keyspace, string Key) place, CancellationToken cancellationToken)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (_makings.TryGetValue(place, out PendingFactoryCall? making))
+            if (_factoryCalls.TryGetValue(place, out PendingFactoryCall? making))
             {
                 making.Callers++;
                 return (making, false);
             }
 
-            _makings.Add(place, making = new(Current.Value, new CancellationTokenSource(), cancellationToken));
+            _factoryCalls.Add(place, making = new(Current.Value, new CancellationTokenSource(), cancellationToken));
             return (making, true);
         }
     }
@@ -172,7 +172,7 @@ internal sealed class ValueMakings
     /// <summary>Removes a caller. Returns true if it was the last one and the factory was cancelled.</summary>
     private bool Leave((string Keyspace, string Key) place, PendingFactoryCall making)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (--making.Callers > 0)
                 return false;
@@ -185,13 +185,13 @@ internal sealed class ValueMakings
 
     private void End((string Keyspace, string Key) place, PendingFactoryCall making)
     {
-        lock (_gate)
+        lock (_lock)
             Forget(place, making);
     }
 
     private void Forget((string Keyspace, string Key) place, PendingFactoryCall making)
     {
-        if (_makings.TryGetValue(place, out PendingFactoryCall? there) && there == making)
-            _makings.Remove(place);
+        if (_factoryCalls.TryGetValue(place, out PendingFactoryCall? there) && there == making)
+            _factoryCalls.Remove(place);
     }
 }

@@ -19,8 +19,8 @@ internal static class PipelineErrors
     /// <param name="operation">The call.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="unknown">True if the operation was sent and its outcome is unknown.</param>
-    /// <param name="trouble">The shard's most recent failure.</param>
-    public static GridException PastDeadline(PendingOperation operation, int shard, bool unknown, Trouble? trouble)
+    /// <param name="failureReason">The shard's most recent failure.</param>
+    public static GridException PastDeadline(PendingOperation operation, int shard, bool unknown, Trouble? failureReason)
     {
         string what = What(operation, shard);
         string within = $"within {operation.Settings.TimeoutMs} ms";
@@ -28,21 +28,21 @@ internal static class PipelineErrors
         {
             return new GridIndeterminateException(
                 $"{what} was sent, but no reply arrived {within}, so it may have taken effect. Read the entry before retrying." +
-                Cause(trouble, " Last error: "), trouble?.Fault)
+                Cause(failureReason, " Last error: "), failureReason?.Fault)
             { Shard = shard, Keyspace = operation.Keyspace };
         }
 
-        return trouble?.Status switch
+        return failureReason?.Status switch
         {
             BatchStatus.Overloaded => new GridOverloadedException(
                 $"{what} was not accepted {within}{Unchanged(operation)}: the shard has reached its request limit. " +
-                $"Retry later or reduce concurrency.{Cause(trouble, " Last error: ")}")
+                $"Retry later or reduce concurrency.{Cause(failureReason, " Last error: ")}")
             { Shard = shard, Keyspace = operation.Keyspace, IsCongestion = true },
             BatchStatus.ResendFrom or BatchStatus.Indeterminate => Late(),
-            _ when trouble is null => Late(),
+            _ when failureReason is null => Late(),
             _ => new GridUnavailableException(
                 $"{what} found no available primary {within}{Unchanged(operation)}. Run `grid status` to see the shard's state." +
-                Cause(trouble, " Last error: "), trouble.Fault)
+                Cause(failureReason, " Last error: "), failureReason.Fault)
             { Shard = shard, Keyspace = operation.Keyspace },
         };
 
@@ -82,10 +82,10 @@ internal static class PipelineErrors
     };
 
     /// <summary>Creates the exception for a read whose reply was lost after a later operation on its key was answered.</summary>
-    public static GridUnavailableException Unrepeatable(PendingOperation operation, int shard, Trouble? trouble) => new(
+    public static GridUnavailableException Unrepeatable(PendingOperation operation, int shard, Trouble? failureReason) => new(
         $"The reply to {What(operation, shard)} was lost when the shard's primary changed. The read cannot be retried in order, " +
         "because a later operation of this client that may use the same key has completed. Read again.",
-        trouble?.Fault)
+        failureReason?.Fault)
     {
         Shard = shard,
         Keyspace = operation.Keyspace,
@@ -142,5 +142,5 @@ internal static class PipelineErrors
 
     private static string Unchanged(PendingOperation operation) => operation.IsWrite ? ", and nothing was changed" : "";
 
-    private static string Cause(Trouble? trouble, string lead) => trouble is null ? "" : lead + trouble.Message;
+    private static string Cause(Trouble? failureReason, string lead) => failureReason is null ? "" : lead + failureReason.Message;
 }

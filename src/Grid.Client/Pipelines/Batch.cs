@@ -201,17 +201,17 @@ internal sealed class Batch
     {
         EarliestDeadlineMs = long.MaxValue;
         LatestDeadlineMs = 0;
-        bool anybody = false;
+        bool hasCaller = false;
         foreach (ref readonly BatchEntry entry in Entries.AsSpan(0, Count))
         {
             if (entry.Operation is not { IsOver: false } operation)
                 continue;
-            anybody = true;
+            hasCaller = true;
             EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
             LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
         }
 
-        return anybody;
+        return hasCaller;
     }
 
     /// <summary>Removes operations whose callers no longer wait. The batch must be known not to have been applied.</summary>

@@ -62,7 +62,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public StartOrder Order { get; } = new();
 
     /// <summary>The get-or-add factory calls in progress.</summary>
-    public ValueMakings Makings { get; } = new();
+    public PendingFactoryCalls FactoryCalls { get; } = new();
 
     /// <summary>The copies on this silo, or null in an external client.</summary>
     public ILocalCopies? LocalCopies { get; }

@@ -53,9 +53,9 @@ internal sealed class PipelineState
     }
 
     /// <summary>Pauses sending after a failure. A pause in progress is not extended.</summary>
-    public void Pause(Trouble trouble)
+    public void Pause(Trouble failureReason)
     {
-        (Retry.Trouble, Retry.IsProbing) = (trouble, true);
+        (Retry.Trouble, Retry.IsProbing) = (failureReason, true);
         if (Retry.IsPaused)
             return;
         if (Retry.Pauses > 0)

@@ -112,13 +112,13 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
 
     private void Expire(ReadFrame frame, long now, ref CompletionRun? over)
     {
-        Trouble? trouble = now == long.MaxValue ? Trouble.ShuttingDown : null;
+        Trouble? failureReason = now == long.MaxValue ? Trouble.ShuttingDown : null;
         foreach (ref DirectRead read in frame.Reads)
         {
             if (read.Operation is not { IsOver: false } operation || operation.DeadlineMs > now)
                 continue;
             read.Operation = null;
-            if (operation.Fail(read.Index, PipelineErrors.PastDeadline(operation, read.Shard, false, trouble)))
+            if (operation.Fail(read.Index, PipelineErrors.PastDeadline(operation, read.Shard, false, failureReason)))
                 (over ??= CompletionRun.Rent(dispatcher.Work)).Add(operation);
         }
     }

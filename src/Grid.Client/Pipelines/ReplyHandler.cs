@@ -71,7 +71,7 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
         state.Retry.OnAnswered(state.Window.PendingCount > 0);
     }
 
-    private void OnRejected(Batch batch, in ReplyHeader header, Trouble trouble)
+    private void OnRejected(Batch batch, in ReplyHeader header, Trouble failureReason)
     {
         RetryState retry = state.Retry;
         switch (header.Status)
@@ -79,37 +79,37 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
             case BatchStatus.EpochChanged:
                 batch.NeedsSend = true;
                 if (!state.Epoch.TryBeginChange(header.Epoch, lineage: header.Argument, state.Dispatcher.Clock.NowMs))
-                    state.Pause(trouble);
+                    state.Pause(failureReason);
                 break;
             case BatchStatus.NotPrimary when batch.Sends == 1 && !retry.IsPaused:
                 // The primary has just moved, so retry once without backoff. Send only the oldest batch until it is answered.
                 batch.NeedsSend = true;
-                (retry.Trouble, retry.IsProbing, retry.HasResends) = (trouble, true, true);
+                (retry.Trouble, retry.IsProbing, retry.HasResends) = (failureReason, true, true);
                 break;
             case BatchStatus.ShardCountChanged:
                 batch.NeedsSend = true;
-                state.Pause(trouble);
+                state.Pause(failureReason);
                 state.Dispatcher.Cluster.ScheduleCheck(isSure: true);
                 break;
             case BatchStatus.NotPrimary or BatchStatus.Unavailable or BatchStatus.Overloaded:
                 batch.NeedsSend = true;
-                state.Pause(trouble);
+                state.Pause(failureReason);
                 break;
             case BatchStatus.ResendFrom when header.Argument >= 1 && header.Argument <= batch.Number:
                 ResendFrom(header.Argument, batch);
                 break;
             case BatchStatus.Indeterminate when batch.Entries[0].Operation is UnresolvedCommand.Lookup:
                 // It is repeated later, so that it does not hold up the operations behind it.
-                FailAll(batch, header.Status, trouble.Message);
+                FailAll(batch, header.Status, failureReason.Message);
                 break;
             case BatchStatus.ResendFrom or BatchStatus.Indeterminate:
                 // The shard has passed this number or cannot confirm the outcome. Resend under a new number so that it deduplicates.
                 (batch.IsUnknown, batch.LastSentMs) = (true, LongAgo);
                 state.Epoch.BeginRenumbering();
-                state.Pause(trouble);
+                state.Pause(failureReason);
                 break;
             default:
-                FailAll(batch, header.Status, trouble.Message);
+                FailAll(batch, header.Status, failureReason.Message);
                 break;
         }
     }

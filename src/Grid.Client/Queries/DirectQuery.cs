@@ -92,7 +92,7 @@ internal sealed class DirectQuery
         }
         catch (TimeoutException)
         {
-            throw PipelineErrors.PastDeadline(call, _silos[0].Shards[0], unknown: false, trouble: null);
+            throw PipelineErrors.PastDeadline(call, _silos[0].Shards[0], unknown: false, failureReason: null);
         }
     }
 

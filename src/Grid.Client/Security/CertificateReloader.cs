@@ -10,21 +10,21 @@ namespace Grid.Client.Security;
 /// <remarks>Thread-safe. The files are checked on demand, because only new connections need a renewed certificate.</remarks>
 internal sealed partial class CertificateReloader(GridSecurityOptions options, ILogger logger)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private ClusterCertificates? _current;
-    private long _lookedAt;
+    private long _polledAt;
 
     /// <summary>The fingerprint of the files at the last successful load.</summary>
     private string _state = "";
 
     /// <summary>The fingerprints of the files at the last failed load and at the last logged failure.</summary>
-    private string? _doubted, _told;
+    private string? _suspect, _reported;
 
     /// <summary>The certificate whose upcoming expiry has been logged.</summary>
     private CertificateLifetime? _ending;
 
     /// <summary>The minimum interval between checks of the files.</summary>
-    internal TimeSpan LookPeriod { get; init; } = TimeSpan.FromSeconds(1);
+    internal TimeSpan PollPeriod { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Whether a renewed certificate must be valid for a silo.</summary>
     public bool IsSilo { get; set; }
@@ -35,18 +35,18 @@ internal sealed partial class CertificateReloader(GridSecurityOptions options, I
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
-                if (_current is null || Stopwatch.GetElapsedTime(_lookedAt) >= LookPeriod)
-                    Look();
+                if (_current is null || Stopwatch.GetElapsedTime(_polledAt) >= PollPeriod)
+                    Poll();
                 return _current!;
             }
         }
     }
 
-    private void Look()
+    private void Poll()
     {
-        _lookedAt = Stopwatch.GetTimestamp();
+        _polledAt = Stopwatch.GetTimestamp();
         string state = ClusterCertificates.StateOf(options);
         if (state != _state)
             Read(state);
@@ -72,9 +72,9 @@ internal sealed partial class CertificateReloader(GridSecurityOptions options, I
         catch (OptionsValidationException wrong) when (_current is not null)
         {
             // The files may be partly written, so log only on the second failure. Keep retrying, since file permissions can change too.
-            if (_doubted == state && _told != state)
+            if (_suspect == state && _reported != state)
                 LogNotRenewed(wrong.Message, _current.Until);
-            (_told, _doubted) = (_doubted == state ? state : _told, state);
+            (_reported, _suspect) = (_suspect == state ? state : _reported, state);
         }
     }
 

@@ -25,10 +25,10 @@ internal static class ClientLogin
         AggregateException many => many.InnerExceptions.Select(RefusalIn).FirstOrDefault(static refused => refused is not null),
 
         // Orleans reads the login marker as an invalid handshake length and reports that number.
-        InvalidOperationException greeting when greeting.Message.Contains($" {LoginFrame.Mark},", StringComparison.Ordinal) => new GridAccessDeniedException(
+        InvalidOperationException handshake when handshake.Message.Contains($" {LoginFrame.Mark},", StringComparison.Ordinal) => new GridAccessDeniedException(
             $"The cluster requires authentication, but this client has no credentials. Set {GridSecurityOptions.Section}:" +
             $"{nameof(GridSecurityOptions.User)} and {nameof(GridSecurityOptions.UserPassword)}, or use a certificate issued to a user.",
-            greeting),
+            handshake),
         _ => RefusalIn(failure.InnerException),
     };
 

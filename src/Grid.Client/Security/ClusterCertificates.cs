@@ -106,8 +106,8 @@ internal sealed class ClusterCertificates
     {
         if (StoredCertificates.AreNamedBy(options.Certificate))
             return options.Certificate;
-        string beside = Path.ChangeExtension(options.Certificate, ".key");
-        return options.Key.Length > 0 ? options.Key : File.Exists(beside) ? beside : options.Certificate;
+        string sibling = Path.ChangeExtension(options.Certificate, ".key");
+        return options.Key.Length > 0 ? options.Key : File.Exists(sibling) ? sibling : options.Certificate;
     }
 
     private static string AuthorityOf(GridSecurityOptions options) =>

@@ -13,12 +13,12 @@ namespace Grid.Client.Security;
 internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> options, ILogger<ClusterSecurity> logger)
 {
     private const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
-    private const int ToldMax = 10;
+    private const int MaxReported = 10;
 
     private readonly GridSecurityOptions _options = options.Value;
     private readonly CertificateReloader _certificates = new(options.Value, logger);
-    private readonly HashSet<string> _told = [];
-    private long _toldSince;
+    private readonly HashSet<string> _reported = [];
+    private long _reportedSince;
 
     /// <summary>The TLS handshake timeout.</summary>
     internal TimeSpan HandshakeTime { get; init; } = TimeSpan.FromSeconds(5);
@@ -130,15 +130,15 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
 
     private void LogRejection(string other, string why)
     {
-        lock (_told)
+        lock (_reported)
         {
-            if (Stopwatch.GetElapsedTime(_toldSince) > RejectionLogPeriod)
+            if (Stopwatch.GetElapsedTime(_reportedSince) > RejectionLogPeriod)
             {
-                _told.Clear();
-                _toldSince = Stopwatch.GetTimestamp();
+                _reported.Clear();
+                _reportedSince = Stopwatch.GetTimestamp();
             }
 
-            if (_told.Count == ToldMax || !_told.Add($"{other} {why}"))
+            if (_reported.Count == MaxReported || !_reported.Add($"{other} {why}"))
                 return;
         }
 

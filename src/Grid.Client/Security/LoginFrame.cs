@@ -89,9 +89,9 @@ internal static class LoginFrame
         if (read.Buffer.Length < HeadBytes + length)
             throw new InvalidDataException("The connection closed in the middle of a login frame.");
         ReadOnlySequence<byte> text = read.Buffer.Slice(HeadBytes, length);
-        string said = Encoding.UTF8.GetString(text);
+        string printed = Encoding.UTF8.GetString(text);
         input.AdvanceTo(text.End);
-        return (kind, said);
+        return (kind, printed);
     }
 
     private static (int Mark, byte Kind, int Length) ReadHead(ReadOnlySequence<byte> buffer)

@@ -8,8 +8,8 @@ namespace Grid.Client.Security;
 /// <c>*</c>.
 /// </summary>
 /// <param name="Keyspaces">A keyspace name, or a prefix followed by an asterisk.</param>
-/// <param name="Rights">The granted permissions.</param>
-internal sealed record UserGrant(string Keyspaces, GridRights Rights)
+/// <param name="Permissions">The granted permissions.</param>
+internal sealed record UserGrant(string Keyspaces, GridPermissions Permissions)
 {
     private const char Star = '*';
     private const int LengthMax = 256;
@@ -34,32 +34,32 @@ internal sealed record UserGrant(string Keyspaces, GridRights Rights)
             return null;
         }
 
-        GridRights rights = GridRights.None;
+        GridPermissions permissions = GridPermissions.None;
         foreach (string word in text[(equals + 1)..].Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            if (!char.IsLetter(word[0]) || !Enum.TryParse(word, ignoreCase: true, out GridRights right))
+            if (!char.IsLetter(word[0]) || !Enum.TryParse(word, ignoreCase: true, out GridPermissions right))
             {
                 problem = $"'{word}' is not a permission. " +
-                    $"Valid permissions: {string.Join(", ", Enum.GetNames<GridRights>().Select(static name => name.ToLowerInvariant()))}.";
+                    $"Valid permissions: {string.Join(", ", Enum.GetNames<GridPermissions>().Select(static name => name.ToLowerInvariant()))}.";
                 return null;
             }
 
-            rights |= right;
+            permissions |= right;
         }
 
-        if (keyspaces is not "*" && (rights & GridRights.Cluster) != 0)
+        if (keyspaces is not "*" && (permissions & GridPermissions.Cluster) != 0)
         {
             // On a keyspace, "all" means all data permissions.
-            if (rights != GridRights.All)
+            if (permissions != GridPermissions.All)
             {
                 problem = $"'{text}': view, export and administer apply to the whole cluster. Grant them with *=.";
                 return null;
             }
 
-            rights = GridRights.Data;
+            permissions = GridPermissions.Data;
         }
 
-        return new UserGrant(keyspaces, rights);
+        return new UserGrant(keyspaces, permissions);
     }
 
     /// <summary>Returns whether the grant applies to a keyspace.</summary>
@@ -76,5 +76,5 @@ internal sealed record UserGrant(string Keyspaces, GridRights Rights)
         return Keyspaces[^1] == Star ? (wildcard < 0 ? name : name[..wildcard]).StartsWith(granted) : wildcard < 0 && name.SequenceEqual(granted);
     }
 
-    public override string ToString() => $"{Keyspaces}={$"{Rights}".ToLowerInvariant().Replace(" ", "", StringComparison.Ordinal)}";
+    public override string ToString() => $"{Keyspaces}={$"{Permissions}".ToLowerInvariant().Replace(" ", "", StringComparison.Ordinal)}";
 }

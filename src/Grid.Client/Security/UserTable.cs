@@ -49,7 +49,7 @@ internal sealed class UserTable
 
     /// <summary>Counts the administrators who can log in.</summary>
     /// <param name="byPasswordOnly">Whether certificate and token authentication are both unavailable.</param>
-    public int CountAdministrators(bool byPasswordOnly) => _users.Values.Count(user => user.Everywhere.HasFlag(GridRights.Administer) && (user.Password.Length > 0 || !byPasswordOnly));
+    public int CountAdministrators(bool byPasswordOnly) => _users.Values.Count(user => user.Everywhere.HasFlag(GridPermissions.Administer) && (user.Password.Length > 0 || !byPasswordOnly));
 }
 
 /// <summary>A user and the user's permissions.</summary>
@@ -63,7 +63,7 @@ internal sealed class KnownUser
 
         // Ignore grants from a later version that this version cannot parse.
         _grants = [.. record.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()];
-        Everywhere = _grants.Where(static grant => grant.Keyspaces == "*").Aggregate(GridRights.None, static (all, grant) => all | grant.Rights);
+        Everywhere = _grants.Where(static grant => grant.Keyspaces == "*").Aggregate(GridPermissions.None, static (all, grant) => all | grant.Permissions);
     }
 
     /// <summary>The user name.</summary>
@@ -73,10 +73,10 @@ internal sealed class KnownUser
     public string Password { get; }
 
     /// <summary>The permissions on all keyspaces and on the cluster.</summary>
-    public GridRights Everywhere { get; }
+    public GridPermissions Everywhere { get; }
 
     /// <summary>Whether the user has all data permissions on all keyspaces.</summary>
-    public bool HasAllData => (Everywhere & GridRights.Data) == GridRights.Data;
+    public bool HasAllData => (Everywhere & GridPermissions.Data) == GridPermissions.Data;
 
     /// <summary>Identifies the user in a command. It is the same on every silo and is never 0.</summary>
     public ulong Principal { get; }
@@ -85,32 +85,32 @@ internal sealed class KnownUser
     public static ulong PrincipalOf(string name) => BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name))) | 1;
 
     /// <summary>Returns the permissions on a channel, or on all channels that a pattern can match. Read subscribes and write publishes.</summary>
-    public GridRights OnTopic(ReadOnlySpan<byte> name, bool isPattern = false)
+    public GridPermissions OnTopic(ReadOnlySpan<byte> name, bool isPattern = false)
     {
-        GridRights rights = Everywhere;
+        GridPermissions permissions = Everywhere;
         foreach (UserGrant grant in _grants)
         {
             if (grant.CoversTopic(name, isPattern))
-                rights |= grant.Rights;
+                permissions |= grant.Permissions;
         }
 
-        return rights;
+        return permissions;
     }
 
     /// <summary>Like <see cref="On"/>, plus the permission to view the keyspace's statistics and indexes, which any other implies.</summary>
-    public GridRights EffectiveOn(ReadOnlySpan<byte> keyspace) =>
-        On(keyspace) is not GridRights.None and var rights ? rights | GridRights.View : GridRights.None;
+    public GridPermissions EffectiveOn(ReadOnlySpan<byte> keyspace) =>
+        On(keyspace) is not GridPermissions.None and var permissions ? permissions | GridPermissions.View : GridPermissions.None;
 
     /// <summary>Returns the permissions on a keyspace, given its UTF-8 name.</summary>
-    public GridRights On(ReadOnlySpan<byte> keyspace)
+    public GridPermissions On(ReadOnlySpan<byte> keyspace)
     {
-        GridRights rights = Everywhere;
+        GridPermissions permissions = Everywhere;
         foreach (UserGrant grant in _grants)
         {
             if (grant.Covers(keyspace))
-                rights |= grant.Rights;
+                permissions |= grant.Permissions;
         }
 
-        return rights;
+        return permissions;
     }
 }

@@ -45,17 +45,17 @@ internal sealed class ScratchWriter : IBufferWriter<byte>
 
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
-        EnsureRoom(sizeHint);
+        EnsureCapacity(sizeHint);
         return _bytes.AsMemory(Length);
     }
 
     public Span<byte> GetSpan(int sizeHint = 0)
     {
-        EnsureRoom(sizeHint);
+        EnsureCapacity(sizeHint);
         return _bytes.AsSpan(Length);
     }
 
-    private void EnsureRoom(int sizeHint)
+    private void EnsureCapacity(int sizeHint)
     {
         int needed = Math.Max(sizeHint, 1);
         if (_bytes.Length - Length < needed)

@@ -22,7 +22,7 @@ internal sealed class ClientMeter
     private readonly Counter<long>? _retries;
     private readonly Counter<long>? _indeterminate;
     private readonly bool _namesBatches;
-    private volatile bool _toldOfRetries;
+    private volatile bool _hasReportedRetries;
 
     /// <summary>Creates a meter whose operation names follow the opt-in environment variable.</summary>
     public ClientMeter(IMeterFactory? meters)
@@ -67,14 +67,14 @@ internal sealed class ClientMeter
         _batches?.Record(operations);
         if (again)
             _retries?.Add(1);
-        else if (!_toldOfRetries && _retries is { Enabled: true })
+        else if (!_hasReportedRetries && _retries is { Enabled: true })
             PublishRetryCounter();
     }
 
     /// <summary>Records a zero, because collectors omit a counter that has never been updated.</summary>
     private void PublishRetryCounter()
     {
-        _toldOfRetries = true;
+        _hasReportedRetries = true;
         _retries!.Add(0);
     }
 

@@ -7,7 +7,7 @@ namespace Grid.Server.Clusters;
 /// <summary>Operator requests that are safe to retry.</summary>
 internal static class OperatorCalls
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Returns the cluster status, retrying transient failures.</summary>
@@ -30,9 +30,9 @@ internal static class OperatorCalls
             }
             catch (Exception silence) when (silence is OrleansException or TimeoutException or GridUnavailableException)
             {
-                if (Stopwatch.GetElapsedTime(began) > Patience)
+                if (Stopwatch.GetElapsedTime(began) > WaitLimit)
                     throw new CommandException(ExitCode.Unreachable,
-                        $"the cluster did not return its status within {Patience.TotalSeconds} s: {silence.Message}", silence);
+                        $"the cluster did not return its status within {WaitLimit.TotalSeconds} s: {silence.Message}", silence);
             }
 
             await Task.Delay(Pause, cancellation);

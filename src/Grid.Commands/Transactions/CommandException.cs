@@ -36,10 +36,10 @@ internal sealed class CommandException(string message) : Exception(message)
     /// <summary>Creates the error for a feature above the cluster's format level.</summary>
     /// <param name="level">The level that the feature needs.</param>
     /// <param name="feature">The subject of the message.</param>
-    /// <param name="obstacle">The reason why the level cannot be raised, or null if it is being raised.</param>
-    public static CommandException FormatLevel(int level, string feature, string? obstacle) => new(obstacle is null
+    /// <param name="problem">The reason why the level cannot be raised, or null if it is being raised.</param>
+    public static CommandException FormatLevel(int level, string feature, string? problem) => new(problem is null
         ? $"TRYAGAIN {feature} needs format level {level}, which the cluster is now adopting. Retry the command"
-        : $"ERR {feature} needs format level {level}, but {obstacle}")
+        : $"ERR {feature} needs format level {level}, but {problem}")
     { IsFatal = true };
 
     /// <summary>Returns the start of a user's bytes as text for a message.</summary>

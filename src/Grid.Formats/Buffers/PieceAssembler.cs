@@ -30,9 +30,9 @@ internal sealed class PieceAssembler : IDisposable
         _carried.Append(input[..taken], (ulong)count);
         input = input[taken..];
         Taken += taken;
-        bool isWhole = Held == count;
-        piece = isWhole ? _carried.TakeAll() : default;
-        return isWhole;
+        bool isComplete = Held == count;
+        piece = isComplete ? _carried.TakeAll() : default;
+        return isComplete;
     }
 
     /// <inheritdoc/>

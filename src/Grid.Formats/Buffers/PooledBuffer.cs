@@ -134,7 +134,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>
     /// <inheritdoc/>
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
-        EnsureRoom(sizeHint);
+        EnsureCapacity(sizeHint);
         return Array.AsMemory(_length);
     }
 
@@ -142,7 +142,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> GetSpan(int sizeHint = 0)
     {
-        EnsureRoom(sizeHint);
+        EnsureCapacity(sizeHint);
         return Array.AsSpan(_length);
     }
 
@@ -171,7 +171,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>
         return true;
     }
 
-    private void EnsureRoom(int sizeHint)
+    private void EnsureCapacity(int sizeHint)
     {
         int needed = Math.Max(sizeHint, 1);
         if (Array.Length - _length >= needed)

@@ -11,7 +11,7 @@ namespace Grid.Formats.Lz4;
 /// <remarks>The owner's <c>fail</c> callback creates exceptions, because the owner knows the offset and records the error.</remarks>
 internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax, FrameFailure fail) : IFrameDecoder
 {
-    private readonly PieceAssembler _gather = new();
+    private readonly PieceAssembler _assembler = new();
     private readonly byte[] _descriptor = new byte[Lz4FrameHeader.FlagsLength + 9];
     private Lz4FrameHeader _header;
     private Lz4Window? _window;
@@ -32,13 +32,13 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
     }
 
     /// <summary>The number of bytes consumed.</summary>
-    public long Consumed => _gather.Taken;
+    public long Consumed => _assembler.Taken;
 
     /// <summary>Whether the frame is closed.</summary>
     public bool IsEnded => _state == State.Ended;
 
     /// <summary>Whether the next byte begins a block, or the end mark.</summary>
-    public bool IsBetweenBlocks => _state == State.BlockSize && _gather.Held == 0;
+    public bool IsBetweenBlocks => _state == State.BlockSize && _assembler.Held == 0;
 
     /// <summary>Describes the position in the frame, for truncation errors.</summary>
     public string Position => _state switch
@@ -55,7 +55,7 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
         produced = default;
         while (_state != State.Ended)
         {
-            if (!_gather.TryTake(ref input, PieceLength(), out ReadOnlySpan<byte> piece))
+            if (!_assembler.TryTake(ref input, PieceLength(), out ReadOnlySpan<byte> piece))
                 return VcsReadStatus.NeedInput;
             if (_state == State.Block)
             {
@@ -76,7 +76,7 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
     /// <inheritdoc/>
     public void Dispose()
     {
-        _gather.Dispose();
+        _assembler.Dispose();
         _window?.Dispose();
     }
 

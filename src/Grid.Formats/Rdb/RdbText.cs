@@ -74,7 +74,7 @@ internal sealed class RdbText : IDisposable
             2 => (short)(bytes[0] | (bytes[1] << 8)),
             _ => bytes[0] | (bytes[1] << 8) | (bytes[2] << 16) | (bytes[3] << 24),
         };
-        EnsureRoom(LongestInteger);
+        EnsureCapacity(LongestInteger);
         Utf8Formatter.TryFormat(value, _buffer, out int written);
         text = _buffer.AsSpan(0, written);
         return true;
@@ -92,14 +92,14 @@ internal sealed class RdbText : IDisposable
             throw fail(RdbError.Corrupt, $"{compressed} compressed bytes cannot expand to {length}");
         if (!cursor.TryRead(compressed, out ReadOnlySpan<byte> bytes))
             return false;
-        EnsureRoom((int)length);
+        EnsureCapacity((int)length);
         if (!Lzf.TryDecompress(bytes, _buffer.AsSpan(0, (int)length)))
             throw fail(RdbError.Corrupt, "a compressed string cannot be decoded");
         text = _buffer.AsSpan(0, (int)length);
         return true;
     }
 
-    private void EnsureRoom(int length)
+    private void EnsureCapacity(int length)
     {
         if (_buffer.Length >= length)
             return;

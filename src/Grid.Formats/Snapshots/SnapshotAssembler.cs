@@ -62,7 +62,7 @@ internal sealed class SnapshotAssembler(ISnapshotHandler handler) : IRdbHandler
 
     public void OnSelectDb(int database)
     {
-        EnsureBegun();
+        EnsureStarted();
         RequireNoGroup("the next keyspace");
         _database = database;
         _inKeyspace = false;
@@ -125,7 +125,7 @@ internal sealed class SnapshotAssembler(ISnapshotHandler handler) : IRdbHandler
 
     private void TakeKeyspace(string name)
     {
-        EnsureBegun();
+        EnsureStarted();
         RequireNoGroup("the next keyspace");
         _nameOf.TryAdd(_database, name);
         _databaseOf.TryAdd(name, _database);
@@ -139,13 +139,13 @@ internal sealed class SnapshotAssembler(ISnapshotHandler handler) : IRdbHandler
 
     private void TakeExtra(string name, ReadOnlySpan<byte> value)
     {
-        EnsureBegun();
+        EnsureStarted();
         handler.OnExtra(name, value);
     }
 
     private void TakeTotals(string text)
     {
-        EnsureBegun();
+        EnsureStarted();
         RequireNoGroup("the totals");
         if (!SnapshotFields.TryParsePair(text, ':', out long entries, out long bytes))
             throw Error(PayloadFault.Corrupt, "the totals are not numbers");
@@ -154,7 +154,7 @@ internal sealed class SnapshotAssembler(ISnapshotHandler handler) : IRdbHandler
         _ended = true;
     }
 
-    private void EnsureBegun()
+    private void EnsureStarted()
     {
         if (_ended)
             throw Error(PayloadFault.Corrupt, "data follows the totals");

@@ -22,7 +22,7 @@ namespace Grid.Formats.Vcs;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VcsFrameWriter : IDisposable
 {
-    private static readonly int BlockRoom =
+    private static readonly int BlockCapacity =
         sizeof(uint) + Lz4BlockCompressor.OutputBytesMax(Lz4FrameHeader.OwnBlockBytes) + sizeof(uint);
 
     private readonly VcsStreamKind _kind;
@@ -60,7 +60,7 @@ public sealed class VcsFrameWriter : IDisposable
 
     private enum State
     {
-        NotBegun,
+        NotStarted,
         Open,
         Writing,
         Finished,
@@ -161,7 +161,7 @@ public sealed class VcsFrameWriter : IDisposable
         _zstd?.Reset();
         _unflushed = false;
         _content = new Lz4Checksum();
-        _state = State.NotBegun;
+        _state = State.NotStarted;
     }
 
     /// <summary>Releases the encoder's buffers without finishing the frame.</summary>
@@ -201,7 +201,7 @@ public sealed class VcsFrameWriter : IDisposable
     private void EmitBlock()
     {
         int raw = _encoder!.BytesReady;
-        Span<byte> target = _sink.GetSpan(Math.Min(BlockRoom, 2 * sizeof(uint) + Lz4BlockCompressor.OutputBytesMax(raw)));
+        Span<byte> target = _sink.GetSpan(Math.Min(BlockCapacity, 2 * sizeof(uint) + Lz4BlockCompressor.OutputBytesMax(raw)));
         (int length, bool stored) = _encoder.Encode(target[sizeof(uint)..], Effort);
         BinaryPrimitives.WriteUInt32LittleEndian(target, (uint)length | (stored ? Lz4FrameHeader.StoredBit : 0));
         int end = sizeof(uint) + length;

@@ -21,7 +21,7 @@ internal sealed class ZstdFrameDecoder : IFrameDecoder
     /// <summary>The maximum size of a block, compressed or not.</summary>
     private const int BlockBytesMax = 128 << 10;
 
-    private readonly PieceAssembler _gather = new();
+    private readonly PieceAssembler _assembler = new();
     private readonly Decompressor _decompressor = new();
     private readonly byte[] _header = new byte[18];
     private readonly FrameFailure _fail;
@@ -52,11 +52,11 @@ internal sealed class ZstdFrameDecoder : IFrameDecoder
         Ended,
     }
 
-    public long Consumed => _gather.Taken;
+    public long Consumed => _assembler.Taken;
 
     public bool IsEnded => _state == State.Ended;
 
-    public bool IsBetweenBlocks => _state == State.BlockHeader && _gather.Held == 0;
+    public bool IsBetweenBlocks => _state == State.BlockHeader && _assembler.Held == 0;
 
     public string Position => _state switch
     {
@@ -73,7 +73,7 @@ internal sealed class ZstdFrameDecoder : IFrameDecoder
         produced = default;
         while (_state != State.Ended)
         {
-            if (!_gather.TryTake(ref input, PieceLength(), out ReadOnlySpan<byte> piece))
+            if (!_assembler.TryTake(ref input, PieceLength(), out ReadOnlySpan<byte> piece))
                 return VcsReadStatus.NeedInput;
             produced = Take(piece);
             if (produced.Length > 0)
@@ -85,7 +85,7 @@ internal sealed class ZstdFrameDecoder : IFrameDecoder
 
     public void Dispose()
     {
-        _gather.Dispose();
+        _assembler.Dispose();
         _decompressor.Dispose();
         if (_output.Length > 0)
             ArrayPool<byte>.Shared.Return(_output);

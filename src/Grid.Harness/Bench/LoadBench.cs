@@ -13,7 +13,7 @@ namespace Grid.Harness.Bench;
 public sealed class LoadBench
 {
     /// <summary>The number of statistics lanes per core: enough to avoid contention, and few enough to stay in the CPU caches.</summary>
-    private const int LanesPerProcessor = 4;
+    private const int LanesPerCpu = 4;
     private const int PreloadChunkBytes = 64 * 1024;
     private const int CallersMax = 100_003;
 
@@ -132,7 +132,7 @@ public sealed class LoadBench
 
     private async Task<double> MeasureAsync(string phase, TimeSpan duration, CancellationToken token)
     {
-        _lanes = new LoadLane[Math.Min(_options.Outstanding, LanesPerProcessor * Environment.ProcessorCount)];
+        _lanes = new LoadLane[Math.Min(_options.Outstanding, LanesPerCpu * Environment.ProcessorCount)];
         for (int i = 0; i < _lanes.Length; i++)
             _lanes[i] = new LoadLane();
         _errors.Clear();

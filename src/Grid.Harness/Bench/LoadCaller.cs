@@ -15,7 +15,7 @@ internal sealed class LoadCaller
     private byte[][] _manyKeys = [];
     private KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>[] _entries = [];
     private ReadOnlyMemory<byte>[] _memories = [];
-    private ulong _dice;
+    private ulong _randomState;
 
     /// <param name="options">The workload.</param>
     /// <param name="values">The buffer that values are sliced from.</param>
@@ -25,7 +25,7 @@ internal sealed class LoadCaller
         Number = number;
         _options = options;
         _values = values;
-        _dice = ((ulong)options.Seed * 0x9E37_79B9_7F4A_7C15) ^ ((ulong)(number + 1) * 0xD1B5_4A32_D192_ED03) | 1;
+        _randomState = ((ulong)options.Seed * 0x9E37_79B9_7F4A_7C15) ^ ((ulong)(number + 1) * 0xD1B5_4A32_D192_ED03) | 1;
         Prefix(_key);
     }
 
@@ -89,10 +89,10 @@ internal sealed class LoadCaller
     /// <summary>Returns a random number from 0 up to, but not including, <paramref name="below"/>.</summary>
     public int Draw(int below)
     {
-        _dice ^= _dice << 13;
-        _dice ^= _dice >> 7;
-        _dice ^= _dice << 17;
-        return (int)((_dice >> 33) % (uint)below);
+        _randomState ^= _randomState << 13;
+        _randomState ^= _randomState >> 7;
+        _randomState ^= _randomState << 17;
+        return (int)((_randomState >> 33) % (uint)below);
     }
 
     private LoadOperation RandomOperation()
@@ -136,7 +136,7 @@ internal sealed class LoadCaller
 /// <summary>Thread-safe statistics that several callers share.</summary>
 internal sealed class LoadLane
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     public LatencyHistogram Latencies { get; } = new();
 
@@ -148,7 +148,7 @@ internal sealed class LoadLane
 
     public void Record(long nanoseconds, in LoadOutcome outcome)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Latencies.Record(nanoseconds);
             Operations += outcome.Operations;

@@ -92,7 +92,7 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
         HarnessClient.ConnectToBenchAsync([.. through is { } one ? [GatewayOf(one)] : Enumerable.Range(0, count).Select(GatewayOf)], new(), cancellation);
 
     /// <summary>Waits until all copies are in sync, rebalanced and, with a data directory, on disk.</summary>
-    public async Task<ClusterStatus> UntilWholeAsync(IGridOperatorGrain cluster, CancellationToken cancellation)
+    public async Task<ClusterStatus> UntilHealthyAsync(IGridOperatorGrain cluster, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
         while (true)
@@ -129,7 +129,7 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
         (string Key, object Value)[] own =
         [
             ("Clustering:Provider", "Embedded"),
-            ("Clustering:Silos", string.Join(',', Enumerable.Range(0, Keepers).Select(keeper => new IPEndPoint(IPAddress.Loopback, _ports[PortsOfSilo * keeper])))),
+            ("Clustering:Silos", string.Join(',', Enumerable.Range(0, Keepers).Select(voter => new IPEndPoint(IPAddress.Loopback, _ports[PortsOfSilo * voter])))),
             ("Silo:ClusterId", ClusterName),
             ("Silo:ServiceId", ClusterName),
             ("Silo:Name", $"silo-{silo}"),

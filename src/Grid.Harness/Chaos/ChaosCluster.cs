@@ -57,8 +57,8 @@ internal sealed class ChaosCluster : IAsyncDisposable
         {
             // A new cluster needs a quorum to bootstrap. Start the other silos one at a time, because on few cores concurrent startups
             // starve each other until they are declared dead.
-            int founders = cluster._store is null ? (network.Silos / 2) + 1 : 1;
-            for (int silo = 0; silo < founders; silo++)
+            int bootstrapSilos = cluster._store is null ? (network.Silos / 2) + 1 : 1;
+            for (int silo = 0; silo < bootstrapSilos; silo++)
                 cluster.StartSilo(silo);
             for (int silo = 0; silo < network.Silos; silo++)
             {
@@ -119,14 +119,14 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <param name="limit">The timeout.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Null if the cluster is healthy, otherwise a description of the problem.</returns>
-    public async Task<string?> UntilWholeAsync(ClusterObserver observer, TimeSpan limit, CancellationToken cancellation)
+    public async Task<string?> UntilHealthyAsync(ClusterObserver observer, TimeSpan limit, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
         while (true)
         {
             if (Down is [int first, ..])
                 StartSilo(first);
-            string? missing = await observer.UntilWholeAsync(Count, RestartPause, cancellation);
+            string? missing = await observer.UntilHealthyAsync(Count, RestartPause, cancellation);
             if (missing is null || Stopwatch.GetElapsedTime(began) > limit)
                 return missing;
         }

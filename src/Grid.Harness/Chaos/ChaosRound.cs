@@ -12,11 +12,11 @@ namespace Grid.Harness.Chaos;
 /// <summary>One chaos round: injects faults under load, heals them, and checks the results that the clients received.</summary>
 internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, ClusterObserver observer, IReadOnlyList<HarnessClient> clients, ChaosOptions options, RoundPlan plan, int number, Action<string> progress)
 {
-    private static readonly TimeSpan WholeTime = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan DigestTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan HearTime = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan NotificationTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>The attempts to read a key at the end. One read can time out just because the machine stalled.</summary>
     private const int ReadTries = 3;
@@ -39,7 +39,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     /// <summary>Runs the round.</summary>
     public async Task<ChaosReport> RunAsync(CancellationToken cancellation)
     {
-        string? problem = await cluster.UntilWholeAsync(observer, WholeTime, cancellation);
+        string? problem = await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation);
         if (problem is not null)
             return Failed($"before the first fault: {problem}");
         HistoryClock clock = new();
@@ -48,15 +48,15 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await using OrderLoad order = new(clients, OrderKeyspace, options, plan);
         await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
         await using WriteFlood? flood = options.Flood > 0 ? new WriteFlood(clients, FloodKeyspace, options.Flood, plan.Durability) : null;
-        await Task.Delay(Calm, cancellation);
+        await Task.Delay(QuietPeriod, cancellation);
         problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, clock, cancellation);
         Task<string?> consumersLeft = consumers.StopAsync();
-        await Task.Delay(Calm, cancellation);
+        await Task.Delay(QuietPeriod, cancellation);
         string?[] hung = await Task.WhenAll(load.StopAsync(), atomic.StopAsync(), order.StopAsync(), consumersLeft);
         problem ??= hung.OfType<string>().FirstOrDefault();
         if (flood is not null && await flood.StopAsync() is { } left)
             problem ??= left;
-        ClusterStatus? status = await observer.UntilAnsweredAsync(WholeTime, cancellation);
+        ClusterStatus? status = await observer.UntilAnsweredAsync(RecoveryTimeout, cancellation);
         if (status is null)
             problem ??= "no silo returned the cluster status";
         int unavailable = status?.Shards.Count(static shard => shard.Primary is null) ?? options.Shards;
@@ -89,16 +89,16 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Fault fault = faults.Next();
             progress($"round {number}, {clock.NowUs / 1e6:0.0} s: {fault}");
             await _runner.CarryOutAsync(fault, cancellation);
-            await _runner.MendAsync(fault);
+            await _runner.RepairAsync(fault);
             long repaired = Stopwatch.GetTimestamp();
 
             // A silo that was frozen or partitioned reports a stale status until it catches up.
-            if (!fault.EndsProcesses && fault.Time > Calm)
-                await Task.Delay(HearTime, cancellation);
-            string? missing = await cluster.UntilWholeAsync(observer, WholeTime, cancellation);
+            if (!fault.EndsProcesses && fault.Time > QuietPeriod)
+                await Task.Delay(NotificationTimeout, cancellation);
+            string? missing = await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation);
             _faults.Add(string.Create(CultureInfo.InvariantCulture, $"{fault}, healthy after {Stopwatch.GetElapsedTime(repaired).TotalMilliseconds:0} ms"));
             if (missing is not null)
-                return $"the cluster did not recover within {WholeTime.TotalSeconds} s of {fault}: {missing}";
+                return $"the cluster did not recover within {RecoveryTimeout.TotalSeconds} s of {fault}: {missing}";
             if (plan.MustLose && Check(load.HistoryUntilNow(), clock).Any(static verdict => verdict.Verdict == LinearizabilityVerdict.Violated))
                 break;
         }
@@ -112,7 +112,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     private async Task<string?> OverlapAsync(HistoryClock clock, CancellationToken cancellation)
     {
         FaultPlan faults = new(plan.Seed, cluster.Count, plan.Faults);
-        List<Task> underWay = [];
+        List<Task> inFlight = [];
         while (!IsOver(clock))
         {
             Fault fault = faults.Next();
@@ -124,20 +124,20 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
 
             progress($"round {number}, {clock.NowUs / 1e6:0.0} s: {fault}");
             _faults.Add($"{fault}");
-            underWay.Add(CarryOutAndMendAsync(fault, cancellation));
+            inFlight.Add(InjectAndRepairAsync(fault, cancellation));
             await Task.Delay(faults.NextPause(), cancellation);
-            if (underWay.Count(static task => !task.IsCompleted) >= 3)
-                await Task.WhenAny(underWay.Where(static task => !task.IsCompleted));
+            if (inFlight.Count(static task => !task.IsCompleted) >= 3)
+                await Task.WhenAny(inFlight.Where(static task => !task.IsCompleted));
         }
 
-        await Task.WhenAll(underWay);
-        return await cluster.UntilWholeAsync(observer, WholeTime, cancellation) is { } missing ? $"the cluster did not recover within {WholeTime.TotalSeconds} s of the last fault: {missing}" : null;
+        await Task.WhenAll(inFlight);
+        return await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation) is { } missing ? $"the cluster did not recover within {RecoveryTimeout.TotalSeconds} s of the last fault: {missing}" : null;
     }
 
-    private async Task CarryOutAndMendAsync(Fault fault, CancellationToken cancellation)
+    private async Task InjectAndRepairAsync(Fault fault, CancellationToken cancellation)
     {
         await _runner.CarryOutAsync(fault, cancellation);
-        await _runner.MendAsync(fault);
+        await _runner.RepairAsync(fault);
     }
 
     private static bool CostsData(Fault fault) => fault.EndsProcesses || fault.Kind == FaultKind.LongFreeze;

@@ -61,7 +61,7 @@ internal sealed class ClusterObserver(HarnessClient client)
     /// <param name="limit">The timeout.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Null if the cluster is healthy, otherwise a description of the problem.</returns>
-    public async Task<string?> UntilWholeAsync(int silos, TimeSpan limit, CancellationToken cancellation)
+    public async Task<string?> UntilHealthyAsync(int silos, TimeSpan limit, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
         while (true)

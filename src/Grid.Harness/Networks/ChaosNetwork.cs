@@ -20,7 +20,7 @@ internal sealed class ChaosNetwork : IAsyncDisposable
     private const int NetworkBits = 24;
 
     private readonly string _id;
-    private readonly SemaphoreSlim _gate = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
     private readonly Dictionary<(int From, int To), int> _cuts = [];
 
     private ChaosNetwork(string id, int silos)
@@ -57,8 +57,8 @@ internal sealed class ChaosNetwork : IAsyncDisposable
     /// <exception cref="CommandException">The namespaces cannot be created.</exception>
     public static async Task<ChaosNetwork> CreateAsync(int silos)
     {
-        if (await NetworkNamespace.FindObstacleAsync() is { } obstacle)
-            throw new CommandException(ExitCode.Usage, $"{obstacle}.");
+        if (await NetworkNamespace.FindProblemAsync() is { } problem)
+            throw new CommandException(ExitCode.Usage, $"{problem}.");
         await NetworkNamespace.RemoveLeftoversAsync();
         ChaosNetwork network = new(NetworkNamespace.OwnRun, silos);
         try
@@ -82,7 +82,7 @@ internal sealed class ChaosNetwork : IAsyncDisposable
     /// </summary>
     public async Task CutAsync(int from, int to)
     {
-        await _gate.WaitAsync();
+        await _lock.WaitAsync();
         try
         {
             if ((_cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1) == 1)
@@ -90,14 +90,14 @@ internal sealed class ChaosNetwork : IAsyncDisposable
         }
         finally
         {
-            _gate.Release();
+            _lock.Release();
         }
     }
 
     /// <summary>Removes one cut.</summary>
-    public async Task MendAsync(int from, int to)
+    public async Task RepairAsync(int from, int to)
     {
-        await _gate.WaitAsync();
+        await _lock.WaitAsync();
         try
         {
             if (_cuts.TryGetValue((from, to), out int count) && (_cuts[(from, to)] = Math.Max(0, count - 1)) == 0 && count > 0)
@@ -105,7 +105,7 @@ internal sealed class ChaosNetwork : IAsyncDisposable
         }
         finally
         {
-            _gate.Release();
+            _lock.Release();
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class ChaosNetwork : IAsyncDisposable
     {
         foreach (NetworkNamespace space in Spaces())
             await space.RemoveAsync();
-        _gate.Dispose();
+        _lock.Dispose();
     }
 
     private async Task MakeAsync()

@@ -30,8 +30,8 @@ internal sealed class NetworkLink : IAsyncDisposable
     /// <exception cref="CommandException">The link cannot be created. The message names the cause.</exception>
     public static async Task<NetworkLink> CreateAsync(string rate)
     {
-        if (await NetworkNamespace.FindObstacleAsync() is { } obstacle)
-            throw new CommandException(ExitCode.Usage, $"--link: {obstacle}. Run it as root on Linux, or without --link.");
+        if (await NetworkNamespace.FindProblemAsync() is { } problem)
+            throw new CommandException(ExitCode.Usage, $"--link: {problem}. Run it as root on Linux, or without --link.");
         await NetworkNamespace.RemoveLeftoversAsync();
         NetworkLink link = new();
         try

@@ -24,7 +24,7 @@ internal sealed record NetworkNamespace(string Run, string Part)
     public string[] Within => ["ip", "netns", "exec", Name];
 
     /// <summary>Returns why namespaces cannot be created on this machine, or null if they can.</summary>
-    public static async Task<string?> FindObstacleAsync()
+    public static async Task<string?> FindProblemAsync()
     {
         if (!OperatingSystem.IsLinux())
             return "this command requires Linux network namespaces";

@@ -13,7 +13,7 @@ internal sealed class LoggedProcess : IAsyncDisposable
 
     private readonly Process _process;
     private readonly TextWriter _log;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Queue<string> _lastLines = new();
     private readonly (string? Text, TaskCompletionSource Written) _awaited;
     private volatile bool _isClosed;
@@ -46,7 +46,7 @@ internal sealed class LoggedProcess : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return string.Join(Environment.NewLine, _lastLines);
         }
     }
@@ -109,7 +109,7 @@ internal sealed class LoggedProcess : IAsyncDisposable
     {
         if (line is null)
             return;
-        lock (_gate)
+        lock (_lock)
         {
             Keep(line);
 
@@ -136,7 +136,7 @@ internal sealed class LoggedProcess : IAsyncDisposable
         if (!HasExited)
             Kill();
         await EndsWithinAsync(EndTime);
-        lock (_gate)
+        lock (_lock)
         {
             _isClosed = true;
             _log.Dispose();

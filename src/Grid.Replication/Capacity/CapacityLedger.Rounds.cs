@@ -18,12 +18,12 @@ internal sealed partial class CapacityLedger
     /// <summary>Whether there is known to be no other silo.</summary>
     private bool _isAlone;
     private bool _isRoundRequested;
-    private long _roundsBegun;
+    private long _roundsStarted;
     private long _roundsEnded;
     private long _reports;
 
     /// <summary>The number of the first round that will begin after now.</summary>
-    public long NextRound => Volatile.Read(ref _roundsBegun) + 1;
+    public long NextRound => Volatile.Read(ref _roundsStarted) + 1;
 
     /// <summary>Whether a primary on this silo has a keyspace with a limit or an eviction policy.</summary>
     public bool HasKeyspaces
@@ -63,7 +63,7 @@ internal sealed partial class CapacityLedger
         lock (_lock)
         {
             (_peers, _isAlone, _isRoundRequested) = (peers, peers.Silos.Count == 0, false);
-            Volatile.Write(ref _roundsBegun, _roundsBegun + 1);
+            Volatile.Write(ref _roundsStarted, _roundsStarted + 1);
             foreach (string silo in _remote.Values.Select(static shard => shard.Owner).OfType<string>().Except(peers.Silos).ToArray())
                 Disown(silo);
 
@@ -127,7 +127,7 @@ internal sealed partial class CapacityLedger
     {
         lock (_lock)
         {
-            _roundsEnded = _roundsBegun;
+            _roundsEnded = _roundsStarted;
             foreach ((string name, KeyspaceAccount keyspace) in _keyspaces)
             {
                 Amount excess = keyspace.Excess;

@@ -84,7 +84,7 @@ internal sealed partial class CapacityLedger
     }
 
     /// <summary>Wakes a shard after the next round or eviction, so that it retries its waiting writes.</summary>
-    public void AwaitRoom(ShardAccount shard)
+    public void AwaitCapacity(ShardAccount shard)
     {
         lock (_lock)
         {

@@ -24,7 +24,7 @@ internal sealed class VoterChange : Conversation
 
     private enum Phase
     {
-        Greet,
+        OnHandshake,
         Halt,
         Succeed,
         Install,
@@ -42,7 +42,7 @@ internal sealed class VoterChange : Conversation
         if (wanted.SequenceEqual(set.Voters))
             Halt();
         else
-            Begin(Phase.Greet, set, wanted, new ReadRequest(""));
+            Begin(Phase.OnHandshake, set, wanted, new ReadRequest(""));
     }
 
     /// <summary>The proposed next set. It is final if the conversation succeeds.</summary>
@@ -55,9 +55,9 @@ internal sealed class VoterChange : Conversation
 
     protected override void Take(Voter voter, VoterAnswer answer)
     {
-        if (_phase == Phase.Greet)
+        if (_phase == Phase.OnHandshake)
         {
-            Greet(voter, answer);
+            OnHandshake(voter, answer);
             return;
         }
 
@@ -78,7 +78,7 @@ internal sealed class VoterChange : Conversation
     /// <summary>
     /// Requires all new voters and a quorum of the next set to be reachable. A set that starts without a quorum can never be replaced.
     /// </summary>
-    private void Greet(Voter voter, VoterAnswer answer)
+    private void OnHandshake(Voter voter, VoterAnswer answer)
     {
         bool isThere = answer is BehindAnswer or HeldAnswer or HaltedAnswer, isNew = _set.Find(voter.Id) is null;
         _there += isThere ? 1 : 0;

@@ -112,8 +112,8 @@ internal static class VoterCodec
             case MovedAnswer moved:
                 to.Write(moved.Set);
                 break;
-            case WrongVoterAnswer stranger:
-                to.Write(stranger.Id);
+            case WrongVoterAnswer foreign:
+                to.Write(foreign.Id);
                 break;
             default:
                 break;

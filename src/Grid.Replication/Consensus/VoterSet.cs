@@ -19,7 +19,7 @@ internal sealed record Voter(Guid Id, string Address, string Zone = "")
 internal sealed record VoterSet
 {
     private const int RenewalShift = 32;
-    private const long FounderMask = 0x7FFF_FFFF;
+    private const long FirstVoterMask = 0x7FFF_FFFF;
 
     /// <summary>The random id assigned when the cluster was bootstrapped.</summary>
     public required Guid Cluster { get; init; }
@@ -35,7 +35,7 @@ internal sealed record VoterSet
     public long Renewals => Number >> RenewalShift;
 
     /// <summary>Returns the first set of a new cluster.</summary>
-    public static VoterSet First(Guid cluster, Voter founder) => new() { Cluster = cluster, Number = 1, Voters = [founder] };
+    public static VoterSet First(Guid cluster, Voter firstVoter) => new() { Cluster = cluster, Number = 1, Voters = [firstVoter] };
 
     /// <summary>Returns the regular successor of this set.</summary>
     public VoterSet Next(ImmutableArray<Voter> voters) => new() { Cluster = Cluster, Number = Number + 1, Voters = voters };
@@ -44,7 +44,7 @@ internal sealed record VoterSet
     /// Returns a successor forced by an operator. Its number is above any that the old voters could still reach, and includes a hash of the
     /// founder so that two concurrent renewals get different numbers.
     /// </summary>
-    public VoterSet Renewed(Voter founder) => new() { Cluster = Cluster, Number = ((Renewals + 1) << RenewalShift) + (founder.Id.GetHashCode() & FounderMask), Voters = [founder] };
+    public VoterSet Renewed(Voter firstVoter) => new() { Cluster = Cluster, Number = ((Renewals + 1) << RenewalShift) + (firstVoter.Id.GetHashCode() & FirstVoterMask), Voters = [firstVoter] };
 
     public Voter? Find(Guid voter) => Voters.FirstOrDefault(one => one.Id == voter);
 

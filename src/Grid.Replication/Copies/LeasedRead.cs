@@ -20,7 +20,7 @@ internal static class LeasedRead
     /// <returns>False if the copy's primary does not hold the lease, so that the read must be declined.</returns>
     public static bool TryBegin(ShardCopy copy, string name, Instant now, out Keyspace? keyspace)
     {
-        bool isLeased = now.MonotonicMs < copy.VouchedUntilMs;
+        bool isLeased = now.MonotonicMs < copy.FreshUntilMs;
         keyspace = isLeased ? copy.Store.Find(name) : null;
         return isLeased;
     }
@@ -40,7 +40,7 @@ internal static class LeasedRead
                 return false;
         }
 
-        if (now.MonotonicMs < copy.VouchedUntilMs && copy.Changed <= copy.CommittedSeen)
+        if (now.MonotonicMs < copy.FreshUntilMs && copy.Changed <= copy.CommittedSeen)
             return true;
         copy.Gate.Exit();
         return false;
@@ -66,7 +66,7 @@ internal static class LeasedRead
 
         // A term ends its lease before its copy changes hands, so checking the lease again covers everything read in between.
         ulong dependsOn = isFound ? entry.Version : keyspace?.RemovedAt ?? 0;
-        if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= copy.VouchedUntilMs)
+        if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= copy.FreshUntilMs)
             return DirectReadReader.Declined;
 
         int start = reply.Length;

@@ -34,7 +34,7 @@ public sealed class ShardCopy : IDisposable
     private readonly PagePool _pages;
     private long _owner;
     private long _freshAtMs = long.MinValue;
-    private long _vouchedUntilMs = long.MinValue;
+    private long _freshUntilMs = long.MinValue;
     private long _applied;
     private long _committedSeen;
     private long _persisted = -1;
@@ -126,10 +126,10 @@ public sealed class ShardCopy : IDisposable
     /// The time on the silo's monotonic clock until which the primary's lease guarantees that this copy is current, or
     /// <see cref="long.MinValue"/> without a lease. <see cref="LeasedRead"/> relies on it, so it never outlasts the lease. Thread-safe.
     /// </summary>
-    internal long VouchedUntilMs
+    internal long FreshUntilMs
     {
-        get => Volatile.Read(ref _vouchedUntilMs);
-        set => Volatile.Write(ref _vouchedUntilMs, value);
+        get => Volatile.Read(ref _freshUntilMs);
+        set => Volatile.Write(ref _freshUntilMs, value);
     }
 
     /// <summary>The highest epoch seen. The copy follows no primary of a lower epoch and can be adopted only for a higher one.</summary>
@@ -152,7 +152,7 @@ public sealed class ShardCopy : IDisposable
     {
         AbortOpenCall?.Invoke();
         AbortOpenCall = null;
-        VouchedUntilMs = long.MinValue;
+        FreshUntilMs = long.MinValue;
         return ++_owner;
     }
 
@@ -163,7 +163,7 @@ public sealed class ShardCopy : IDisposable
     public void Observe(long epoch, long recordVersion)
     {
         if (epoch > EpochSeen)
-            VouchedUntilMs = long.MinValue;
+            FreshUntilMs = long.MinValue;
         EpochSeen = Math.Max(EpochSeen, epoch);
         RecordVersionSeen = Math.Max(RecordVersionSeen, recordVersion);
     }

@@ -16,13 +16,13 @@ public sealed partial class CopyJournal
         if (missing is null)
             return;
 
-        GiveUp();
+        Abandon();
         _segments.RemoveAll(segment => !names.Contains(NameOf(segment.Sequence)));
         foreach (JournalPlace place in _places.Values.Where(place => place.FirstSegment <= lastLost || LostBase(place) is not null).ToArray())
             End(place.Shard, place.CopyId);
 
         // The next segment ends these copies by omitting them, so the records that End added are unnecessary.
-        GiveUp();
+        Abandon();
         throw new IOException($"{missing} was deleted by another program; the copies that need it are being written again.");
 
         // The checkpoint of an incomplete copy may have been missing at startup, which has been reported.

@@ -67,7 +67,7 @@ public sealed partial class CopyJournal
     /// Rolls back everything since the last flush after a failure while taking, such as running out of memory. The batch may hold part of a
     /// copy's records, which the next start would treat as data loss.
     /// </summary>
-    internal void GiveUp()
+    internal void Abandon()
     {
         TakeBack();
         _batch.Clear();

@@ -15,7 +15,7 @@ internal sealed class CopyTrail
     private JournalChain? _chain;
     private JournalChain? _whole;
     private string _lacking = "";
-    private string? _doubt;
+    private string? _suspicion;
     private long _number;
     private long _epoch;
     private long _recordVersion;
@@ -38,7 +38,7 @@ internal sealed class CopyTrail
     public Guid CopyId => _state.CopyId;
 
     /// <summary>Notes a corrupt region that may have held records of this copy.</summary>
-    public void Doubt(string damage) => _doubt ??= damage;
+    public void MarkSuspect(string corruption) => _suspicion ??= corruption;
 
     /// <summary>Handles a state record, written at the beginning of a segment or after a change.</summary>
     public void Take(JournalState state, long segment, bool isBeginning)
@@ -78,8 +78,8 @@ internal sealed class CopyTrail
     /// <param name="folder">The journal's folder.</param>
     public JournaledCopy End(IReadOnlyDictionary<string, BaseFile> bases, IDiskFolder folder)
     {
-        if (_doubt is not null)
-            Break(_doubt);
+        if (_suspicion is not null)
+            Break(_suspicion);
         JournalChain chain = _lacking.Length == 0 ? _chain! : _whole!;
         BaseFile? from = null;
         if (_state.Base != BaseKind.None)
@@ -109,8 +109,8 @@ internal sealed class CopyTrail
     private void Follow(long number, long expected)
     {
         if (number != expected)
-            Break(_doubt ?? Missing);
-        _doubt = null;
+            Break(_suspicion ?? Missing);
+        _suspicion = null;
         _number = number;
     }
 
@@ -124,7 +124,7 @@ internal sealed class CopyTrail
         }
 
         _chain = null;
-        _doubt = null;
+        _suspicion = null;
     }
 
     private void TakeBase(JournalState state)

@@ -8,10 +8,10 @@ namespace Grid.Replication.Disk;
 internal sealed class JournalContents
 {
     /// <summary>The maximum number of problems to report for a badly corrupted disk.</summary>
-    private const int DamagesMax = 20;
+    private const int MaxCorruptions = 20;
 
     private readonly Dictionary<int, CopyTrail> _trails = [];
-    private readonly List<string> _damages = [];
+    private readonly List<string> _corruptions = [];
 
     public List<JournalSegment> Segments { get; } = [];
 
@@ -24,7 +24,7 @@ internal sealed class JournalContents
     public ClockMoment? LastMoment { get; private set; }
 
     /// <summary>The first problems (corrupt or missing data) found, whether or not a copy lost data.</summary>
-    public IReadOnlyList<string> Damages => _damages;
+    public IReadOnlyList<string> Damages => _corruptions;
 
     /// <summary>The number of the newest segment, or 0 if there is none.</summary>
     public long LastSequence => Segments.Count == 0 ? 0 : Segments[^1].Sequence;
@@ -81,20 +81,20 @@ internal sealed class JournalContents
     {
         SegmentRecords?[] whole = new SegmentRecords?[sequences.Length];
         options.ForAll(sequences.Length, i => whole[i] = SegmentRecords.TryRead(folder, sequences[i], options.Cluster));
-        SegmentContents? next = LookAt(0);
+        SegmentContents? next = SegmentAt(0);
         for (int i = 0; i < sequences.Length; i++)
         {
             using SegmentContents? strange = next;
-            next = LookAt(i + 1);
+            next = SegmentAt(i + 1);
             if (i > 0 && sequences[i - 1] != sequences[i] - 1)
-                Doubt($"{CopyJournal.NameOf(sequences[i] - 1)} is missing");
+                MarkSuspect($"{CopyJournal.NameOf(sequences[i] - 1)} is missing");
             bool isFollowed = i + 1 < sequences.Length && sequences[i + 1] == sequences[i] + 1;
             long? bytes = isFollowed ? (whole[i + 1]?.Header ?? next!.Header)?.PreviousBytes : null;
             Segments.Add(new JournalSegment(sequences[i], strange is null ? TakeAll(sequences[i], whole[i]!, bytes) : ReadSegment(strange, bytes)));
         }
 
         // Load an irregular segment fully into memory for closer analysis.
-        SegmentContents? LookAt(int i) => i < sequences.Length && whole[i] is null ? SegmentContents.Read(folder, sequences[i], options.Cluster) : null;
+        SegmentContents? SegmentAt(int i) => i < sequences.Length && whole[i] is null ? SegmentContents.Read(folder, sequences[i], options.Cluster) : null;
     }
 
     /// <summary>Processes the records of an intact segment.</summary>
@@ -171,7 +171,7 @@ internal sealed class JournalContents
                 else
                 {
                     listed = null;
-                    DamageOf(frame.Shard, $"{name} is corrupt at byte {at:N0}");
+                    ReportCorruption(frame.Shard, $"{name} is corrupt at byte {at:N0}");
                 }
 
                 at += JournalFrame.HeadBytes + frame.BodyBytes;
@@ -248,28 +248,28 @@ internal sealed class JournalContents
         new($"{CopyJournal.NameOf(segment)} has a record at byte {place:N0} that this release cannot read ({strange.Message}). " +
             "Start the release that wrote it, or a later one; nothing was changed.");
 
-    private void Damage(string damage)
+    private void Damage(string corruption)
     {
-        Note(damage);
-        Doubt(damage);
+        Note(corruption);
+        MarkSuspect(corruption);
     }
 
-    private void DamageOf(int shard, string damage)
+    private void ReportCorruption(int shard, string corruption)
     {
-        Note(damage);
-        _trails.GetValueOrDefault(shard)?.Doubt(damage);
+        Note(corruption);
+        _trails.GetValueOrDefault(shard)?.MarkSuspect(corruption);
     }
 
     /// <summary>Marks every copy as possibly affected. The record numbers show which copies actually lost records.</summary>
-    private void Doubt(string damage)
+    private void MarkSuspect(string corruption)
     {
         foreach (CopyTrail trail in _trails.Values)
-            trail.Doubt(damage);
+            trail.MarkSuspect(corruption);
     }
 
-    private void Note(string damage)
+    private void Note(string corruption)
     {
-        if (_damages.Count < DamagesMax)
-            _damages.Add(damage);
+        if (_corruptions.Count < MaxCorruptions)
+            _corruptions.Add(corruption);
     }
 }

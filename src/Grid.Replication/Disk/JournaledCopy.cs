@@ -84,16 +84,16 @@ public sealed class JournaledCopy
         IReadOnlyList<JournalPiece> pieces = Interlocked.Exchange(ref _pieces, null) ?? throw new InvalidOperationException($"The copy of shard {Shard} was already restored.");
         while (IsUsable)
         {
-            bool isWhole = Flaw is null;
-            ShardCopy copy = make(isWhole ? CopyId : null);
+            bool isComplete = Flaw is null;
+            ShardCopy copy = make(isComplete ? CopyId : null);
             try
             {
-                if (Load(copy, pieces, options) && isWhole == (Flaw is null))
+                if (Load(copy, pieces, options) && isComplete == (Flaw is null))
                 {
                     copy.Lineage = Lineage;
                     copy.Observe(Seen.Epoch, Seen.RecordVersion);
                     copy.State = CopyState.Complete;
-                    if (isWhole)
+                    if (isComplete)
                         copy.Persisted = copy.Log.EndOffset;
                     return copy;
                 }
@@ -118,9 +118,9 @@ public sealed class JournaledCopy
             if (Base is not null)
                 LoadBase(copy, Base, options);
         }
-        catch (Exception damaged) when (damaged is PayloadException or MalformedException or IOException)
+        catch (Exception corrupt) when (corrupt is PayloadException or MalformedException or IOException)
         {
-            Flaw = $"its checkpoint {Base!.Name} cannot be used: {damaged.Message}";
+            Flaw = $"its checkpoint {Base!.Name} cannot be used: {corrupt.Message}";
             IsUsable = false;
             return false;
         }

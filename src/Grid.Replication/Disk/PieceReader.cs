@@ -42,7 +42,7 @@ internal sealed class PieceReader(IDiskFolder folder) : IDisposable
                 : Part(run.Epoch, piece, next, body[head..]);
             return true;
         }
-        catch (Exception damaged) when (damaged is IOException or MalformedException)
+        catch (Exception corrupt) when (corrupt is IOException or MalformedException)
         {
             return false;
         }

@@ -75,7 +75,7 @@ internal sealed class SegmentRecords(SegmentHeader header, int begin, int length
         {
             if (!TryHave(stream, ref piece, ref from, ref filled, place, JournalFrame.HeadBytes)
                 || !JournalFrame.TryRead(piece.AsSpan(place - from, JournalFrame.HeadBytes), sequence, place, out JournalFrame frame))
-                return place >= header.BeginBytes && IsRoom(stream, piece, place - from, filled) ? new SegmentRecords(header, begin, place, all) : null;
+                return place >= header.BeginBytes && IsReservedSpace(stream, piece, place - from, filled) ? new SegmentRecords(header, begin, place, all) : null;
             if (frame.BodyBytes > length - place - JournalFrame.HeadBytes
                 || !TryHave(stream, ref piece, ref from, ref filled, place, JournalFrame.HeadBytes + frame.BodyBytes))
                 return null;
@@ -92,7 +92,7 @@ internal sealed class SegmentRecords(SegmentHeader header, int begin, int length
     /// <summary>
     /// Returns whether the rest of the file is zeros, which a killed process had preallocated (<see cref="IDiskFolder.CreateLog"/>).
     /// </summary>
-    private static bool IsRoom(Stream stream, byte[] piece, int at, int filled)
+    private static bool IsReservedSpace(Stream stream, byte[] piece, int at, int filled)
     {
         for (; at < filled; (at, filled) = (0, stream.Read(piece)))
         {

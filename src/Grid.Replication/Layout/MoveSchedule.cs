@@ -99,8 +99,8 @@ public sealed class MoveSchedule
         Waiting = [.. present
             .Where(shard => shard.Primary.Length > 0 && !_moving.ContainsKey(shard.Shard))
             .Select(shard => (Shard: shard, Move: new ShardMove(ReasonOf(shard, staying, draining), plan[shard.Shard], nowMs)))
-            .Where(wish => !ComeBack(wish.Shard, staying, returning) && (balance || wish.Move.Reason != MoveReason.Balance) && !HasArrived(wish.Shard, wish.Move, staying, copies))
-            .OrderBy(wish => wish.Move.Reason).ThenBy(wish => wish.Shard.BytesTo(wish.Move.Target)).ThenBy(wish => wish.Shard.Shard)];
+            .Where(planned => !ComeBack(planned.Shard, staying, returning) && (balance || planned.Move.Reason != MoveReason.Balance) && !HasArrived(planned.Shard, planned.Move, staying, copies))
+            .OrderBy(planned => planned.Move.Reason).ThenBy(planned => planned.Shard.BytesTo(planned.Move.Target)).ThenBy(planned => planned.Shard.Shard)];
         Admit(movesMax, nowMs);
         return [.. _moving
             .Select(move => (present[move.Key], StepOf(present[move.Key], move.Value, staying, nowMs)))

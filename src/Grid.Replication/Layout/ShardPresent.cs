@@ -47,7 +47,7 @@ public readonly record struct ShardStep(IReadOnlyList<string>? Want, string? Han
         if (present.Primary.Length == 0)
             return default;
         string[] wanted = [.. target.Copies.Where(silo => silo != present.Primary).Order(StringComparer.Ordinal)];
-        bool knows = present.Wanted is { } told && told.Count == wanted.Length && wanted.All(told.Contains);
+        bool knows = present.Wanted is { } reported && reported.Count == wanted.Length && wanted.All(reported.Contains);
         bool handsOver = present.Primary != target.Primary && present.InSync.Contains(target.Primary);
         return new ShardStep(knows ? null : wanted, handsOver ? target.Primary : null);
     }

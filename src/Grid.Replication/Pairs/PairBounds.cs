@@ -31,7 +31,7 @@ internal sealed record PairBounds
     /// The time that the latest call must be in flight before another can start. While calls complete faster, items are coalesced into the
     /// next call, which lowers the cost per item.
     /// </summary>
-    public TimeSpan BesideAfter { get; init; } = TimeSpan.FromMilliseconds(1);
+    public TimeSpan SecondCallAfter { get; init; } = TimeSpan.FromMilliseconds(1);
 
     /// <summary>The initial delay before a failed call is retried. It doubles with each consecutive failure.</summary>
     public TimeSpan PauseMin { get; init; } = TimeSpan.FromMilliseconds(10);

@@ -9,7 +9,7 @@ namespace Grid.Replication.Pairs;
 /// </remarks>
 internal sealed class PairCall(PairLane lane, TimeSpan beganAt)
 {
-    private int _living;
+    private int _live;
     private bool _isOver;
 
     /// <summary>The time when the call started.</summary>
@@ -28,24 +28,24 @@ internal sealed class PairCall(PairLane lane, TimeSpan beganAt)
     public bool HasWrites { get; private set; }
 
     /// <summary>Whether all of the call's links have closed, so its outcome no longer matters.</summary>
-    public bool IsAbandoned => _living == 0;
+    public bool IsAbandoned => _live == 0;
 
     /// <summary>Returns whether another item of this size fits. The first item always does.</summary>
-    public bool HasRoomFor(int bytes) =>
+    public bool HasCapacityFor(int bytes) =>
         Items.Count == 0 || (Items.Count < lane.CallItemsMax && bytes <= lane.ItemBytesMax && Bytes + bytes <= lane.CallBytesMax);
 
     /// <summary>Adds a link with as many of its items as fit.</summary>
     internal void Take(PairLink link)
     {
         Links.Add(link);
-        _living++;
+        _live++;
         link.Board(this);
     }
 
     /// <summary>Adds an item if it fits.</summary>
     internal bool TryAdd(PairLink link, PooledBuffer item)
     {
-        if (!HasRoomFor(item.Length))
+        if (!HasCapacityFor(item.Length))
             return false;
         Items.Add((link, item));
         Bytes += item.Length;
@@ -56,12 +56,12 @@ internal sealed class PairCall(PairLane lane, TimeSpan beganAt)
     /// <summary>Handles a closed link. When the last one closes, the call's slot is released even if the call hangs.</summary>
     internal void OnLinkEnded()
     {
-        if (--_living == 0)
-            GiveUpPlace();
+        if (--_live == 0)
+            ReleaseSlot();
     }
 
     /// <summary>Releases the call's slot in its lane.</summary>
-    internal void GiveUpPlace()
+    internal void ReleaseSlot()
     {
         if (_isOver)
             return;

@@ -27,7 +27,7 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
 
     /// <summary>Returns whether a call can start now.</summary>
     public bool MayBegin(TimeSpan now) =>
-        TryPeek(out _, out _) && (_out.Count == 0 || (_out.Count < callsMax && now - _out[^1].BeganAt >= bounds.BesideAfter));
+        TryPeek(out _, out _) && (_out.Count == 0 || (_out.Count < callsMax && now - _out[^1].BeganAt >= bounds.SecondCallAfter));
 
     /// <summary>Starts the next call, or returns null if none can start now.</summary>
     public PairCall? TryBegin(TimeSpan now)
@@ -35,7 +35,7 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
         if (!MayBegin(now))
             return null;
         PairCall call = new(this, now);
-        while (TryPeek(out PairLink? link, out PooledBuffer? next) && call.HasRoomFor(next.Length))
+        while (TryPeek(out PairLink? link, out PooledBuffer? next) && call.HasCapacityFor(next.Length))
         {
             _ready.Dequeue();
             call.Take(link);

@@ -8,7 +8,7 @@ namespace Grid.Replication.Pairs;
 internal abstract class PairLink(int shard)
 {
     private readonly Queue<PooledBuffer> _items = new();
-    private int _underWay;
+    private int _inFlight;
 
     public int Shard { get; } = shard;
 
@@ -28,7 +28,7 @@ internal abstract class PairLink(int shard)
     public PooledBuffer? Next => Call is null && _items.TryPeek(out PooledBuffer? next) ? next : null;
 
     /// <summary>Called when capacity is available again or the link has closed. Must not call the queue.</summary>
-    public abstract void OnRoom();
+    public abstract void OnCapacity();
 
     /// <summary>Queues an item and takes ownership of its reference.</summary>
     internal void Add(PooledBuffer item)
@@ -45,7 +45,7 @@ internal abstract class PairLink(int shard)
         {
             if (!call.TryAdd(this, item))
                 break;
-            _underWay++;
+            _inFlight++;
         }
     }
 
@@ -54,9 +54,9 @@ internal abstract class PairLink(int shard)
     internal long Leave(bool arrived)
     {
         long bytes = 0;
-        for (; arrived && _underWay > 0; _underWay--)
+        for (; arrived && _inFlight > 0; _inFlight--)
             bytes += _items.Dequeue().Length;
-        _underWay = 0;
+        _inFlight = 0;
         Bytes -= bytes;
         Call = null;
         return bytes;
@@ -67,7 +67,7 @@ internal abstract class PairLink(int shard)
     {
         HasEnded = true;
         Call = null;
-        for (; _underWay > 0; _underWay--)
+        for (; _inFlight > 0; _inFlight--)
             _items.Dequeue();
         while (_items.TryDequeue(out PooledBuffer? waiting))
             waiting.Release();

@@ -40,7 +40,7 @@ internal sealed class PairQueue
     public int CallsOut => _small.CallsOut + _large.CallsOut;
 
     /// <summary>Queues an item and takes ownership of its reference.</summary>
-    /// <returns>False if the sender must wait for <see cref="PairLink.OnRoom"/> before sending more.</returns>
+    /// <returns>False if the sender must wait for <see cref="PairLink.OnCapacity"/> before sending more.</returns>
     public bool Add(PairLink link, PooledBuffer item)
     {
         if (link.HasEnded)
@@ -54,7 +54,7 @@ internal sealed class PairQueue
         Bytes += item.Length;
         if (!isReady)
             Enter(link);
-        if (HasRoom(link))
+        if (HasCapacity(link))
             return true;
         if (!link.IsHeld)
         {
@@ -126,12 +126,12 @@ internal sealed class PairQueue
                 Enter(link);
         }
 
-        call.GiveUpPlace();
+        call.ReleaseSlot();
     }
 
     private void Enter(PairLink link) => (link.Next!.Length > _bounds.SmallItemBytesMax ? _large : _small).Enter(link);
 
-    private bool HasRoom(PairLink link) => link.Bytes <= _bounds.LinkBytesMax && Bytes <= _bounds.BytesMax;
+    private bool HasCapacity(PairLink link) => link.Bytes <= _bounds.LinkBytesMax && Bytes <= _bounds.BytesMax;
 
     /// <summary>Resumes the senders that no longer need to wait, oldest first.</summary>
     private void Relieve()
@@ -139,7 +139,7 @@ internal sealed class PairQueue
         for (int i = 0; i < _held.Count;)
         {
             PairLink link = _held[i];
-            if (!link.HasEnded && !HasRoom(link))
+            if (!link.HasEnded && !HasCapacity(link))
             {
                 i++;
                 continue;
@@ -147,7 +147,7 @@ internal sealed class PairQueue
 
             _held.RemoveAt(i);
             link.IsHeld = false;
-            link.OnRoom();
+            link.OnCapacity();
         }
     }
 }

@@ -22,7 +22,7 @@ internal sealed class ChangePoll
     private const int BytesMax = 1 << 20;
 
     /// <summary>The maximum log bytes scanned at once. At this limit the poll is answered, even if only with a new position.</summary>
-    private const int LookedAtMax = 1 << 20;
+    private const int MaxExamined = 1 << 20;
 
     /// <summary>The size up to which a page takes the values of patched strings.</summary>
     private const int MaxPatchedPageBytes = 65 << 20;
@@ -125,13 +125,13 @@ internal sealed class ChangePoll
     private bool Walk(ShardCopy copy, long committed, Instant now, ChangePageWriter? page)
     {
         int keyspace = copy.Store.Find(_keyspace)?.Id ?? copy.Store.FormerIdOf(_keyspace) ?? -1;
-        int looked = 0;
+        int examined = 0;
         while (EntryVersion.Offset(_position) < committed)
         {
-            if (looked >= LookedAtMax)
+            if (examined >= MaxExamined)
                 return true;
-            LogSlice slice = copy.Log.Read(EntryVersion.Offset(_position) + 1, LookedAtMax - looked, committed);
-            looked += slice.Bytes.Length;
+            LogSlice slice = copy.Log.Read(EntryVersion.Offset(_position) + 1, MaxExamined - examined, committed);
+            examined += slice.Bytes.Length;
             ReadOnlySpan<byte> rest = slice.Bytes;
             for (int i = 0; i < slice.Count; i++)
             {

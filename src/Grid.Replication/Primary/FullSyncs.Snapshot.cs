@@ -108,7 +108,7 @@ internal sealed partial class FullSyncs
     /// Aborts a snapshot that retains too much memory for entries overwritten during its scan. Closes the members' links, so that they
     /// reattach after their backoff.
     /// </summary>
-    public void GiveUpWhenTooLarge(Instant now)
+    public void AbortWhenTooLarge(Instant now)
     {
         if (_snapshot is not { Scan: { } scan } snapshot || scan.KeptBytes <= Options.SnapshotKeptBytesMax)
             return;
@@ -171,7 +171,7 @@ internal sealed partial class FullSyncs
         link.Copy = new CopyName(link.Silo, link.Request.NextCopyId);
         link.SnapshotId = snapshot.Id;
         link.NextOffset = snapshot.BaseOffset + 1;
-        link.HeardAtMs = now.MonotonicMs;
+        link.ReceivedAtMs = now.MonotonicMs;
         link.DualChannel = MemberOf(link).DualChannel;
         link.HoldsBack = snapshot.IsOnDisk || !link.DualChannel;
         link.Agree(Options);
@@ -184,7 +184,7 @@ internal sealed partial class FullSyncs
     {
         SavedSnapshot saved = snapshot.Saved!;
         primary.Announce(link, saved.Announcement, now);
-        link.HeardAtMs = now.MonotonicMs;
+        link.ReceivedAtMs = now.MonotonicMs;
         output.SendSnapshot(
             saved with { Announcement = saved.Announcement with { CommandTraits = link.TraitsBy(Options) } },
             new SnapshotMember(link.Silo, link.Attach, link.DualChannel));

@@ -89,7 +89,7 @@ internal sealed partial class FullSyncs(ShardCopy copy, LinkTable links, IEntrop
     /// <summary>Serves the waiting replicas once the window has elapsed or no other replica can join the cohort.</summary>
     public void CloseWindowWhenDue(Instant now)
     {
-        GiveUpWhenTooLarge(now);
+        AbortWhenTooLarge(now);
         if (_windowClosesAtMs == long.MaxValue || IsBusy())
             return;
         List<PrimaryLink> waiting = [.. links.Where(link => link.Phase == LinkPhase.Waiting).OrderBy(link => link.EnteredWindow)];

@@ -35,7 +35,7 @@ internal sealed partial class InSyncSet
     }
 
     /// <summary>Returns the time of a copy's last acknowledgement on a closed link, or the current time if none is recorded.</summary>
-    public long LastHeardMs(CopyName copy, long nowMs) => _lostSinceMs.GetValueOrDefault(copy, nowMs);
+    public long LastAcknowledgedMs(CopyName copy, long nowMs) => _lostSinceMs.GetValueOrDefault(copy, nowMs);
 
     /// <summary>Records a closed link. Only copies that the record may list are remembered.</summary>
     public void OnLinkEnded(PrimaryLink link, long nowMs)
@@ -52,7 +52,7 @@ internal sealed partial class InSyncSet
     public void ResetMemberTimeouts(long nowMs)
     {
         foreach (PrimaryLink link in _links)
-            link.HeardAtMs = link.AcknowledgedAtMs = nowMs;
+            link.ReceivedAtMs = link.AcknowledgedAtMs = nowMs;
         foreach (CopyName copy in _lostSinceMs.Keys.ToArray())
             _lostSinceMs[copy] = nowMs;
     }
@@ -91,6 +91,6 @@ internal sealed partial class InSyncSet
             return now.MonotonicMs - link.AcknowledgedAtMs < Options.ReplicaTimeoutMs;
         }
 
-        return now.MonotonicMs - LastHeardMs(member, now.MonotonicMs) < Options.ReplicaTimeoutMs;
+        return now.MonotonicMs - LastAcknowledgedMs(member, now.MonotonicMs) < Options.ReplicaTimeoutMs;
     }
 }

@@ -17,10 +17,10 @@ internal sealed partial class InSyncSet
     /// Returns whether no other primary can be serving. A primary that is alone in its set needs no grant, but an operator can abandon it
     /// after its silo is declared dead. It therefore serves only while it is in contact with a majority of silos.
     /// </summary>
-    public bool HoldsLease(Instant now) => now.MonotonicMs < _leaseEndsMs && (!IsAlone || IsHeardOf(now));
+    public bool HoldsLease(Instant now) => now.MonotonicMs < _leaseEndsMs && (!IsAlone || IsInContact(now));
 
     /// <summary>The time when the lease expires unless it is renewed. It may be in the past.</summary>
-    public long LeaseUntilMs => IsAlone ? Math.Min(_leaseEndsMs, HeardOfUntilMs) : _leaseEndsMs;
+    public long LeaseUntilMs => IsAlone ? Math.Min(_leaseEndsMs, InContactUntilMs) : _leaseEndsMs;
 
     /// <summary>Called when <see cref="LeaseUntilMs"/> may have become earlier, for example because a member joins.</summary>
     public Action? LeaseChanged { get; init; }
@@ -49,9 +49,9 @@ internal sealed partial class InSyncSet
     /// <summary>Records a lease request and returns its number.</summary>
     public long AskLease(Instant now) => _lease.Ask(now.MonotonicMs, Options.LeaseMs);
 
-    private long HeardOfUntilMs => Math.Max(_majorityAtMs, _beganAtMs) + Options.ReplicaTimeoutMs;
+    private long InContactUntilMs => Math.Max(_majorityAtMs, _beganAtMs) + Options.ReplicaTimeoutMs;
 
-    private bool IsHeardOf(Instant now) => now.MonotonicMs < HeardOfUntilMs;
+    private bool IsInContact(Instant now) => now.MonotonicMs < InContactUntilMs;
 
     /// <summary>Recomputes the lease expiry after the grants or the required set have changed.</summary>
     private void RecomputeLeaseExpiry()

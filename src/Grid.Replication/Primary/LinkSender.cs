@@ -13,10 +13,10 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     {
         if (!link.Streams)
             return;
-        while (link.NextOffset <= term.LogEnd && HasRoomFor(link, 0))
+        while (link.NextOffset <= term.LogEnd && HasCapacityFor(link, 0))
         {
             LogSlice slice = term.Copy.Log.Read(link.NextOffset, term.Options.ItemBytesMax);
-            if (!HasRoomFor(link, slice.Bytes.Length) || (link.Phase == LinkPhase.Syncing && !IsKept(link, slice)))
+            if (!HasCapacityFor(link, slice.Bytes.Length) || (link.Phase == LinkPhase.Syncing && !IsKept(link, slice)))
                 break;
             link.NextOffset += slice.Count;
             if (link.Packer is { } packer && slice.Bytes.Length >= term.Options.PackFromBytes)
@@ -30,7 +30,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     {
         foreach (PrimaryLink link in links)
         {
-            if (!HasRoomFor(link, 0))
+            if (!HasCapacityFor(link, 0))
                 continue;
             bool silent = now.MonotonicMs - link.SentAtMs >= term.Options.HeartbeatMs - term.Options.EarlyMs;
             if (silent || (link.Streams && link.CommittedSent < term.Committed) || IsToBeAskedToPersist(link))
@@ -59,7 +59,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     }
 
     /// <summary>Returns whether the link's send window has space for an item with this many mutation bytes.</summary>
-    private bool HasRoomFor(PrimaryLink link, int bytes) => link.Unsent.HasRoomFor(LinkItem.HeadLength + bytes, term.Options);
+    private bool HasCapacityFor(PrimaryLink link, int bytes) => link.Unsent.HasCapacityFor(LinkItem.HeadLength + bytes, term.Options);
 
     /// <summary>
     /// Reserves space in a loading replica's mutation buffer. When the buffer is full, mutations wait in the log under the link's budget.

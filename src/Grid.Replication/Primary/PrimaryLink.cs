@@ -75,7 +75,7 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     /// <summary>The time of the copy's last acknowledgement, on this link or an earlier one. In-sync membership depends on it.</summary>
     public long AcknowledgedAtMs { get; set; } = nowMs;
 
-    public long HeardAtMs { get; set; } = nowMs;
+    public long ReceivedAtMs { get; set; } = nowMs;
 
     public long SentAtMs { get; set; } = nowMs;
 

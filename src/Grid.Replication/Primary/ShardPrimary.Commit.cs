@@ -20,7 +20,7 @@ public sealed partial class ShardPrimary
             return;
         if (!_links.TryFind(acknowledgement.Copy.Silo, out PrimaryLink? link) || link.Attach != acknowledgement.Attach)
             return;
-        link.HeardAtMs = now.MonotonicMs;
+        link.ReceivedAtMs = now.MonotonicMs;
         link.KeptBytes = acknowledgement.Kept;
         if (acknowledgement.Memory != MemoryPressure.None || _term.Ledger.HasCrowdedPeer)
             _term.Ledger.NotePressure(link.Silo, acknowledgement.Memory);

@@ -25,7 +25,7 @@ public sealed partial class ShardPrimary : IFullSyncLinks
     {
         if (!IsStillPrimary() || !_links.TryFind(silo, out PrimaryLink? link) || link.Attach != attach)
             return;
-        link.HeardAtMs = now.MonotonicMs;
+        link.ReceivedAtMs = now.MonotonicMs;
         _fullSyncs.ReleaseHeldBack(link, now);
     }
 

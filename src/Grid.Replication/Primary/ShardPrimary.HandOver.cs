@@ -67,7 +67,7 @@ public sealed partial class ShardPrimary
     {
         string details = $"Shard {_copy.Shard} was handed over to {receiver} at {_epoch}:{LogEnd}.";
         _handOver = null;
-        _copy.VouchedUntilMs = long.MinValue;
+        _copy.FreshUntilMs = long.MinValue;
         _output.EndHandOver(receiver, surrendered: true, details);
         StepDown(details);
     }

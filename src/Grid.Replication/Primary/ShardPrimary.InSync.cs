@@ -39,7 +39,7 @@ public sealed partial class ShardPrimary
     {
         if (!IsStillPrimary())
             return;
-        _isStirred = true;
+        _hasActivity = true;
         _inSync.OnSilosChanged(alive);
         foreach (PrimaryLink link in _links.Where(link => !_inSync.Alive.Contains(link.Silo)).ToArray())
             EndLink(link, LinkEndReason.SiloDead, "its silo is dead", now);
@@ -71,7 +71,7 @@ public sealed partial class ShardPrimary
             return;
         }
 
-        _isStirred = true;
+        _hasActivity = true;
         _inSync.Know(current, proposed: null);
         _copy.Observe(_epoch, current.Version);
         if (outcome == RecordOutcome.Written)

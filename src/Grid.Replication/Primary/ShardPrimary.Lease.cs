@@ -28,10 +28,10 @@ public sealed partial class ShardPrimary
         bool holdsLease = HoldsLease(now);
         if (holdsLease)
             _copy.FreshAtMs = now.MonotonicMs;
-        _copy.VouchedUntilMs = holdsLease ? _inSync.LeaseUntilMs : long.MinValue;
+        _copy.FreshUntilMs = holdsLease ? _inSync.LeaseUntilMs : long.MinValue;
     }
 
-    private void LimitVouching() => _copy.VouchedUntilMs = Math.Min(_copy.VouchedUntilMs, _inSync.LeaseUntilMs);
+    private void LimitVouching() => _copy.FreshUntilMs = Math.Min(_copy.FreshUntilMs, _inSync.LeaseUntilMs);
 
     private void AskGrants(CopyName[] copies, Instant now)
     {

@@ -39,14 +39,14 @@ public sealed partial class ShardPrimary
             EndLink(old, LinkEndReason.Reattached, "the replica reattached", now);
         }
 
-        PrimaryLink link = new(request, now.MonotonicMs) { AcknowledgedAtMs = _inSync.LastHeardMs(request.Copy, now.MonotonicMs) };
+        PrimaryLink link = new(request, now.MonotonicMs) { AcknowledgedAtMs = _inSync.LastAcknowledgedMs(request.Copy, now.MonotonicMs) };
         _links.Add(link);
         _fullSyncs.Suspect(request.FailedSnapshot, link.Silo, "the replica found its payload corrupt");
-        string? obstacle = ObstacleToContinue(request, out long common);
-        if (obstacle is null)
+        string? problem = WhyNoPartialResync(request, out long common);
+        if (problem is null)
             Continue(link, common, now);
         else
-            BeginFullSync(link, obstacle, now);
+            BeginFullSync(link, problem, now);
 
         // The silo's previous copy is gone, so remove it now instead of blocking commits until it times out.
         if (Record.Members.Any(member => member.Silo == link.Silo && member != link.Request.Copy))
@@ -82,7 +82,7 @@ public sealed partial class ShardPrimary
     /// <summary>
     /// Returns the reason why a partial resync is impossible, or null if the replica can resume after <paramref name="common"/>.
     /// </summary>
-    private string? ObstacleToContinue(AttachRequest request, out long common)
+    private string? WhyNoPartialResync(AttachRequest request, out long common)
     {
         common = 0;
         if (!request.Complete)
@@ -116,9 +116,9 @@ public sealed partial class ShardPrimary
         AskGrants([link.Copy], now);
     }
 
-    private void BeginFullSync(PrimaryLink link, string obstacle, Instant now)
+    private void BeginFullSync(PrimaryLink link, string problem, Instant now)
     {
-        _output.Report(PrimaryEvent.FullSyncNeeded, link.Silo, obstacle);
+        _output.Report(PrimaryEvent.FullSyncNeeded, link.Silo, problem);
         if (_inSync.IsKnown(link.Request.Copy))
         {
             link.Phase = LinkPhase.Leaving;
@@ -134,7 +134,7 @@ public sealed partial class ShardPrimary
     {
         foreach (PrimaryLink link in _links.ToArray())
         {
-            long silence = now.MonotonicMs - link.HeardAtMs;
+            long silence = now.MonotonicMs - link.ReceivedAtMs;
             if (silence >= _term.Options.ReplicaTimeoutMs)
                 EndLink(link, LinkEndReason.Silent, $"it has not responded for {silence} ms", now);
             else if (link.Phase == LinkPhase.Online && _inSync.IsSurplus(link.Copy))
@@ -146,7 +146,7 @@ public sealed partial class ShardPrimary
 
     private void EndLink(PrimaryLink link, LinkEndReason why, string details, Instant now)
     {
-        _isStirred = true;
+        _hasActivity = true;
         _links.Remove(link.Silo);
         _copy.Log.Readers.NotePosition(LogEnd);
         _endedAttach[link.Silo] = link.Attach;

@@ -33,7 +33,7 @@ public sealed partial class ShardPrimary
     {
         if (_unconfirmedUntilMs is not { } untilMs)
             return;
-        _isStirred = true;
+        _hasActivity = true;
         if (!HoldsLease(now) && now.MonotonicMs < untilMs)
             return;
         _unconfirmedUntilMs = null;

@@ -6,13 +6,13 @@ namespace Grid.Replication.Primary;
 public sealed partial class ShardPrimary
 {
     private long _logEndAtTick;
-    private bool _isStirred = true;
+    private bool _hasActivity = true;
 
     /// <summary>
     /// Whether the shard is idle, so that <see cref="Tick"/> is needed only every <see cref="Ticks.RestMs"/>. Check this after every event.
     /// </summary>
     internal bool Rests =>
-        !_isStirred
+        !_hasActivity
         && !_down
         && LogEnd == _logEndAtTick
         && Committed == LogEnd

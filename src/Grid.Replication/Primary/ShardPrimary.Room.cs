@@ -17,7 +17,7 @@ public sealed partial class ShardPrimary : IWriteAdmission
 
     bool IWriteAdmission.EnoughToWrite(Instant now) => EnoughToWrite(now);
 
-    bool IWriteAdmission.HasRoom(Instant now) => HasRoom(now);
+    bool IWriteAdmission.HasCapacity(Instant now) => HasCapacity(now);
 
     /// <summary>Makes the shard share its limits with the others in a ledger. Call this before <see cref="Start"/>.</summary>
     /// <param name="ledger">The silo's ledger.</param>
@@ -33,13 +33,13 @@ public sealed partial class ShardPrimary : IWriteAdmission
     /// <summary>
     /// Returns whether the log can take a write. First frees space by closing lagging links and aborting an oversized snapshot.
     /// </summary>
-    private bool HasRoom(Instant now)
+    private bool HasCapacity(Instant now)
     {
         if (_retention.IsCrowded || _retention.IsFull(Committed))
         {
             _retention.Trim(Committed);
             EndLinksThatPinTooMuch(now);
-            _fullSyncs.GiveUpWhenTooLarge(now);
+            _fullSyncs.AbortWhenTooLarge(now);
         }
 
         return !_retention.IsFull(Committed);
@@ -67,10 +67,10 @@ public sealed partial class ShardPrimary : IWriteAdmission
 
     private void ExpireSlice(Instant now)
     {
-        if (IsSealed || !HasRoom(now))
+        if (IsSealed || !HasCapacity(now))
             return;
         bool found = _executor.Expiry.ExpireSlice(now, out bool isDone);
-        _isStirred |= !isDone;
+        _hasActivity |= !isDone;
         if (!found)
             return;
         AdvanceCommitted(now);
@@ -81,7 +81,7 @@ public sealed partial class ShardPrimary : IWriteAdmission
     {
         if (IsSealed || !_executor.Limits.EvictSlice(now))
             return;
-        _isStirred = true;
+        _hasActivity = true;
         AdvanceCommitted(now);
         Flush(now);
     }

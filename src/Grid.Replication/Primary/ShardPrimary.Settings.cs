@@ -15,7 +15,7 @@ public sealed partial class ShardPrimary
     {
         if (!IsStillPrimary())
             return;
-        _isStirred = true;
+        _hasActivity = true;
         if (options.LeaseMs != _term.Options.LeaseMs)
             _inSync.RenewLeaseSoon();
         _term.Options = _inSync.Options = _retention.Options = _fullSyncs.Options = options;

@@ -134,7 +134,7 @@ public sealed partial class ShardPrimary
     {
         if (!IsStillPrimary())
             return;
-        _isStirred = false;
+        _hasActivity = false;
         _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
         if (now.MonotonicMs - _tickedAtMs >= _term.Options.ReplicaTimeoutMs / 2)
             _inSync.ResetMemberTimeouts(now.MonotonicMs);
@@ -162,10 +162,10 @@ public sealed partial class ShardPrimary
             ContinueWaiting(now);
         }
 
-        _fullSyncs.GiveUpWhenTooLarge(now);
+        _fullSyncs.AbortWhenTooLarge(now);
         AnswerHoles(now);
         _retention.TrimByAge(Committed, now.MonotonicMs);
-        _isStirred |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
+        _hasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
         _sender.SendHeartbeats(now);
         AskForReplicas(now);
         _logEndAtTick = LogEnd;
@@ -176,7 +176,7 @@ public sealed partial class ShardPrimary
     {
         if (_down)
             return;
-        _copy.VouchedUntilMs = long.MinValue;
+        _copy.FreshUntilMs = long.MinValue;
         _down = true;
         _clients.RefuseAll((token, _) => _output.Reply(token, ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, reason)));
         _replies.RefuseAll(reason);

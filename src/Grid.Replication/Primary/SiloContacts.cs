@@ -11,14 +11,14 @@ namespace Grid.Replication.Primary;
 public sealed class SiloContacts
 {
     private readonly Dictionary<string, long> _answered = new(StringComparer.Ordinal);
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     /// <summary>Records a response from another silo.</summary>
     /// <param name="silo">The silo.</param>
     /// <param name="askedAtMs">The time when the request was sent, in milliseconds on a monotonic clock.</param>
     public void OnAnswer(string silo, long askedAtMs)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_answered.TryGetValue(silo, out long before) || before < askedAtMs)
                 _answered[silo] = askedAtMs;
@@ -42,7 +42,7 @@ public sealed class SiloContacts
         Span<long> times = alive.Count <= 64 ? stackalloc long[alive.Count] : new long[alive.Count];
         times.Fill(long.MinValue / 2);
         int count = 0;
-        lock (_gate)
+        lock (_lock)
         {
             foreach (string silo in alive)
             {

@@ -10,7 +10,7 @@ internal sealed class UnsentItems
     public long Bytes { get; private set; }
 
     /// <summary>Returns whether another item of this size can be sent. The first item always can.</summary>
-    public bool HasRoomFor(int bytes, PrimaryOptions options) =>
+    public bool HasCapacityFor(int bytes, PrimaryOptions options) =>
         Count == 0 || (Count < options.ItemsUnsentMax && Bytes + bytes <= options.BytesUnsentMax);
 
     /// <summary>Records an item passed to the stream.</summary>

@@ -14,7 +14,7 @@ namespace Grid.Replication.Primary;
 internal sealed class Watchers(PrimaryTerm term)
 {
     private const int WatchersMax = 1024;
-    private const int QuestionsMax = 1024;
+    private const int MaxRequests = 1024;
     private const int WatchMsMax = 60_000;
 
     /// <summary>The reply size after which the remaining polls of a batch receive only their next position.</summary>
@@ -30,7 +30,7 @@ internal sealed class Watchers(PrimaryTerm term)
 
     public void Watch(object token, PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck, Instant now)
     {
-        ChangePoll[] polls = ReadQuestions(request, header, operations, keyCheck);
+        ChangePoll[] polls = ReadPolls(request, header, operations, keyCheck);
         foreach (ChangePoll poll in polls)
             poll.NoteIn(term.ValueWatches, now);
         Watcher watcher = new(token, header.Client, now.MonotonicMs + Math.Min(header.TimeoutMs, WatchMsMax), polls);
@@ -70,10 +70,10 @@ internal sealed class Watchers(PrimaryTerm term)
         _watchers.Clear();
     }
 
-    private ChangePoll[] ReadQuestions(PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck)
+    private ChangePoll[] ReadPolls(PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck)
     {
-        if (operations > QuestionsMax)
-            throw new MalformedException($"The batch has {operations} polls for changes; the limit is {QuestionsMax}.");
+        if (operations > MaxRequests)
+            throw new MalformedException($"The batch has {operations} polls for changes; the limit is {MaxRequests}.");
         bool needsCheck = keyCheck?.BeginBatch(header) ?? false;
         ChangePoll[] questions = new ChangePoll[operations];
         OperationReader reader = new(request.Span, operations);

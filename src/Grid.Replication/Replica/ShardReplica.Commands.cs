@@ -43,7 +43,7 @@ public sealed partial class ShardReplica
     private void FailCommands(PayloadException payload, Instant now)
     {
         if (payload.Fault != PayloadFault.Truncated)
-            CountDamaged(payload.Message, now);
+            CountCorrupt(payload.Message, now);
         Reattach(
             payload.Fault switch
             {
@@ -74,7 +74,7 @@ public sealed partial class ShardReplica
             throw new MalformedException($"Received epoch {item.Epoch} on a link of epoch {_epoch}.");
         _nextSequence++;
         _epoch = item.Epoch;
-        _heardAtMs = now.MonotonicMs;
+        _receivedAtMs = now.MonotonicMs;
         Copy.Observe(item.Epoch, 0);
         return true;
     }
@@ -156,7 +156,7 @@ public sealed partial class ShardReplica
         {
             // The primary's settings changed, and its view of this replica's capabilities may be outdated.
             _traits = traits;
-            _agreesAnew = true;
+            _isRenegotiating = true;
         }
 
         Advance(item.Committed, now);
@@ -193,7 +193,7 @@ public sealed partial class ShardReplica
         if (slice.Epoch < target.History.LastEpoch || slice.Epoch > _epoch)
             throw new MalformedException($"Mutations of epoch {slice.Epoch} cannot follow epoch {target.History.LastEpoch} on a link of epoch {_epoch}.");
         target.Log.PrefetchEnd(mutations.Length);
-        CheckWhole(slice);
+        CheckIntact(slice);
         if (_loading is not null && _loading.Log.Bytes + slice.Bytes.Length > _keptBytesMax)
         {
             FailLoad(ReplicaEvent.LoadOverrun, $"the primary sent more mutations than fit in the load buffer of {_keptBytesMax} bytes", now);
@@ -206,7 +206,7 @@ public sealed partial class ShardReplica
 
     /// <summary>Verifies that the mutations can be parsed before they enter the log.</summary>
     /// <exception cref="LinkFormatException">The mutations are malformed or do not match the item's header.</exception>
-    private static void CheckWhole(in LogSlice slice)
+    private static void CheckIntact(in LogSlice slice)
     {
         ReadOnlySpan<byte> rest = slice.Bytes;
         for (int i = 0; i < slice.Count; i++)

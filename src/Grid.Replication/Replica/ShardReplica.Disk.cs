@@ -6,12 +6,12 @@ namespace Grid.Replication.Replica;
 public sealed partial class ShardReplica
 {
     private long _persistUpTo;
-    private long _persistedTold;
+    private long _reportedPersisted;
 
     /// <summary>Handles an advance of <see cref="Copies.ShardCopy.Persisted"/> or a failure of the copy's disk.</summary>
     public void OnPersisted(Instant now)
     {
-        if (Owns() && Phase == ReplicaPhase.Following && _persistedTold < _persistUpTo && Copy.Persisted != _persistedTold)
+        if (Owns() && Phase == ReplicaPhase.Following && _reportedPersisted < _persistUpTo && Copy.Persisted != _reportedPersisted)
             Acknowledge(Copy.Log.EndOffset, now);
     }
 

@@ -6,10 +6,10 @@ namespace Grid.Replication.Replica;
 /// <content>Counts consecutive corrupt payloads and falls back to plaintext after three.</content>
 public sealed partial class ShardReplica
 {
-    private const int DamagedInRowMax = 3;
+    private const int MaxConsecutiveCorrupt = 3;
 
-    private int _damagedInRow;
-    private long _damagedAtMs;
+    private int _consecutiveCorrupt;
+    private long _corruptAtMs;
 
     /// <summary>
     /// Whether three payloads in a row were corrupt. The replica then requests plaintext, and an operator should investigate. A successful
@@ -22,13 +22,13 @@ public sealed partial class ShardReplica
     public string Fault { get; private set; } = "";
 
     /// <summary>Resets the count after a good payload or a period on a stable link.</summary>
-    private void EndRow() => _damagedInRow = 0;
+    private void EndRow() => _consecutiveCorrupt = 0;
 
-    private void CountDamaged(string details, Instant now)
+    private void CountCorrupt(string details, Instant now)
     {
-        _damagedInRow++;
-        _damagedAtMs = now.MonotonicMs;
-        if (!IsFaulted && _damagedInRow < DamagedInRowMax)
+        _consecutiveCorrupt++;
+        _corruptAtMs = now.MonotonicMs;
+        if (!IsFaulted && _consecutiveCorrupt < MaxConsecutiveCorrupt)
             return;
         Fault = details;
         if (IsFaulted)
@@ -40,10 +40,10 @@ public sealed partial class ShardReplica
     /// <summary>Clears an expired fault. Called while the link is stable.</summary>
     private void EndOldFault(Instant now)
     {
-        if (!IsFaulted || now.MonotonicMs - _damagedAtMs < _options.FaultedMs)
+        if (!IsFaulted || now.MonotonicMs - _corruptAtMs < _options.FaultedMs)
             return;
         EndFault(string.Create(CultureInfo.InvariantCulture, $"no payload was corrupt for {_options.FaultedMs / 1000.0:0.#} s"));
-        _agreesAnew = true;
+        _isRenegotiating = true;
     }
 
     private void EndFault(string why)

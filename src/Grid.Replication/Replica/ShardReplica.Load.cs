@@ -53,9 +53,9 @@ public sealed partial class ShardReplica
             LoadAtOnce(item, body, bytes, now);
             return null;
         }
-        catch (MalformedException damaged)
+        catch (MalformedException corrupt)
         {
-            FailLoad(ReplicaEvent.LoadDamaged, damaged.Message, now);
+            FailLoad(ReplicaEvent.LoadDamaged, corrupt.Message, now);
             return null;
         }
         catch (PayloadException strange)
@@ -80,8 +80,8 @@ public sealed partial class ShardReplica
             case PayloadException payload:
                 FailLoad(KindOf(payload.Fault), payload.Message, now);
                 break;
-            case { } defect:
-                ExceptionDispatchInfo.Throw(defect);
+            case { } internalError:
+                ExceptionDispatchInfo.Throw(internalError);
                 break;
         }
     }
@@ -106,11 +106,11 @@ public sealed partial class ShardReplica
             switch (item.Kind)
             {
                 case LinkItemKind.FullSync when item.Attach == _attach:
-                    _heardAtMs = now.MonotonicMs;
+                    _receivedAtMs = now.MonotonicMs;
                     BeginLoad(ReadAnnouncement(item, body), now);
                     break;
                 case LinkItemKind.SnapshotChunk or LinkItemKind.SnapshotEnd when IsOfThisLoad(item):
-                    _heardAtMs = _pieceAtMs = now.MonotonicMs;
+                    _receivedAtMs = _pieceAtMs = now.MonotonicMs;
                     return TakePiece(item, body, now);
             }
         }
@@ -213,7 +213,7 @@ public sealed partial class ShardReplica
             PutInPlace(loaded, _loadingToken);
         BeginToFollow(now);
         EndRow();
-        _heardAtMs = now.MonotonicMs;
+        _receivedAtMs = now.MonotonicMs;
         _output.Report(ReplicaEvent.LoadEnded, string.Create(CultureInfo.InvariantCulture, $"{load.Entries:N0} entries, {load.WireBytes:N0} bytes on the wire, {load.RawBytes:N0} raw; {loaded.Log.EndOffset - loaded.Applied:N0} mutations buffered during the load"));
         load.Dispose();
         if (_epoch != 0)
@@ -223,7 +223,7 @@ public sealed partial class ShardReplica
     private void FailLoad(ReplicaEvent kind, string reason, Instant now)
     {
         if (kind is ReplicaEvent.LoadCorrupt or ReplicaEvent.LoadDamaged or ReplicaEvent.LoadIncompatible or ReplicaEvent.LoadOverLimit)
-            CountDamaged(reason, now);
+            CountCorrupt(reason, now);
         if (_load is null)
             _output.Report(kind, $"{reason} (before anything was loaded)");
         else if (kind is ReplicaEvent.LoadCorrupt or ReplicaEvent.LoadIncompatible or ReplicaEvent.LoadTruncated)

@@ -53,13 +53,13 @@ public sealed partial class ShardReplica : IDisposable
     private long _epoch;
     private long _committed;
     private long _keptBytesMax;
-    private long _heardAtMs;
-    private long _toldAtMs;
+    private long _receivedAtMs;
+    private long _reportedAtMs;
     private long _attachAtMs;
     private int _failures;
     private long _followsSinceMs;
     private LinkTraits _traits;
-    private bool _agreesAnew;
+    private bool _isRenegotiating;
     private long _logEndAtTick = -1;
     private bool _hasUpkeep;
 
@@ -127,7 +127,7 @@ public sealed partial class ShardReplica : IDisposable
             return;
         }
 
-        if (Phase is ReplicaPhase.Following or ReplicaPhase.Loading or ReplicaPhase.Attaching && now.MonotonicMs - _heardAtMs < _options.ReplicaTimeoutMs / 4)
+        if (Phase is ReplicaPhase.Following or ReplicaPhase.Loading or ReplicaPhase.Attaching && now.MonotonicMs - _receivedAtMs < _options.ReplicaTimeoutMs / 4)
             return;
         _attachAtMs = now.MonotonicMs;
         SendAttach(now);
@@ -149,7 +149,7 @@ public sealed partial class ShardReplica : IDisposable
         if (Phase == ReplicaPhase.Attaching && Capabilities != before)
             SendAttach(now);
         else if (Phase == ReplicaPhase.Loading)
-            _agreesAnew = true;
+            _isRenegotiating = true;
         else
             RenegotiateIfNeeded(now);
     }
@@ -171,7 +171,7 @@ public sealed partial class ShardReplica : IDisposable
         switch (answer)
         {
             case AttachAnswer.Accepted:
-                _heardAtMs = now.MonotonicMs;
+                _receivedAtMs = now.MonotonicMs;
                 break;
             case AttachAnswer.NotWanted:
                 Phase = ReplicaPhase.Dismissed;
@@ -205,9 +205,9 @@ public sealed partial class ShardReplica : IDisposable
             RunFollowerMaintenance(now);
 
         // Heartbeats may be queued behind snapshot pieces, so acknowledge progress without waiting for one.
-        if (Phase == ReplicaPhase.Loading && _pieceAtMs > _toldAtMs)
+        if (Phase == ReplicaPhase.Loading && _pieceAtMs > _reportedAtMs)
             Acknowledge(-1, now);
-        if (now.MonotonicMs - _heardAtMs >= _options.ReplicaTimeoutMs)
+        if (now.MonotonicMs - _receivedAtMs >= _options.ReplicaTimeoutMs)
         {
             DropLoad("the primary is not responding");
             DetachAndRetry(now);
@@ -233,14 +233,14 @@ public sealed partial class ShardReplica : IDisposable
         DropUnpacker();
         Phase = ReplicaPhase.Attaching;
         _traits = LinkTraits.None;
-        _agreesAnew = false;
+        _isRenegotiating = false;
         _attach++;
         _nextSequence = 0;
         _epoch = 0;
         _committed = 0;
         _loadedSnapshot = 0;
-        _persistUpTo = _persistedTold = 0;
-        _heardAtMs = now.MonotonicMs;
+        _persistUpTo = _reportedPersisted = 0;
+        _receivedAtMs = now.MonotonicMs;
         _keptBytesMax = _options.KeptBytesMax;
         _nextCopyId = _entropy.NextGuid();
         _output.Report(ReplicaEvent.Attaching, $"attach {_attach} from {Copy.Position}, applied {Copy.Applied}");
@@ -292,9 +292,9 @@ public sealed partial class ShardReplica : IDisposable
             EndOldFault(now);
         }
 
-        if (_agreesAnew && _traits != LinkTraits.None)
+        if (_isRenegotiating && _traits != LinkTraits.None)
         {
-            _agreesAnew = false;
+            _isRenegotiating = false;
             RenegotiateIfNeeded(now);
         }
 
@@ -329,9 +329,9 @@ public sealed partial class ShardReplica : IDisposable
     /// <summary>Sends an acknowledgement. The offset is -1 while no complete copy is following.</summary>
     private void Acknowledge(long offset, Instant now)
     {
-        _toldAtMs = now.MonotonicMs;
+        _reportedAtMs = now.MonotonicMs;
         long persisted = offset < 0 ? -1 : Math.Min(Copy.Persisted, offset);
-        _persistedTold = persisted;
+        _reportedPersisted = persisted;
         _output.Acknowledge(new Acknowledgement(
             Copy.Shard,
             offset < 0 ? _loading?.Name ?? Copy.Name : Copy.Name,

@@ -8,7 +8,7 @@ namespace Grid.Replication.Suspension;
 internal sealed class SilenceClock
 {
     private readonly Dictionary<string, long> _silentSinceMs = new(StringComparer.Ordinal);
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     /// <summary>The time for which this process has been running, up to the last round.</summary>
     private long _runningMs;
@@ -21,7 +21,7 @@ internal sealed class SilenceClock
     /// <param name="nowMs">The current monotonic time.</param>
     public void OnRound(IReadOnlyCollection<string> silos, long periodMs, long nowMs)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _runningMs = RunningMs(nowMs);
             _roundAtMs = nowMs;
@@ -39,14 +39,14 @@ internal sealed class SilenceClock
     /// <summary>Ends a silo's silence: it has responded, however late, or has ended its suspension.</summary>
     public void Reset(string silo)
     {
-        lock (_gate)
+        lock (_lock)
             _silentSinceMs.Remove(silo);
     }
 
     /// <summary>Returns the time since the first heartbeat after the silo's last response, or 0 if none was sent.</summary>
     public long SilenceMs(string silo, long nowMs)
     {
-        lock (_gate)
+        lock (_lock)
             return _silentSinceMs.TryGetValue(silo, out long sinceMs) ? RunningMs(nowMs) - sinceMs : 0;
     }
 

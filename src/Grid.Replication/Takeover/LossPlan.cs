@@ -38,7 +38,7 @@ public sealed record LossPlan(string? Obstacle, IReadOnlyList<CopyName> Lost, Po
     public static LossPlan Decide(ShardRecord record, IReadOnlyDictionary<string, PolledCopy?> answers, IReadOnlyCollection<string> alive)
     {
         PolledCopy[] polled = [.. answers.Values.OfType<PolledCopy>()];
-        string? obstacle = record.Epoch == 0 ? "it never had a primary, so nothing can be lost" : ObstacleOf(record, polled, answers, alive);
+        string? problem = record.Epoch == 0 ? "it never had a primary, so nothing can be lost" : ProblemOf(record, polled, answers, alive);
         PolledCopy? best = polled
             .Where(copy => copy.State == CopyState.Complete && copy.Position.Offset > 0)
             .OrderByDescending(copy => copy.Position)
@@ -48,7 +48,7 @@ public sealed record LossPlan(string? Obstacle, IReadOnlyList<CopyName> Lost, Po
         bool isForgotten = record.Version == 0;
         long epoch = Math.Max(record.Epoch, polled.Select(copy => copy.EpochSeen).DefaultIfEmpty().Max()) + (isForgotten ? EpochsUnseen : 1);
         long version = Math.Max(record.Version, polled.Select(copy => copy.RecordVersionSeen).DefaultIfEmpty().Max()) + (isForgotten ? VersionsUnseen : 0);
-        return new LossPlan(obstacle, [.. record.InSync], best, epoch, version);
+        return new LossPlan(problem, [.. record.InSync], best, epoch, version);
     }
 
     /// <summary>Returns the new shard record, with a new lineage and <paramref name="copy"/> as the only in-sync copy.</summary>
@@ -58,7 +58,7 @@ public sealed record LossPlan(string? Obstacle, IReadOnlyList<CopyName> Lost, Po
         return record.OnDisk.IsEmpty && Best?.RestoredFrom is null ? next : DiskResumption.Resume(next, AssumedDiskAge);
     }
 
-    private static string? ObstacleOf(ShardRecord record, PolledCopy[] polled, IReadOnlyDictionary<string, PolledCopy?> answers, IReadOnlyCollection<string> alive)
+    private static string? ProblemOf(ShardRecord record, PolledCopy[] polled, IReadOnlyDictionary<string, PolledCopy?> answers, IReadOnlyCollection<string> alive)
     {
         // The copies in an outdated record are not known to be complete, so they are only candidates for the best copy.
         foreach (CopyName member in PolledCopy.IsOutdated(record, polled, out _) ? [] : record.InSync)

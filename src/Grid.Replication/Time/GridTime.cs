@@ -25,7 +25,7 @@ public sealed class GridTime
     /// </summary>
     private const long MinWallAheadMs = 100;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private long _aheadMs;
     private long _wallAheadMs;
     private long _followedAtMs;
@@ -55,7 +55,7 @@ public sealed class GridTime
         long middle = aheadMs.Count == 0 ? 0 : aheadMs.Order().ElementAt((aheadMs.Count - 1) / 2);
         if (Math.Abs(middle) < AgreesWithinMs)
             return 0;
-        lock (_gate)
+        lock (_lock)
         {
             Volatile.Write(ref _aheadMs, _aheadMs + middle);
             Volatile.Write(ref _wallAheadMs, _wallAheadMs - middle);
@@ -84,7 +84,7 @@ public sealed class GridTime
     /// <returns>How far the wall clock is still ahead, in milliseconds. Negative if it is behind.</returns>
     public long Follow(long monotonicMs, long wallUnixMs)
     {
-        lock (_gate)
+        lock (_lock)
         {
             long most = Math.Max(0, monotonicMs - _followedAtMs) / FollowsByOneIn;
             long wanted = wallUnixMs - monotonicMs;

@@ -21,9 +21,9 @@ internal static class ClientCommands
         new("CLIENT SETINFO", 4) { Handler = SetInfo },
         new("CLIENT REPLY", 3) { Handler = SetReplyMode, Traits = CommandTraits.NotInTransaction },
         new("CLIENT INFO", 2) { Handler = static (session, _, reply) => reply.Verbatim(Describe(session)) },
-        new("CLIENT LIST", -2) { Handler = List, Rights = GridRights.View },
-        new("CLIENT KILL", -3) { Handler = Kill, Rights = GridRights.Administer },
-        new("CLIENT UNBLOCK", -3) { Handler = Unblock, Rights = GridRights.Administer },
+        new("CLIENT LIST", -2) { Handler = List, Permissions = GridPermissions.View },
+        new("CLIENT KILL", -3) { Handler = Kill, Permissions = GridPermissions.Administer },
+        new("CLIENT UNBLOCK", -3) { Handler = Unblock, Permissions = GridPermissions.Administer },
     ];
 
     /// <exception cref="CommandException">The name would break the output of CLIENT LIST.</exception>

@@ -29,7 +29,7 @@ internal static class ConfigCommands
     public static RespCommand[] All =>
     [
         new("CONFIG GET", -3) { Handler = Get },
-        new("CONFIG SET", -4) { AsyncHandler = SetAsync, Rights = GridRights.Administer },
+        new("CONFIG SET", -4) { AsyncHandler = SetAsync, Permissions = GridPermissions.Administer },
     ];
 
     /// <summary>Returns the Redis name for the eviction of the connection's database.</summary>

@@ -44,7 +44,7 @@ internal static class FlushCommands
         {
             IReadOnlyList<string> keyspaces = targets(session.Server, selected);
             foreach (string keyspace in keyspaces)
-                session.Server.Demand(session.State, GridRights.Delete, name, keyspace);
+                session.Server.Demand(session.State, GridPermissions.Delete, name, keyspace);
             return keyspaces;
         }
     }

@@ -113,7 +113,7 @@ internal static class InfoCommand
     /// <returns>No entries if the user has no permission on the keyspace or a shard is unavailable, which omits the database.</returns>
     private static async Task<KeyspaceCounts> CountAsync(RespSession session, string keyspace)
     {
-        if (session.Server.Missing(session.State, GridRights.View, keyspace) != GridRights.None)
+        if (session.Server.Missing(session.State, GridPermissions.View, keyspace) != GridPermissions.None)
             return default;
         try
         {

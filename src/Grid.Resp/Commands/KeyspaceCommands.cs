@@ -53,10 +53,10 @@ internal static class KeyspaceCommands
         session.Server.Databases[ConnectionCommands.ParseDatabase(session.Server, request.Arguments, index)];
 
     private static void CheckScan(RespSession session, string keyspace, CommandArguments arguments) =>
-        session.Server.Demand(session.State, GridRights.Scan, session.Server.Commands.Resolve(arguments).Name, keyspace);
+        session.Server.Demand(session.State, GridPermissions.Scan, session.Server.Commands.Resolve(arguments).Name, keyspace);
 
     private static void CheckCount(RespSession session, string keyspace, CommandArguments arguments) =>
-        session.Server.Demand(session.State, GridRights.View, "DBSIZE", keyspace);
+        session.Server.Demand(session.State, GridPermissions.View, "DBSIZE", keyspace);
 
     private static async Task ScanAsync(RespSession session, RespRequest request, RespWriter reply)
     {

@@ -17,11 +17,11 @@ internal static class PubSubCommands
         .. Family("", SubscriptionKind.Channel),
         .. Family("P", SubscriptionKind.Pattern),
         .. Family("S", SubscriptionKind.Shard),
-        new("PUBSUB CHANNELS", -2) { AsyncHandler = ListChannelsAsync, Rights = GridRights.View },
-        new("PUBSUB SHARDCHANNELS", -2) { AsyncHandler = ListChannelsAsync, Rights = GridRights.View },
-        new("PUBSUB NUMSUB", -2) { AsyncHandler = CountSubscribersAsync, Rights = GridRights.View },
-        new("PUBSUB SHARDNUMSUB", -2) { AsyncHandler = CountSubscribersAsync, Rights = GridRights.View },
-        new("PUBSUB NUMPAT", 2) { AsyncHandler = CountPatternsAsync, Rights = GridRights.View },
+        new("PUBSUB CHANNELS", -2) { AsyncHandler = ListChannelsAsync, Permissions = GridPermissions.View },
+        new("PUBSUB SHARDCHANNELS", -2) { AsyncHandler = ListChannelsAsync, Permissions = GridPermissions.View },
+        new("PUBSUB NUMSUB", -2) { AsyncHandler = CountSubscribersAsync, Permissions = GridPermissions.View },
+        new("PUBSUB SHARDNUMSUB", -2) { AsyncHandler = CountSubscribersAsync, Permissions = GridPermissions.View },
+        new("PUBSUB NUMPAT", 2) { AsyncHandler = CountPatternsAsync, Permissions = GridPermissions.View },
     ];
 
     private static RespCommand[] Family(string prefix, SubscriptionKind kind)
@@ -65,8 +65,8 @@ internal static class PubSubCommands
         if (channel.Length > TopicLimits.MaxNameBytes || arguments[2].Length > TopicLimits.MaxPayloadBytes)
             throw CommandException.Limit($"a channel name can have at most 64 KiB, and a message {TopicLimits.MaxPayloadBytes >> 20} MiB");
         RespServer server = session.Server;
-        if (server.Users is { HasUsers: true } users && users.Find(session.State.User)?.OnTopic(channel).HasFlag(GridRights.Write) != true)
-            throw server.Deny(session.State, "PUBLISH", GridRights.Write, $"topic '{CommandException.Quote(channel)}'");
+        if (server.Users is { HasUsers: true } users && users.Find(session.State.User)?.OnTopic(channel).HasFlag(GridPermissions.Write) != true)
+            throw server.Deny(session.State, "PUBLISH", GridPermissions.Write, $"topic '{CommandException.Quote(channel)}'");
     }
 
     /// <summary>The confirmations have their position among the replies already, so they precede the first message.</summary>

@@ -23,7 +23,7 @@ internal static class ScriptLoading
             },
         },
         new("SCRIPT EXISTS", -3) { Handler = Exist },
-        new("SCRIPT FLUSH", -2) { Handler = Flush, Rights = GridRights.Administer },
+        new("SCRIPT FLUSH", -2) { Handler = Flush, Permissions = GridPermissions.Administer },
     ];
 
     /// <summary>Returns the variant of EVAL or EVAL_RO that takes a hash.</summary>

@@ -18,9 +18,9 @@ internal static class ServerCommands
         new("TIME", 1) { Handler = Time },
         new("ROLE", 1) { Handler = Role },
         new("WAIT", 3) { AsyncHandler = WaitAsync, Scheduling = Scheduling.Blocking, Traits = CommandTraits.NotInTransaction },
-        new("SLOWLOG GET", -2) { Handler = ListSlowCommands, Rights = GridRights.View },
-        new("SLOWLOG LEN", 2) { Handler = static (session, _, reply) => reply.Integer(session.Server.SlowLog.Entries.Length), Rights = GridRights.View },
-        new("SLOWLOG RESET", 2) { Handler = ClearSlowCommands, Rights = GridRights.Administer },
+        new("SLOWLOG GET", -2) { Handler = ListSlowCommands, Permissions = GridPermissions.View },
+        new("SLOWLOG LEN", 2) { Handler = static (session, _, reply) => reply.Integer(session.Server.SlowLog.Entries.Length), Permissions = GridPermissions.View },
+        new("SLOWLOG RESET", 2) { Handler = ClearSlowCommands, Permissions = GridPermissions.Administer },
     ];
 
     private static void Time(RespSession session, CommandArguments arguments, RespWriter reply)

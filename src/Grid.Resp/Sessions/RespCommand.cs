@@ -89,7 +89,7 @@ internal sealed record RespCommand(string Name, int Arity)
     public CommandTraits Traits { get; init; }
 
     /// <summary>The permissions on the cluster that the command needs.</summary>
-    public GridRights Rights { get; init; }
+    public GridPermissions Permissions { get; init; }
 
     /// <summary>Makes the handler's own checks in advance, for a transaction that the command must not fail in the middle of.</summary>
     public RespGuard? Guard { get; init; }

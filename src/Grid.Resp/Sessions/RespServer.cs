@@ -78,23 +78,23 @@ internal sealed partial class RespServer(
 
     /// <summary>Checks the permissions of a connection's user on a keyspace or, if it is null, on the cluster.</summary>
     /// <exception cref="CommandException">A permission is missing.</exception>
-    public void Demand(ClientState state, GridRights needed, string command, string? keyspace = null)
+    public void Demand(ClientState state, GridPermissions needed, string command, string? keyspace = null)
     {
-        if (Missing(state, needed, keyspace) is not GridRights.None and var missing)
+        if (Missing(state, needed, keyspace) is not GridPermissions.None and var missing)
             throw Deny(state, command, missing, keyspace is null ? "the cluster" : $"keyspace '{keyspace}'");
     }
 
     /// <summary>Returns the permissions that a connection's user lacks on a keyspace or, if it is null, on the cluster.</summary>
-    public GridRights Missing(ClientState state, GridRights needed, string? keyspace)
+    public GridPermissions Missing(ClientState state, GridPermissions needed, string? keyspace)
     {
-        if (needed == GridRights.None || Users is not { HasUsers: true } users)
-            return GridRights.None;
+        if (needed == GridPermissions.None || Users is not { HasUsers: true } users)
+            return GridPermissions.None;
         KnownUser? user = users.Find(state.User);
-        return needed & ~((keyspace is null ? user?.Everywhere : user?.EffectiveOn(Encoding.UTF8.GetBytes(keyspace))) ?? GridRights.None);
+        return needed & ~((keyspace is null ? user?.Everywhere : user?.EffectiveOn(Encoding.UTF8.GetBytes(keyspace))) ?? GridPermissions.None);
     }
 
     /// <summary>Logs a missing permission and returns the error for it.</summary>
-    public CommandException Deny(ClientState state, string command, GridRights missing, string target)
+    public CommandException Deny(ClientState state, string command, GridPermissions missing, string target)
     {
         Audit.Denied(state.User, $"run {command}, which needs {missing} on {target}");
         return new CommandException($"NOPERM This user lacks the permission '{missing}' on {target}");
@@ -171,7 +171,7 @@ internal sealed partial class RespServer(
 
         if (state.Transaction is not null && command.Has(CommandTraits.NotInTransaction))
             throw new CommandException($"ERR Command not allowed inside a transaction: {command.Name}");
-        Demand(state, command.Rights, command.Name);
+        Demand(state, command.Permissions, command.Name);
     }
 
     [LoggerMessage(EventId = 3201, Level = LogLevel.Error, Message = "A command on the RESP port failed unexpectedly")]

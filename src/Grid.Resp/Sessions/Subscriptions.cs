@@ -73,7 +73,7 @@ internal sealed class Subscriptions : IDisposable
                 throw CommandException.Limit($"a channel name can have at most {TopicLimits.MaxNameBytes} bytes");
             Sources allowed = Permit(FilterOf(kind, name));
             if (!allowed.HasTopic && (allowed.Databases.Length == 0 || !name.AsSpan().StartsWith("__key"u8)))
-                throw _session.Server.Deny(_session.State, "SUBSCRIBE", GridRights.Read, $"topic '{CommandException.Quote(name)}'");
+                throw _session.Server.Deny(_session.State, "SUBSCRIBE", GridPermissions.Read, $"topic '{CommandException.Quote(name)}'");
         }
     }
 
@@ -135,9 +135,9 @@ internal sealed class Subscriptions : IDisposable
         UserTable users = _session.Server.Users;
         KnownUser? user = users.Find(_session.State.User);
         return new Sources(
-            !users.HasUsers || user?.OnTopic(filter.Name, filter.IsPattern).HasFlag(GridRights.Read) == true,
+            !users.HasUsers || user?.OnTopic(filter.Name, filter.IsPattern).HasFlag(GridPermissions.Read) == true,
             Array.FindAll(_session.Server.Events.Databases, database => database.MayMatch(filter)
-                && (!users.HasUsers || user?.On(Encoding.UTF8.GetBytes(database.Keyspace)).HasFlag(GridRights.Scan) == true)));
+                && (!users.HasUsers || user?.On(Encoding.UTF8.GetBytes(database.Keyspace)).HasFlag(GridPermissions.Scan) == true)));
     }
 
     private bool IsStillAuthorized()

@@ -13,20 +13,20 @@ internal static class TransactionAdmission
     /// <exception cref="CommandException">The user lacks a permission, or an argument exceeds a limit.</exception>
     public static void Check(RespSession session, RespCommand command, string keyspace, CommandArguments arguments)
     {
-        session.Server.Demand(session.State, command.Rights, command.Name);
+        session.Server.Demand(session.State, command.Permissions, command.Name);
         command.Guard?.Invoke(session, keyspace, arguments);
         if (command.Spec is not { } spec)
             return;
-        session.Server.Demand(session.State, RightsOf(spec.Access), command.Name, keyspace);
+        session.Server.Demand(session.State, PermissionsOf(spec.Access), command.Name, keyspace);
         foreach (int index in ShardCommands.FindKeys(spec, arguments))
             ShardCommands.CheckKey(arguments[index]);
     }
 
-    private static GridRights RightsOf(KeyAccess access)
+    private static GridPermissions PermissionsOf(KeyAccess access)
     {
-        return Map(KeyAccess.Read, GridRights.Read) | Map(KeyAccess.Write, GridRights.Write)
-            | Map(KeyAccess.Delete, GridRights.Delete) | Map(KeyAccess.Scan, GridRights.Scan);
+        return Map(KeyAccess.Read, GridPermissions.Read) | Map(KeyAccess.Write, GridPermissions.Write)
+            | Map(KeyAccess.Delete, GridPermissions.Delete) | Map(KeyAccess.Scan, GridPermissions.Scan);
 
-        GridRights Map(KeyAccess needed, GridRights right) => (access & needed) != 0 ? right : GridRights.None;
+        GridPermissions Map(KeyAccess needed, GridPermissions right) => (access & needed) != 0 ? right : GridPermissions.None;
     }
 }

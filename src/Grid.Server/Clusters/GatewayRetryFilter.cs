@@ -16,7 +16,7 @@ internal sealed class GatewayRetryFilter(ConnectPlan plan, IServiceProvider clie
 
     private readonly ClusterQuery _query = new(client);
     private readonly long _began = Stopwatch.GetTimestamp();
-    private bool _told;
+    private bool _reported;
 
     /// <exception cref="CommandException">The silo belongs to another cluster, requires encryption, or rejected a user or certificate.</exception>
     public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
@@ -27,9 +27,9 @@ internal sealed class GatewayRetryFilter(ConnectPlan plan, IServiceProvider clie
         if (_query.CertificateProblem is { } problem)
             throw new CommandException(ExitCode.Unreachable, $"cannot connect to cluster '{plan.ClusterId}': {problem}.", exception);
         TimeSpan waited = Stopwatch.GetElapsedTime(_began);
-        if (!_told && waited > SilentTime && plan.Timeout > 2 * SilentTime)
+        if (!_reported && waited > SilentTime && plan.Timeout > 2 * SilentTime)
         {
-            _told = true;
+            _reported = true;
             Terminal.Note($"no silo of cluster '{plan.ClusterId}' has responded at {plan.Target} yet{Refusal(exception)}; waiting up to " +
                 $"{plan.Timeout.TotalSeconds:0.#} s. Start one with 'grid serve', or specify a running one with --gateway HOST:PORT.");
         }

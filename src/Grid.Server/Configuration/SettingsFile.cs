@@ -33,7 +33,7 @@ internal static class SettingsFile
 
     /// <summary>Parses the contents of a configuration file.</summary>
     /// <exception cref="FormatException">The content is not a JSON object. The message has no trailing period.</exception>
-    internal static Dictionary<string, string?> Parse(byte[] content) => SettingsJson.Parse(ToUtf8(content, out bool isWhole), isWhole);
+    internal static Dictionary<string, string?> Parse(byte[] content) => SettingsJson.Parse(ToUtf8(content, out bool isComplete), isComplete);
 
     private static byte[] Load(string path)
     {
@@ -70,9 +70,9 @@ internal static class SettingsFile
     }
 
     /// <summary>Converts the content to UTF-8, replacing invalid byte sequences with U+FFFD.</summary>
-    private static byte[] ToUtf8(byte[] content, out bool isWhole)
+    private static byte[] ToUtf8(byte[] content, out bool isComplete)
     {
-        isWhole = true;
+        isComplete = true;
         (Encoding encoding, int mark) = EncodingOf(content);
         try
         {
@@ -81,7 +81,7 @@ internal static class SettingsFile
         }
         catch (DecoderFallbackException)
         {
-            isWhole = false;
+            isComplete = false;
             return Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(content, mark, content.Length - mark));
         }
     }

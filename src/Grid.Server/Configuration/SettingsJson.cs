@@ -10,27 +10,27 @@ internal ref struct SettingsJson
     private const char Replacement = '\uFFFD';
 
     private readonly ReadOnlySpan<byte> _text;
-    private readonly bool _isWhole;
+    private readonly bool _isComplete;
     private readonly Dictionary<string, string?> _values = new(StringComparer.OrdinalIgnoreCase);
     private Utf8JsonReader _reader;
 
-    private SettingsJson(ReadOnlySpan<byte> text, bool isWhole)
+    private SettingsJson(ReadOnlySpan<byte> text, bool isComplete)
     {
         _text = text;
-        _isWhole = isWhole;
+        _isComplete = isComplete;
         _reader = new Utf8JsonReader(text, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
     }
 
     /// <summary>Reads all keys.</summary>
     /// <param name="text">The file contents in UTF-8.</param>
-    /// <param name="isWhole">False if invalid bytes were replaced with U+FFFD. That is harmless in a comment but an error in a
+    /// <param name="isComplete">False if invalid bytes were replaced with U+FFFD. That is harmless in a comment but an error in a
     /// setting.</param>
     /// <exception cref="FormatException">The text is not a JSON object. The message has no trailing period.</exception>
-    public static Dictionary<string, string?> Parse(ReadOnlySpan<byte> text, bool isWhole = true)
+    public static Dictionary<string, string?> Parse(ReadOnlySpan<byte> text, bool isComplete = true)
     {
         if (text.Trim(" \t\r\n"u8).IsEmpty)
             throw new FormatException("it is empty; write {} to use the defaults");
-        SettingsJson json = new(text, isWhole);
+        SettingsJson json = new(text, isComplete);
         try
         {
             json.ReadAll();
@@ -106,7 +106,7 @@ internal ref struct SettingsJson
                 return Encoding.UTF8.GetString(_reader.ValueSpan);
             default:
                 string text = _reader.GetString()!;
-                if (!_isWhole && text.Contains(Replacement, StringComparison.Ordinal))
+                if (!_isComplete && text.Contains(Replacement, StringComparison.Ordinal))
                     throw new FormatException(
                         $"line {LineAt(_reader.TokenStartIndex)} contains invalid UTF-8 (\"{text}\"). The file may use a Windows code page " +
                         $"(\"ANSI\"); save it as UTF-8");

@@ -31,8 +31,8 @@ internal sealed class SettingsReader(ServerConfiguration configuration) : Sectio
     {
         foreach (IConfigurationSection section in configuration.Root.GetChildren().Where(section => section.Key != SchemaKey && !_sections.Contains(section.Key)))
         {
-            string? meant = section.Value is not null ? SettingsCatalog.All.Where(setting => setting.Name.Equals(section.Key, StringComparison.OrdinalIgnoreCase)).Select(setting => setting.Key).FirstOrDefault() : null;
-            string hint = meant is null ? Suggest(section.Key, _sections, "") : $" Did you mean {meant}?";
+            string? suggestion = section.Value is not null ? SettingsCatalog.All.Where(setting => setting.Name.Equals(section.Key, StringComparison.OrdinalIgnoreCase)).Select(setting => setting.Key).FirstOrDefault() : null;
+            string hint = suggestion is null ? Suggest(section.Key, _sections, "") : $" Did you mean {suggestion}?";
             Warnings.Add($"{section.Key} is not a known section and has no effect{From(section)}.{hint}");
         }
 
@@ -43,7 +43,7 @@ internal sealed class SettingsReader(ServerConfiguration configuration) : Sectio
     protected override string From(IConfigurationSection entry) =>
         configuration.OriginOf(Leaf(entry).Path) is { Kind: OriginKind.Environment or OriginKind.CommandLine } origin ? $" (from {origin})" : "";
 
-    protected override string TellUnknown(string section, IConfigurationSection entry, IEnumerable<string> known) =>
+    protected override string DescribeUnknown(string section, IConfigurationSection entry, IEnumerable<string> known) =>
         $"{section}:{entry.Key} is not a known key and has no effect{From(entry)}.{Suggest(entry.Key, known, section + ":")}";
 
     private static IConfigurationSection Leaf(IConfigurationSection section) => section.Value is null && section.GetChildren().FirstOrDefault() is { } child ? Leaf(child) : section;

@@ -23,10 +23,10 @@ internal static class HealthPages
         routes.MapGet(Startup, () => Answer(health.IsStarted ? [] : ["the silo has not joined the cluster yet"]));
     }
 
-    private static IResult Answer(IReadOnlyList<string> obstacles, IReadOnlyList<string>? remarks = null) => Results.Json(
-        new HealthAnswer(obstacles.Count == 0, obstacles, remarks is { Count: > 0 } ? remarks : null),
+    private static IResult Answer(IReadOnlyList<string> problems, IReadOnlyList<string>? remarks = null) => Results.Json(
+        new HealthAnswer(problems.Count == 0, problems, remarks is { Count: > 0 } ? remarks : null),
         HealthJson.Default.HealthAnswer,
-        statusCode: obstacles.Count == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+        statusCode: problems.Count == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 }
 
 /// <summary>The response body of a health probe.</summary>

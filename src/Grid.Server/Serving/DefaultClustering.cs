@@ -135,10 +135,10 @@ internal sealed class DefaultClustering(ServerSettings settings)
     {
         try
         {
-            string own = FoundingAt(_own.Port);
+            string own = BootstrappingAt(_own.Port);
             return Directory.EnumerateDirectories(settings.Grid.DataDirectory, GridOptions.SiloFolderPrefix + "*")
                 .Select(UnusedSiloFolder.PortOf)
-                .Any(port => port > 0 && port != _own.Port && FoundingAt(port) == own);
+                .Any(port => port > 0 && port != _own.Port && BootstrappingAt(port) == own);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or OrleansConfigurationException)
         {
@@ -146,6 +146,6 @@ internal sealed class DefaultClustering(ServerSettings settings)
             return true;
         }
 
-        string FoundingAt(int port) => new ClusterMark(settings.Grid, SiloAddress.New(_own.Address, port, 0)).Founding;
+        string BootstrappingAt(int port) => new ClusterMark(settings.Grid, SiloAddress.New(_own.Address, port, 0)).Founding;
     }
 }

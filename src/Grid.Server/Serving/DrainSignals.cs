@@ -13,7 +13,7 @@ internal sealed partial class DrainSignals : IDisposable
     private readonly GridDrain _drain;
     private readonly ILogger _logger;
     private readonly PosixSignalRegistration[] _signals;
-    private int _heard;
+    private int _received;
 
     public DrainSignals(GridDrain drain, ILogger logger)
     {
@@ -32,7 +32,7 @@ internal sealed partial class DrainSignals : IDisposable
     {
         // The host handles the first signal itself. Without this, the second would terminate the process during shutdown.
         signal.Cancel = true;
-        if (Interlocked.Increment(ref _heard) == 1)
+        if (Interlocked.Increment(ref _received) == 1)
         {
             _drain.Announce();
             return;

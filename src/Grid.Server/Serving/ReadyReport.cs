@@ -18,7 +18,7 @@ internal sealed partial class ReadyReport(IHost host, ServerSettings settings, T
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The delay before the wait is logged. A healthy new cluster is ready sooner.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(5);
 
     /// <summary>The time after which a shard without a primary indicates a problem.</summary>
     private static readonly TimeSpan LongTime = TimeSpan.FromSeconds(30);
@@ -54,7 +54,7 @@ internal sealed partial class ReadyReport(IHost host, ServerSettings settings, T
     private async Task<ClusterStatus> UntilServedAsync(IGridOperatorGrain cluster, CancellationToken stopping)
     {
         long began = Stopwatch.GetTimestamp();
-        string told = "";
+        string reported = "";
         while (true)
         {
             string missing;
@@ -74,13 +74,13 @@ internal sealed partial class ReadyReport(IHost host, ServerSettings settings, T
                 missing = $"the status request failed: {silence.Message.TrimEnd('.')}";
             }
 
-            if (missing != told && (isLongWait || Stopwatch.GetElapsedTime(began) > Patience))
+            if (missing != reported && (isLongWait || Stopwatch.GetElapsedTime(began) > WaitLimit))
             {
                 LogNotReady(_logger, settings.Name, missing);
-                told = missing;
+                reported = missing;
             }
 
-            await Task.Delay(told.Length == 0 ? Pause : 10 * Pause, stopping);
+            await Task.Delay(reported.Length == 0 ? Pause : 10 * Pause, stopping);
         }
     }
 

@@ -12,13 +12,13 @@ namespace Grid.Server.Serving;
 /// </summary>
 internal sealed partial class SettingsWatch(ServerSettings settings, GridSettings grid, TimeProvider time, ILogger<SettingsWatch> logger) : BackgroundService
 {
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>The state of the file when it was last applied or rejected.</summary>
     private FileState _known;
 
     /// <summary>The state of the file when it first failed to load.</summary>
-    private FileState? _doubted;
+    private FileState? _suspect;
 
     /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -26,13 +26,13 @@ internal sealed partial class SettingsWatch(ServerSettings settings, GridSetting
         if (settings.Configuration.File is not { } file)
             return;
         _known = FileState.Of(file);
-        using PeriodicTimer timer = new(LookPeriod, AlignedTime.Of(time));
+        using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stoppingToken))
-            Look(file);
+            Poll(file);
     }
 
     /// <summary>Checks the file for changes. Never throws: an exception would stop the host and lose the silo's data.</summary>
-    private void Look(string file)
+    private void Poll(string file)
     {
         FileState now = FileState.Of(file);
         if (now == _known)
@@ -40,22 +40,22 @@ internal sealed partial class SettingsWatch(ServerSettings settings, GridSetting
         try
         {
             string? fault = Apply(file);
-            if (fault is not null && now != _doubted)
+            if (fault is not null && now != _suspect)
             {
                 // The file may be partially written, so check it again on the next poll.
-                _doubted = now;
+                _suspect = now;
                 return;
             }
 
             if (fault is not null)
                 LogRefused(file, fault);
         }
-        catch (Exception defect)
+        catch (Exception internalError)
         {
-            LogFailed(defect, file);
+            LogFailed(internalError, file);
         }
 
-        (_known, _doubted) = (now, null);
+        (_known, _suspect) = (now, null);
     }
 
     /// <returns>The error, or null if the settings were applied.</returns>
@@ -92,7 +92,7 @@ internal sealed partial class SettingsWatch(ServerSettings settings, GridSetting
     [LoggerMessage(EventId = 1507, Level = LogLevel.Error, Message =
         "{File} changed, but an internal error occurred while applying it. The silo keeps running; change the file again or restart the " +
         "silo to apply all settings")]
-    private partial void LogFailed(Exception defect, string file);
+    private partial void LogFailed(Exception internalError, string file);
 
     [LoggerMessage(EventId = 1508, Level = LogLevel.Warning, Message = "{Warning}")]
     private partial void LogWarning(string warning);

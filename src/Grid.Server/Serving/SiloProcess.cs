@@ -31,9 +31,9 @@ internal static partial class SiloProcess
         using IHost running = host;
         using DrainSignals signals = started;
         ClusterBootstrap bootstrap = host.Services.GetRequiredService<ClusterBootstrap>();
-        Task told = new ReadyReport(host, settings, Console.Out).RunAsync();
+        Task reported = new ReadyReport(host, settings, Console.Out).RunAsync();
         await host.WaitForShutdownAsync();
-        await told;
+        await reported;
         LogStopped(logger, settings.Name);
         return bootstrap.Dismissal is { } dismissal ? throw ServerSettings.Wrong([dismissal]) : ExitCode.Done;
     }
@@ -124,8 +124,8 @@ internal static partial class SiloProcess
         }
         catch (Exception)
         {
-            using CancellationTokenSource patience = new(LeaveTime);
-            await host.StopAsync(patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            using CancellationTokenSource timeout = new(LeaveTime);
+            await host.StopAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
     }
@@ -135,7 +135,7 @@ internal static partial class SiloProcess
     {
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         deadline.CancelAfter(FirstSiloTime);
-        bool told = false;
+        bool reported = false;
         while (true)
         {
             try
@@ -146,9 +146,9 @@ internal static partial class SiloProcess
             }
             catch (SocketException) when (!deadline.IsCancellationRequested)
             {
-                if (!told)
+                if (!reported)
                     LogWaiting(logger, first, FirstSiloTime.TotalSeconds);
-                told = true;
+                reported = true;
                 await Task.Delay(FirstSiloPause, deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception) when (deadline.IsCancellationRequested)

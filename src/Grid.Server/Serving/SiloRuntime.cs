@@ -12,7 +12,7 @@ internal static class SiloRuntime
     {
         // Requests run on the socket loops. A pool thread that spins for more work rarely finds any, and spinning was a third of an
         // idle silo's CPU time.
-        if (args is ["serve" or SyncBenchSilo.SiloVerb, ..] && OperatingSystem.IsLinux() && AppContext.GetData(SpinLimit) is null)
+        if (args is ["serve" or SyncBenchSilo.SiloCommand, ..] && OperatingSystem.IsLinux() && AppContext.GetData(SpinLimit) is null)
             AppContext.SetData(SpinLimit, "0");
     }
 }

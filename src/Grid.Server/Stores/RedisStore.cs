@@ -79,8 +79,8 @@ internal static class RedisStore
     public static async Task<ConnectionMultiplexer> ConnectAsync(string connection, CancellationToken cancellation)
     {
         ConfigurationOptions quick = Options(connection);
-        int patience = quick.ConnectTimeout;
-        if (patience > QuickConnectMs)
+        int timeout = quick.ConnectTimeout;
+        if (timeout > QuickConnectMs)
         {
             quick.ConnectTimeout = QuickConnectMs;
             quick.ConnectRetry = 1;

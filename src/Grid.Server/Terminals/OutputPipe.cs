@@ -24,11 +24,11 @@ internal static partial class OutputPipe
     }
 
     /// <summary>Checks for a closed pipe without writing, for commands that may be idle.</summary>
-    /// <exception cref="NobodyReadsException">The reader has closed the pipe.</exception>
+    /// <exception cref="OutputClosedException">The reader has closed the pipe.</exception>
     public static void Check()
     {
         if (_isWatched && IsReaderGone())
-            throw new NobodyReadsException();
+            throw new OutputClosedException();
     }
 
     private static bool IsReaderGone()
@@ -80,4 +80,4 @@ internal static partial class OutputPipe
 }
 
 /// <summary>The exception thrown when the reader of standard output has closed the pipe. The command exits silently.</summary>
-internal sealed class NobodyReadsException() : Exception("The reader of standard output closed the pipe.");
+internal sealed class OutputClosedException() : Exception("The reader of standard output closed the pipe.");

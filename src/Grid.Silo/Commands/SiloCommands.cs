@@ -52,11 +52,11 @@ internal sealed class SiloCommands
 
         // The engine has checked the name's length.
         Span<byte> name = stackalloc byte[MaxKeyspaceNameBytes];
-        GridRights rights = user.EffectiveOn(name[..Encoding.UTF8.GetBytes(keyspace, name)]);
-        return Map(GridRights.Read, KeyAccess.Read) | Map(GridRights.Write, KeyAccess.Write)
-            | Map(GridRights.Delete, KeyAccess.Delete) | Map(GridRights.Scan, KeyAccess.Scan) | Map(GridRights.View, KeyAccess.View);
+        GridPermissions permissions = user.EffectiveOn(name[..Encoding.UTF8.GetBytes(keyspace, name)]);
+        return Map(GridPermissions.Read, KeyAccess.Read) | Map(GridPermissions.Write, KeyAccess.Write)
+            | Map(GridPermissions.Delete, KeyAccess.Delete) | Map(GridPermissions.Scan, KeyAccess.Scan) | Map(GridPermissions.View, KeyAccess.View);
 
-        KeyAccess Map(GridRights right, KeyAccess access) => (rights & right) != 0 ? access : KeyAccess.None;
+        KeyAccess Map(GridPermissions right, KeyAccess access) => (permissions & right) != 0 ? access : KeyAccess.None;
     }
 
     private void AuditDenial(ulong principal, string keyspace, KeyAccess missing) =>

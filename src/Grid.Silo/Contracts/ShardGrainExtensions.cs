@@ -8,13 +8,13 @@ internal static class ShardGrainExtensions
     /// </summary>
     /// <param name="grains">The grain factory.</param>
     /// <param name="shard">The shard.</param>
-    /// <param name="patience">The timeout.</param>
+    /// <param name="timeout">The timeout.</param>
     /// <returns>Null if the shard has a primary; otherwise, the reason.</returns>
-    public static async Task<string?> WakeAsync(this IGrainFactory grains, int shard, TimeSpan patience)
+    public static async Task<string?> WakeAsync(this IGrainFactory grains, int shard, TimeSpan timeout)
     {
         try
         {
-            return await grains.GetGrain<IShardReplicationGrain>(shard).EnsureAsync().AsTask().WaitAsync(patience);
+            return await grains.GetGrain<IShardReplicationGrain>(shard).EnsureAsync().AsTask().WaitAsync(timeout);
         }
         catch (Exception failure)
         {

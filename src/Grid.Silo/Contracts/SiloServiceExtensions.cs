@@ -11,11 +11,11 @@ internal static class SiloServiceExtensions
     /// <param name="silos">The service client.</param>
     /// <param name="silo">The silo.</param>
     /// <param name="ask">The call.</param>
-    /// <param name="patience">The timeout. A later response is ignored.</param>
+    /// <param name="timeout">The timeout. A later response is ignored.</param>
     /// <param name="onSilence">Receives the silo and the reason if there is no response.</param>
     /// <returns>The response, or the type's default value if there is none.</returns>
-    public static Task<T?> AskAsync<T>(this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask<T>> ask, TimeSpan patience, Action<string, string> onSilence) =>
-        silos.AskAsync<T?>(silo, ask!, patience, reason =>
+    public static Task<T?> AskAsync<T>(this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask<T>> ask, TimeSpan timeout, Action<string, string> onSilence) =>
+        silos.AskAsync<T?>(silo, ask!, timeout, reason =>
         {
             onSilence(silo, reason);
             return default;
@@ -23,31 +23,31 @@ internal static class SiloServiceExtensions
 
     /// <summary>Notifies a silo.</summary>
     /// <inheritdoc cref="AskAsync{T}(IGridSiloServiceClient, string, Func{IGridSiloService, ValueTask{T}}, TimeSpan, Action{string, string})"/>
-    public static Task TellAsync(this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask> tell, TimeSpan patience, Action<string, string> onSilence) => silos.AskAsync(
+    public static Task AnnounceAsync(this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask> notify, TimeSpan timeout, Action<string, string> onSilence) => silos.AskAsync(
         silo,
         async there =>
         {
-            await tell(there).ConfigureAwait(false);
+            await notify(there).ConfigureAwait(false);
             return true;
         },
-        patience,
+        timeout,
         onSilence);
 
     /// <summary>Notifies several silos concurrently.</summary>
     /// <param name="silos">The service client.</param>
     /// <param name="others">The silos.</param>
-    /// <param name="tell">The call.</param>
-    /// <param name="patience">The timeout for each silo.</param>
+    /// <param name="notify">The call.</param>
+    /// <param name="timeout">The timeout for each silo.</param>
     /// <param name="onSilence">Receives the silo and the reason for each failure.</param>
     /// <returns>The endpoints of the silos that failed.</returns>
     public static async Task<string[]> NotifyAllAsync(
-        this IGridSiloServiceClient silos, IEnumerable<string> others, Func<IGridSiloService, ValueTask> tell, TimeSpan patience, Action<string, string> onSilence)
+        this IGridSiloServiceClient silos, IEnumerable<string> others, Func<IGridSiloService, ValueTask> notify, TimeSpan timeout, Action<string, string> onSilence)
     {
         string?[] untold = await Task.WhenAll(others.Select(async silo =>
         {
             try
             {
-                await tell(silos.At(silo)).AsTask().WaitAsync(patience).ConfigureAwait(false);
+                await notify(silos.At(silo)).AsTask().WaitAsync(timeout).ConfigureAwait(false);
                 return null;
             }
             catch (Exception failure)
@@ -61,11 +61,11 @@ internal static class SiloServiceExtensions
     }
 
     /// <summary>Queries a silo. If there is no response, <paramref name="instead"/> creates a result from the reason.</summary>
-    public static async Task<T> AskAsync<T>(this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask<T>> ask, TimeSpan patience, Func<string, T> instead)
+    public static async Task<T> AskAsync<T>(this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask<T>> ask, TimeSpan timeout, Func<string, T> instead)
     {
         try
         {
-            return await ask(silos.At(silo)).AsTask().WaitAsync(patience).ConfigureAwait(false);
+            return await ask(silos.At(silo)).AsTask().WaitAsync(timeout).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException)
         {

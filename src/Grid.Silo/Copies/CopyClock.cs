@@ -33,7 +33,7 @@ internal sealed partial class CopyClock : IDisposable
     /// <summary>How long the timer's thread runs ticks before it leaves the rest to their turns, which run in parallel.</summary>
     private static readonly TimeSpan MaxInline = TimeSpan.FromMilliseconds(2);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly ILogger<CopyClock> _logger;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
@@ -65,7 +65,7 @@ internal sealed partial class CopyClock : IDisposable
     public CopyWaker Wake(TaskScheduler turns, Action turn, Func<bool>? tryInline = null)
     {
         CopyWaker waker = new(this, turns, turn, tryInline);
-        lock (_gate)
+        lock (_lock)
         {
             Volatile.Write(ref _wakers, [.. _wakers, waker]);
             _awake++;
@@ -88,7 +88,7 @@ internal sealed partial class CopyClock : IDisposable
     /// <summary>Marks a copy as idle or active.</summary>
     internal void SetResting(CopyWaker waker, bool rests)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!waker.TryRest(rests))
                 return;
@@ -100,7 +100,7 @@ internal sealed partial class CopyClock : IDisposable
     /// <summary>Unregisters a copy.</summary>
     internal void Remove(CopyWaker waker)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!waker.TryEnd())
                 return;
@@ -118,7 +118,7 @@ internal sealed partial class CopyClock : IDisposable
         CopyWaker[] wakers;
         long from;
         long to;
-        lock (_gate)
+        lock (_lock)
         {
             from = _last + 1;
             to = _last = Math.Max(_last, BeatNow);

@@ -92,7 +92,7 @@ internal sealed class HostedCopy(ShardCopy copy)
     public ShardPrimary? Primary { get; set; }
 
     /// <summary>Tracks the terms that ended with an internal error.</summary>
-    public TermErrorBackoff Defects { get; } = new();
+    public TermErrorBackoff ErrorBackoff { get; } = new();
 
     /// <summary>The last term that was handed over, and its receiver.</summary>
     public SurrenderedReign? Surrendered { get; set; }

@@ -37,19 +37,19 @@ internal sealed class CopyWaker(CopyClock clock, TaskScheduler turns, Action tur
     /// <returns>False if nothing changed.</returns>
     internal bool TryRest(bool rests)
     {
-        bool isNews = !_isOver && _rests != rests;
-        if (isNews)
+        bool isNew = !_isOver && _rests != rests;
+        if (isNew)
             _rests = rests;
-        return isNews;
+        return isNew;
     }
 
     /// <summary>Called by the clock under its lock.</summary>
     /// <returns>False if the registration had already ended.</returns>
     internal bool TryEnd()
     {
-        bool isNews = !_isOver;
+        bool isNew = !_isOver;
         _isOver = true;
-        return isNews;
+        return isNew;
     }
 
     private bool TryInline()

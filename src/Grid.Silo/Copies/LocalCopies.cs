@@ -58,7 +58,7 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
         entry = new LocalEntry(status == SharedReadStatus.Found, version, now.ToWall(expiryMs), copy.Shard);
         return LocalReadOutcome.Answered;
 
-        bool IsFresh() => copy.FreshAtMs >= freshFromMs || now.MonotonicMs < copy.VouchedUntilMs;
+        bool IsFresh() => copy.FreshAtMs >= freshFromMs || now.MonotonicMs < copy.FreshUntilMs;
     }
 
     private static LocalReadOutcome None(out LocalEntry entry)

@@ -12,32 +12,32 @@ internal sealed partial class MemoryWarning(PagePool pages, TimeProvider time, I
 {
     /// <summary>The usage that triggers the warning. It is not repeated until usage has dropped well below this.</summary>
     private const double NearlyFull = 0.9;
-    private const double HasRoom = 0.8;
+    private const double HasCapacity = 0.8;
 
     /// <summary>Spaces out recovery attempts, because each one causes a full garbage collection.</summary>
-    private const int LooksBetweenAttempts = 4;
+    private const int ChecksBetweenAttempts = 4;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
-    private bool _isTold;
-    private int _exhaustedLooks;
+    private bool _isReported;
+    private int _exhaustedChecks;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
     /// <summary>Checks the memory usage and logs if necessary.</summary>
     /// <returns>Whether a warning or error was logged.</returns>
-    internal bool Look()
+    internal bool Poll()
     {
         long used = pages.Memory.UsedBytes, most = pages.Memory.BytesMax;
         if (pages.Memory.IsExhausted)
-            return LookAgain(used);
-        _exhaustedLooks = 0;
-        if (most == 0 || used < HasRoom * most)
-            _isTold = false;
-        if (_isTold || most == 0 || used < NearlyFull * most)
+            return Recheck(used);
+        _exhaustedChecks = 0;
+        if (most == 0 || used < HasCapacity * most)
+            _isReported = false;
+        if (_isReported || most == 0 || used < NearlyFull * most)
             return false;
-        _isTold = true;
+        _isReported = true;
         LogNearlyFull(used >> 20, most >> 20);
         return true;
     }
@@ -46,15 +46,15 @@ internal sealed partial class MemoryWarning(PagePool pages, TimeProvider time, I
     {
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
-            Look();
+            Poll();
     }
 
-    private bool LookAgain(long used)
+    private bool Recheck(long used)
     {
-        bool isNew = _exhaustedLooks++ == 0;
+        bool isNew = _exhaustedChecks++ == 0;
         if (isNew)
             LogExhausted(used >> 20);
-        if (_exhaustedLooks % LooksBetweenAttempts == 0 && pages.TryRecover())
+        if (_exhaustedChecks % ChecksBetweenAttempts == 0 && pages.TryRecover())
             LogRecovered();
         return isNew;
     }

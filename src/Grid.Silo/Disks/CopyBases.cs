@@ -36,7 +36,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
     private readonly CancellationTokenSource _stopping = new();
     private IDiskFolder? _folder;
     private BackgroundThreads? _threads;
-    private Task _making = Task.CompletedTask;
+    private Task _producing = Task.CompletedTask;
 
     /// <summary>The delay before retrying a failed checkpoint, in milliseconds.</summary>
     public int RetryMs { get; init; } = 5000;
@@ -55,7 +55,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
     public async Task StopAsync()
     {
         await _stopping.CancelAsync();
-        await _making;
+        await _producing;
     }
 
     /// <inheritdoc/>
@@ -85,7 +85,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
     {
         while (_complete.TryDequeue(out (BaseFile Made, LogHold? Hold) complete))
             Take(journal, complete.Made, complete.Hold);
-        if (!_making.IsCompleted || _stopping.IsCancellationRequested)
+        if (!_producing.IsCompleted || _stopping.IsCancellationRequested)
             return;
         long nowMs = time.NowMs;
         int[] wanted = [.. journal.WantBase().Where(shard => !_attempts.TryGetValue(shard, out Attempts made) || nowMs - made.LastAtMs >= RetryMs)];
@@ -105,7 +105,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
             : null;
 
         // Do not throttle a retry, because the previous attempt could not keep up with the writes.
-        _making = MakeAsync(next.Shard, hold, isUrgent: hold is not null || before.Count > 0);
+        _producing = MakeAsync(next.Shard, hold, isUrgent: hold is not null || before.Count > 0);
     }
 
     private void Take(CopyJournal journal, BaseFile made, LogHold? hold)

@@ -10,16 +10,16 @@ namespace Grid.Silo.Disks;
 
 /// <summary>The state of this silo's on-disk copies: their location, the disk's health and the restore progress.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, Troubles troubles, TimeProvider time)
+internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, FailureReporter failureReporter, TimeProvider time)
 {
     private const string Subject = "disk";
 
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(10);
 
     private volatile string? _failure;
     private volatile string? _restoring;
     private volatile Room? _room;
-    private long _lookedAt;
+    private long _polledAt;
     private long _safeAt;
 
     /// <summary>The directory of the copies, or null if data is kept in memory only.</summary>
@@ -76,23 +76,23 @@ internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, Tr
     };
 
     /// <summary>Records <see cref="LastHere"/>. Call this before anything is written.</summary>
-    public void LookBack()
+    public void CheckHistory()
     {
-        long? ticks = Look(static folder => new DirectoryInfo(folder).EnumerateFiles().Select(static file => file.LastWriteTimeUtc.Ticks).DefaultIfEmpty().Max());
+        long? ticks = Poll(static folder => new DirectoryInfo(folder).EnumerateFiles().Select(static file => file.LastWriteTimeUtc.Ticks).DefaultIfEmpty().Max());
         LastHere = ticks > 0 ? new DateTime(ticks.Value, DateTimeKind.Utc) : null;
     }
 
     /// <summary>
     /// Refreshes the disk space periodically. Only the journal writer may call this, because it blocks on a stalled disk.
     /// </summary>
-    public void Look()
+    public void Poll()
     {
-        if (_room is not null && Stopwatch.GetElapsedTime(_lookedAt) < LookPeriod)
+        if (_room is not null && Stopwatch.GetElapsedTime(_polledAt) < PollPeriod)
             return;
         _room = new Room(
-            Look(DiskSpace.FreeBytes),
-            Look(static folder => new DirectoryInfo(folder).EnumerateFiles().Sum(static file => file.Length)));
-        _lookedAt = Stopwatch.GetTimestamp();
+            Poll(DiskSpace.FreeBytes),
+            Poll(static folder => new DirectoryInfo(folder).EnumerateFiles().Sum(static file => file.Length)));
+        _polledAt = Stopwatch.GetTimestamp();
     }
 
     /// <summary>Records that all data as of a given time is on disk.</summary>
@@ -105,7 +105,7 @@ internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, Tr
     {
         bool isNew = _failure is null;
         _failure = reason;
-        troubles.Failed(Subject, EventSeverity.Error, null, $"the silo cannot write its data to disk and keeps it in memory only until the disk recovers: {reason}");
+        failureReporter.Failed(Subject, EventSeverity.Error, null, $"the silo cannot write its data to disk and keeps it in memory only until the disk recovers: {reason}");
         return isNew;
     }
 
@@ -115,11 +115,11 @@ internal sealed class CopyDisk(ILocalSiloDetails silo, GridSettings settings, Tr
     {
         bool wasBroken = _failure is not null;
         _failure = null;
-        troubles.Works(Subject, null, "the silo is writing its data to disk again");
+        failureReporter.Works(Subject, null, "the silo is writing its data to disk again");
         return wasBroken;
     }
 
-    private long? Look(Func<string, long?> at)
+    private long? Poll(Func<string, long?> at)
     {
         try
         {

@@ -100,7 +100,7 @@ internal sealed partial class CopyRestart(
         {
             _folder = FileFolder.Open(folder);
             _heldSinceMs = time.NowMs;
-            disk.LookBack();
+            disk.CheckHistory();
             _journal = CopyJournal.Open(_folder, new JournalOptions
             {
                 Cluster = cluster.Value.ClusterId,
@@ -114,7 +114,7 @@ internal sealed partial class CopyRestart(
                 throw new JournalRefusedException($"it contains data of shard {beyond.Shard}, but the cluster is configured with {settings.Current.ShardCount} shards ({GridConstants.ConfigurationSection}:{nameof(GridOptions.ShardCount)}); the shard count of a cluster cannot be changed");
             foreach (string damage in _journal.Damages)
             {
-                LogDamage(folder, damage);
+                LogCorruption(folder, damage);
                 events.Add(EventKind.Damage, EventSeverity.Error, $"corruption in {folder}: {damage}");
             }
 
@@ -191,7 +191,7 @@ internal sealed partial class CopyRestart(
     /// <summary>Near the heap's limit, a spare slab of one page size could take the memory that the data needs for another.</summary>
     private void PrepareIfAmple()
     {
-        if (pages.Heap?.HasRoomFor(AmpleBytes) != false)
+        if (pages.Heap?.HasCapacityFor(AmpleBytes) != false)
             pages.Prepare();
     }
 
@@ -215,7 +215,7 @@ internal sealed partial class CopyRestart(
 
     [LoggerMessage(EventId = 1708, Level = LogLevel.Error,
         Message = "The silo's data in {Folder} is corrupt: {Damage}. Affected copies will be resynced from other silos. Check the disk")]
-    private partial void LogDamage(string folder, string damage);
+    private partial void LogCorruption(string folder, string damage);
 
     [LoggerMessage(EventId = 1709, Level = LogLevel.Error,
         Message = "Shard {Shard}: the copy on disk is corrupt and will be resynced from other silos: {Flaw}")]

@@ -25,20 +25,20 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     /// <summary>A copy whose lock is held for longer, such as by a script, is left to the next round, so that the others can be flushed.</summary>
     private static readonly TimeSpan MaxLockWait = TimeSpan.FromMilliseconds(20);
 
-    private static readonly TimeSpan TroublePause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FailureDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FileCheckPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(30);
 
     private readonly ManualResetEventSlim _wake = new();
     private readonly Dictionary<int, Guid> _kept = [];
     private readonly List<HostedCopy> _copies = [];
-    private readonly List<HostedCopy> _told = [];
+    private readonly List<HostedCopy> _reported = [];
     private CopyJournal? _journal;
     private Thread? _thread;
     private long _wroteAllAt;
     private long _checkedFilesAt;
     private long _backlogBytes;
-    private bool _isWhole;
+    private bool _isComplete;
     private volatile bool _ends;
     private volatile bool _isLate;
 
@@ -51,7 +51,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         foreach (JournaledCopy found in journal.Found)
             _kept[found.Shard] = found.CopyId;
         disk.Counts = journal.Counts;
-        disk.Look();
+        disk.Poll();
         disk.NoteSafe(Stopwatch.GetTimestamp());
         host.KeepsOnDisk = true;
         bases.Completed += _wake.Set;
@@ -131,30 +131,30 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             if (left > TimeSpan.Zero)
                 _wake.Wait(left);
             _wake.Reset();
-            disk.Look();
+            disk.Poll();
             if (!TryWrite(all: Stopwatch.GetElapsedTime(_wroteAllAt) >= period) && !_ends)
-                Thread.Sleep(TroublePause);
+                Thread.Sleep(FailureDelay);
         }
 
         // Each round writes a limited amount per copy. Stop after the shutdown timeout, because the copies may be freed by then.
         bool goesOn = true;
         while (goesOn && !_isLate)
-            goesOn = TryWrite(all: true) && !_isWhole;
+            goesOn = TryWrite(all: true) && !_isComplete;
     }
 
     private bool TryWrite(bool all)
     {
         long began = Stopwatch.GetTimestamp();
         _copies.Clear();
-        _told.Clear();
+        _reported.Clear();
         host.CopyTo(_copies);
         try
         {
-            _isWhole = Write(all);
+            _isComplete = Write(all);
             host.KeepsOnDisk = true;
 
             // If the copies had more data than one round writes, the next round starts immediately.
-            if (all && _isWhole)
+            if (all && _isComplete)
             {
                 _wroteAllAt = began;
                 disk.NoteSafe(began);
@@ -166,12 +166,12 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         catch (Exception failure)
         {
             // The next round writes all copies and also notifies the current waiters.
-            _journal!.GiveUp();
+            _journal!.Abandon();
             _wroteAllAt = _checkedFilesAt = 0;
             host.KeepsOnDisk = false;
-            _told.Clear();
-            host.CopyTo(_told);
-            foreach (HostedCopy hosted in _told)
+            _reported.Clear();
+            host.CopyTo(_reported);
+            foreach (HostedCopy hosted in _reported)
                 hosted.Use(static copy => copy.Persisted = -1);
             if (disk.Failed(failure.Message))
                 LogFailed(failure);
@@ -180,7 +180,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         finally
         {
             disk.Counts = _journal!.Counts;
-            foreach (HostedCopy hosted in _told)
+            foreach (HostedCopy hosted in _reported)
                 hosted.Persisted?.Invoke();
         }
 
@@ -213,7 +213,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         foreach (HostedCopy hosted in _copies)
         {
             if (hosted.TakeAwaited())
-                _told.Add(hosted);
+                _reported.Add(hosted);
         }
 
         int missing;
@@ -236,8 +236,8 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
 
         foreach (HostedCopy hosted in _copies)
         {
-            if (UseOrSkip(hosted, copy => !hosted.IsFreed && Confirm(copy)) == true && !_told.Contains(hosted))
-                _told.Add(hosted);
+            if (UseOrSkip(hosted, copy => !hosted.IsFreed && Confirm(copy)) == true && !_reported.Contains(hosted))
+                _reported.Add(hosted);
         }
 
         if (all && !hasSkipped)
@@ -249,7 +249,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             if (hosted.TryUse(use, MaxLockWait) is { } result)
                 return result;
             hasSkipped = true;
-            if (_told.Remove(hosted))
+            if (_reported.Remove(hosted))
                 Persist(hosted);
             return null;
         }

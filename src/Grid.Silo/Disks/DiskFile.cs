@@ -15,12 +15,12 @@ namespace Grid.Silo.Disks;
 internal sealed class DiskFile(SafeFileHandle file, bool isLog) : IDiskFile
 {
     /// <summary>The number of bytes preallocated at a time.</summary>
-    internal const int RoomBytes = 1 << 20;
+    internal const int ReservedBytes = 1 << 20;
 
     /// <summary>Larger flushes are dominated by the data itself and do not benefit from preallocation.</summary>
     private const int LittleBytes = 128 << 10;
 
-    private static readonly byte[] Zeros = new byte[RoomBytes];
+    private static readonly byte[] Zeros = new byte[ReservedBytes];
 
     private long _flushed;
 
@@ -53,7 +53,7 @@ internal sealed class DiskFile(SafeFileHandle file, bool isLog) : IDiskFile
     {
         try
         {
-            CutRoom();
+            TruncateReserved();
         }
         finally
         {
@@ -66,17 +66,17 @@ internal sealed class DiskFile(SafeFileHandle file, bool isLog) : IDiskFile
         try
         {
             RandomAccess.Write(file, Zeros, _end);
-            _end += RoomBytes;
+            _end += ReservedBytes;
         }
         catch (IOException)
         {
             // The disk is full. Leave the remaining space for data.
-            _end += RoomBytes;
-            CutRoom();
+            _end += ReservedBytes;
+            TruncateReserved();
         }
     }
 
-    private void CutRoom()
+    private void TruncateReserved()
     {
         if (_end == Length)
             return;

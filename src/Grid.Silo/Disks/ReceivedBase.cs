@@ -19,13 +19,13 @@ namespace Grid.Silo.Disks;
 /// <param name="failed">Receives the error if the checkpoint fails. The load may still succeed.</param>
 internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile of, LogHold hold, BackgroundThreads threads, Action<BaseFile> completed, Action<Exception, int> failed) : IDisposable
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private BaseWriter? _writer;
     private bool _isOver;
     private volatile bool _isLate;
 
     /// <summary>How long one disk write may delay the load.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan WaitLimit { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The copy being loaded.</summary>
     public ShardCopy Copy => copy;
@@ -51,7 +51,7 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
         });
         try
         {
-            await writing.WaitAsync(Patience);
+            await writing.WaitAsync(WaitLimit);
         }
         catch (TimeoutException late)
         {
@@ -66,7 +66,7 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
 
     private void Append(ReadOnlySpan<byte> piece)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isOver || _isLate)
                 return;
@@ -77,14 +77,14 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
             }
             catch (IOException failure)
             {
-                GiveUp(failure);
+                Abandon(failure);
             }
         }
     }
 
     private void Complete()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isLate || _writer is null)
                 Dispose();
@@ -98,7 +98,7 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
             }
             catch (IOException failure)
             {
-                GiveUp(failure);
+                Abandon(failure);
             }
         }
     }
@@ -106,7 +106,7 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
     /// <summary>Deletes an incomplete checkpoint. Blocks on the disk.</summary>
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isOver)
                 return;
@@ -123,7 +123,7 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
         }
     }
 
-    private void GiveUp(IOException failure)
+    private void Abandon(IOException failure)
     {
         failed(failure, of.Shard);
         Dispose();

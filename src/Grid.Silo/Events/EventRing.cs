@@ -11,7 +11,7 @@ internal sealed class EventRing(string silo, TimeProvider time)
 
     private const int TextLengthMax = 400;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly ClusterEvent[] _ring = new ClusterEvent[EventsMax];
     private long _count;
 
@@ -34,7 +34,7 @@ internal sealed class EventRing(string silo, TimeProvider time)
     {
         List<ClusterEvent> found = [];
         int most = Math.Clamp(query.Most, 1, EventsMax * 4);
-        lock (_gate)
+        lock (_lock)
         {
             for (long number = _count - 1; number >= Math.Max(0, _count - EventsMax) && found.Count < most; number--)
             {
@@ -51,7 +51,7 @@ internal sealed class EventRing(string silo, TimeProvider time)
     private void Add(EventKind kind, EventSeverity severity, int? shard, long epoch, string text, string about, string aboutName = "")
     {
         string kept = text.Length <= TextLengthMax ? text : string.Concat(text.AsSpan(0, TextLengthMax), " ...");
-        lock (_gate)
+        lock (_lock)
         {
             _ring[_count % EventsMax] = new ClusterEvent
             {

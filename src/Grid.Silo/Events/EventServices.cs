@@ -9,7 +9,7 @@ internal static class EventServices
     public static void AddGridEvents(this IServiceCollection services)
     {
         services.AddSingleton(static sp => new EventRing(sp.GetRequiredService<ILocalSiloDetails>(), sp.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<Troubles>();
+        services.AddSingleton<FailureReporter>();
         services.AddLoop<MembershipEvents>();
         services.AddLoop<SiloSampler>();
     }

@@ -7,7 +7,7 @@ namespace Grid.Silo.Events;
 
 /// <summary>Reports internal errors in background loops as events and on the "Grid" meter.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class LoopFailures(Troubles troubles, IMeterFactory meters) : ILoopFailures
+internal sealed class LoopFailures(FailureReporter failureReporter, IMeterFactory meters) : ILoopFailures
 {
     private readonly Counter<long> _failures = meters.Create(GridTelemetry.MeterName).CreateCounter<long>(
         "grid.silo.work.failures", "{failure}", "Restarts of the silo's background tasks after internal errors.");
@@ -18,8 +18,8 @@ internal sealed class LoopFailures(Troubles troubles, IMeterFactory meters) : IL
     public void Failed(string work, Exception failure)
     {
         _failures.Add(1);
-        troubles.Failed(work, EventSeverity.Error, null, $"{work} failed with an internal error and will be restarted: {failure.Message}");
+        failureReporter.Failed(work, EventSeverity.Error, null, $"{work} failed with an internal error and will be restarted: {failure.Message}");
     }
 
-    public void GoesOn(string work) => troubles.Works(work, null, $"{work} was restarted");
+    public void GoesOn(string work) => failureReporter.Works(work, null, $"{work} was restarted");
 }

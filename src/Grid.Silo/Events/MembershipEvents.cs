@@ -20,7 +20,7 @@ internal sealed class MembershipEvents(SiloMembership membership, EventRing even
         await foreach (ClusterMembershipSnapshot snapshot in membership.Updates.WithCancellation(stopping))
         {
             foreach (ClusterMember member in snapshot.Members.Values)
-                Look(member, first);
+                Poll(member, first);
             foreach (string gone in _seen.Keys.Except(snapshot.Members.Keys.Select(static silo => silo.ToParsableString())).ToArray())
                 _seen.Remove(gone);
             first = false;
@@ -30,7 +30,7 @@ internal sealed class MembershipEvents(SiloMembership membership, EventRing even
     /// <summary>
     /// Records a status change. From the first snapshot, only this silo's own status is recorded, because the others predate it.
     /// </summary>
-    private void Look(ClusterMember member, bool first)
+    private void Poll(ClusterMember member, bool first)
     {
         string silo = member.SiloAddress.ToParsableString();
         _seen.TryGetValue(silo, out MemberStatus before);

@@ -18,22 +18,22 @@ internal static class ShardEvents
     /// <param name="epoch">The epoch.</param>
     /// <param name="silo">The silo that the event concerns.</param>
     /// <param name="details">A description.</param>
-    /// <param name="isThin">Whether the shard has fewer in-sync copies than its target.</param>
-    public static void Note(this EventRing events, PrimaryEvent what, int shard, long epoch, string silo, string details, bool isThin)
+    /// <param name="isUnderReplicated">Whether the shard has fewer in-sync copies than its target.</param>
+    public static void Note(this EventRing events, PrimaryEvent what, int shard, long epoch, string silo, string details, bool isUnderReplicated)
     {
-        (EventKind Kind, EventSeverity Severity, string Text)? told = what switch
+        (EventKind Kind, EventSeverity Severity, string Text)? reported = what switch
         {
             PrimaryEvent.PartialResync => (EventKind.SyncEnded, EventSeverity.Info, $"partial sync: {details}"),
             PrimaryEvent.WindowClosed => (EventKind.SyncBegan, EventSeverity.Info, $"full sync: {details}"),
             PrimaryEvent.LinkEnded => (EventKind.LinkEnded, EventSeverity.Info, details),
-            PrimaryEvent.InSyncChanged => (EventKind.InSyncChanged, isThin ? EventSeverity.Warning : EventSeverity.Info, details),
+            PrimaryEvent.InSyncChanged => (EventKind.InSyncChanged, isUnderReplicated ? EventSeverity.Warning : EventSeverity.Info, details),
             PrimaryEvent.SnapshotGivenUp => (EventKind.SyncFailed, EventSeverity.Warning, $"a snapshot was aborted: {details}"),
             PrimaryEvent.SnapshotSuspect => (EventKind.Damage, EventSeverity.Error, $"a saved snapshot was withdrawn: {details}"),
             PrimaryEvent.PinOverrun => (EventKind.SyncFailed, EventSeverity.Warning, details),
             PrimaryEvent.CannotKeepUp => (EventKind.SyncFailed, EventSeverity.Error, $"the replica cannot keep up: {details}"),
             _ => null,
         };
-        if (told is { } happened)
+        if (reported is { } happened)
             events.Add(happened.Kind, happened.Severity, shard, epoch, happened.Text, silo);
     }
 
@@ -45,7 +45,7 @@ internal static class ShardEvents
     /// <param name="loadSince">The timestamp when the load started, or 0 if there is none.</param>
     public static void Note(this EventRing events, ReplicaEvent what, int shard, string details, long loadSince)
     {
-        (EventKind Kind, EventSeverity Severity, string Text)? told = what switch
+        (EventKind Kind, EventSeverity Severity, string Text)? reported = what switch
         {
             ReplicaEvent.LoadEnded => (EventKind.SyncEnded, EventSeverity.Info, $"full sync done{After(loadSince)}: {details}"),
             ReplicaEvent.LoadDropped => (EventKind.SyncFailed, EventSeverity.Info, $"a load was dropped{After(loadSince)}: {details}"),
@@ -58,12 +58,12 @@ internal static class ShardEvents
             ReplicaEvent.TailCut => (EventKind.Damage, EventSeverity.Warning, $"an uncommitted tail was truncated: {details}"),
             _ => null,
         };
-        if (told is { } happened)
+        if (reported is { } happened)
             events.Add(happened.Kind, happened.Severity, shard, 0, happened.Text);
     }
 
     /// <summary>Records the start of a primary's term.</summary>
-    public static void NoteTakeover(this EventRing events, TakeoverPlan plan, int shard, long soughtSince)
+    public static void NoteTakeover(this EventRing events, TakeoverPlan plan, int shard, long startedAt)
     {
         if (plan.Verdict == TakeoverVerdict.Create)
             return;
@@ -73,7 +73,7 @@ internal static class ShardEvents
             isPlanned ? EventSeverity.Info : EventSeverity.Warning,
             shard,
             plan.Epoch,
-            $"this silo became the primary{After(soughtSince)}: {plan.Reason}");
+            $"this silo became the primary{After(startedAt)}: {plan.Reason}");
     }
 
     private static string After(long since) => since == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" after {Stopwatch.GetElapsedTime(since).TotalMilliseconds:N0} ms");

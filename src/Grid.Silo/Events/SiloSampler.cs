@@ -17,7 +17,7 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Queue<SiloSample> _samples = new(SamplesMax);
 
     /// <inheritdoc/>
@@ -26,7 +26,7 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
     /// <summary>Returns the samples after a given time, oldest first.</summary>
     public SiloSamples Get(DateTimeOffset? after)
     {
-        lock (_gate)
+        lock (_lock)
         {
             return new SiloSamples
             {
@@ -50,7 +50,7 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
             TimeSpan works = Environment.CpuUsage.TotalTime;
             SiloSample sample = Between(before, now, works - worked);
             (before, worked) = (now, works);
-            lock (_gate)
+            lock (_lock)
             {
                 if (_samples.Count == SamplesMax)
                     _samples.Dequeue();
@@ -59,7 +59,7 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
         }
     }
 
-    private SiloSample Between(in OperationSnapshot before, in OperationSnapshot now, TimeSpan processor)
+    private SiloSample Between(in OperationSnapshot before, in OperationSnapshot now, TimeSpan cpuTime)
     {
         double seconds = Math.Max(0.001, Stopwatch.GetElapsedTime(before.Timestamp, now.Timestamp).TotalSeconds);
         DurationCounts durations = now.Durations.Since(before.Durations);
@@ -68,7 +68,7 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
         double lagMs = 0;
         foreach (HostedCopy hosted in host.All)
         {
-            (long bytes, long behind, double behindMs) = hosted.Use(copy => Look(hosted, copy));
+            (long bytes, long behind, double behindMs) = hosted.Use(copy => Poll(hosted, copy));
             dataBytes += bytes;
             lag = Math.Max(lag, behind);
             lagMs = Math.Max(lagMs, behindMs);
@@ -84,13 +84,13 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
             P99Us = durations.Percentile(0.99).TotalMicroseconds,
             DataBytes = dataBytes,
             ProcessBytes = Environment.WorkingSet,
-            Processors = processor.TotalSeconds / seconds,
+            Processors = cpuTime.TotalSeconds / seconds,
             LagMutations = lag,
             LagMs = lagMs,
         };
     }
 
-    private (long Bytes, long Lag, double LagMs) Look(HostedCopy hosted, Replication.Copies.ShardCopy copy)
+    private (long Bytes, long Lag, double LagMs) Poll(HostedCopy hosted, Replication.Copies.ShardCopy copy)
     {
         if (hosted.IsFreed)
             return default;

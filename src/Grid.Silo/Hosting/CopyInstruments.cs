@@ -14,7 +14,7 @@ namespace Grid.Silo.Hosting;
 /// <remarks>All instruments in one collection share a snapshot, so each copy's lock is taken once.</remarks>
 internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
 {
-    private static readonly TimeSpan LookGoodFor = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan SnapshotLifetime = TimeSpan.FromMilliseconds(200);
 
     private readonly CopyHost _host;
     private readonly OperationMeter _operations;
@@ -25,9 +25,9 @@ internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
     private readonly PagePool _pages;
     private readonly Meter _meter;
     private readonly TimeProvider _time;
-    private readonly Lock _gate = new();
-    private CopyMetricsSnapshot[] _looks = [];
-    private long _lookedAt;
+    private readonly Lock _lock = new();
+    private CopyMetricsSnapshot[] _polls = [];
+    private long _polledAt;
 
     public CopyInstruments(
         CopyHost host,
@@ -77,30 +77,30 @@ internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
 
     private void CreateOfCopies()
     {
-        Counts("grid.copies", "{copy}", "Copies on this silo, each with its role, state and phase.", look => One(1, Of(look), Role(look), State(look), Tag(GridAttributes.CopyPhase, Word(look.Phase))));
-        Values("grid.copy.position", "{mutation}", "Offsets of the copy: log end, applied, and last known committed.", static look =>
+        Counts("grid.copies", "{copy}", "Copies on this silo, each with its role, state and phase.", poll => One(1, Of(poll), Role(poll), State(poll), Tag(GridAttributes.CopyPhase, Word(poll.Phase))));
+        Values("grid.copy.position", "{mutation}", "Offsets of the copy: log end, applied, and last known committed.", static poll =>
         [
-            new(look.LogEnd, Of(look), Role(look), Tag(GridAttributes.Position, "log_end")),
-            new(look.Applied, Of(look), Role(look), Tag(GridAttributes.Position, "applied")),
-            new(look.Committed, Of(look), Role(look), Tag(GridAttributes.Position, "committed")),
+            new(poll.LogEnd, Of(poll), Role(poll), Tag(GridAttributes.Position, "log_end")),
+            new(poll.Applied, Of(poll), Role(poll), Tag(GridAttributes.Position, "applied")),
+            new(poll.Committed, Of(poll), Role(poll), Tag(GridAttributes.Position, "committed")),
         ]);
-        Values("grid.copy.epoch", "{epoch}", "The primary's epoch, or the highest epoch that the replica has seen.", look => One(look.Epoch, Of(look), Role(look)));
-        Values("grid.copy.faulted", "{copy}", "1 after three consecutive corrupt payloads until the fault clears, otherwise 0.", look => One(look.Faulted ? 1 : 0, Of(look)));
-        Counts("grid.backlog.usage", "By", "Recent mutations that the copy keeps for partial resyncs.", look => One(look.BacklogBytes, Of(look), Role(look)));
+        Values("grid.copy.epoch", "{epoch}", "The primary's epoch, or the highest epoch that the replica has seen.", poll => One(poll.Epoch, Of(poll), Role(poll)));
+        Values("grid.copy.faulted", "{copy}", "1 after three consecutive corrupt payloads until the fault clears, otherwise 0.", poll => One(poll.Faulted ? 1 : 0, Of(poll)));
+        Counts("grid.backlog.usage", "By", "Recent mutations that the copy keeps for partial resyncs.", poll => One(poll.BacklogBytes, Of(poll), Role(poll)));
         _meter.CreateObservableUpDownCounter("grid.backlog.limit", () => _settings.Current.BacklogBytes, "By", "Backlog size that each copy is guaranteed.");
         _meter.CreateObservableGauge("grid.replication.lag.time", LagTimes, "s", "Maximum staleness of the replica's data.");
     }
 
     private void CreateOfLinks()
     {
-        Values("grid.shard.in_sync", "{copy}", "Members of the shard's in-sync set, including the primary; reported by the primary.", static look => look.InSync == 0 ? [] : One(look.InSync, Of(look)));
-        Values("grid.shard.wanted", "{copy}", "Target number of copies, including the primary; reported by the primary.", look => look.InSync == 0 ? [] : One(_settings.Current.Replicas + 1, Of(look)));
-        Counts("grid.replication.links", "{link}", "Links of this silo's primaries, by phase.", static look => look.Links.Select(link => new Measurement<long>(1, Of(look), To(link), Tag(GridAttributes.LinkPhase, Word(link.Phase.ToString())))));
-        Values("grid.replication.lag", "{mutation}", "Mutations that the replica has not acknowledged; the entire log while it loads.", static look => look.Links.Select(link => new Measurement<long>(link.LagMutations, Of(look), To(link))));
-        Values("grid.replication.lag.size", "By", "Size of the mutations that the replica has not acknowledged.", static look => look.Links.Select(link => new Measurement<long>(link.LagBytes, Of(look), To(link))));
-        Counts("grid.replication.pinned.usage", "By", "Log bytes that the primary retains because it has not sent them to the replica.", static look => look.Links.Select(link => new Measurement<long>(link.PinnedBytes, Of(look), To(link))));
-        Counts("grid.replication.kept.usage", "By", "Mutations that the replica buffers until its load completes.", static look => look.Links.Select(link => new Measurement<long>(link.KeptBytes, Of(look), To(link))));
-        Values("grid.replication.laggard", "{replica}", "1 while the replica cannot keep up with the writes, otherwise 0.", static look => look.Links.Select(link => new Measurement<long>(link.CannotKeepUp ? 1 : 0, Of(look), To(link))));
+        Values("grid.shard.in_sync", "{copy}", "Members of the shard's in-sync set, including the primary; reported by the primary.", static poll => poll.InSync == 0 ? [] : One(poll.InSync, Of(poll)));
+        Values("grid.shard.wanted", "{copy}", "Target number of copies, including the primary; reported by the primary.", poll => poll.InSync == 0 ? [] : One(_settings.Current.Replicas + 1, Of(poll)));
+        Counts("grid.replication.links", "{link}", "Links of this silo's primaries, by phase.", static poll => poll.Links.Select(link => new Measurement<long>(1, Of(poll), To(link), Tag(GridAttributes.LinkPhase, Word(link.Phase.ToString())))));
+        Values("grid.replication.lag", "{mutation}", "Mutations that the replica has not acknowledged; the entire log while it loads.", static poll => poll.Links.Select(link => new Measurement<long>(link.LagMutations, Of(poll), To(link))));
+        Values("grid.replication.lag.size", "By", "Size of the mutations that the replica has not acknowledged.", static poll => poll.Links.Select(link => new Measurement<long>(link.LagBytes, Of(poll), To(link))));
+        Counts("grid.replication.pinned.usage", "By", "Log bytes that the primary retains because it has not sent them to the replica.", static poll => poll.Links.Select(link => new Measurement<long>(link.PinnedBytes, Of(poll), To(link))));
+        Counts("grid.replication.kept.usage", "By", "Mutations that the replica buffers until its load completes.", static poll => poll.Links.Select(link => new Measurement<long>(link.KeptBytes, Of(poll), To(link))));
+        Values("grid.replication.laggard", "{replica}", "1 while the replica cannot keep up with the writes, otherwise 0.", static poll => poll.Links.Select(link => new Measurement<long>(link.CannotKeepUp ? 1 : 0, Of(poll), To(link))));
     }
 
     private void CreateOfKeyspaces()
@@ -111,15 +111,15 @@ internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
     }
 
     private void Values(string name, string unit, string what, Func<CopyMetricsSnapshot, IEnumerable<Measurement<long>>> of) =>
-        _meter.CreateObservableGauge(name, () => Looks().SelectMany(of), unit, what);
+        _meter.CreateObservableGauge(name, () => Polls().SelectMany(of), unit, what);
 
     private void Counts(string name, string unit, string what, Func<CopyMetricsSnapshot, IEnumerable<Measurement<long>>> of) =>
-        _meter.CreateObservableUpDownCounter(name, () => Looks().SelectMany(of), unit, what);
+        _meter.CreateObservableUpDownCounter(name, () => Polls().SelectMany(of), unit, what);
 
     private void PerKeyspace(string name, string unit, string what, Func<KeyspaceStatistics, long> value) => _meter.CreateObservableUpDownCounter(
         name,
-        () => Looks()
-            .SelectMany(look => look.Keyspaces.Select(keyspace => (look.Role, _operations.TallyOf(keyspace.Keyspace).Keyspace, Value: value(keyspace.Statistics))))
+        () => Polls()
+            .SelectMany(poll => poll.Keyspaces.Select(keyspace => (poll.Role, _operations.TallyOf(keyspace.Keyspace).Keyspace, Value: value(keyspace.Statistics))))
             .GroupBy(static part => (part.Role, part.Keyspace), static part => part.Value)
             .Select(static sum => new Measurement<long>(sum.Sum(), Tag(GridAttributes.Keyspace, sum.Key.Keyspace), Tag(GridAttributes.Role, sum.Key.Role))),
         unit,
@@ -133,34 +133,34 @@ internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
 
     private IEnumerable<Measurement<double>> LagTimes()
     {
-        foreach (CopyMetricsSnapshot look in Looks())
+        foreach (CopyMetricsSnapshot poll in Polls())
         {
-            if (look.LagSeconds is { } seconds)
-                yield return new Measurement<double>(seconds, Of(look));
+            if (poll.LagSeconds is { } seconds)
+                yield return new Measurement<double>(seconds, Of(poll));
         }
     }
 
-    private CopyMetricsSnapshot[] Looks()
+    private CopyMetricsSnapshot[] Polls()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (_lookedAt == 0 || _time.GetElapsedTime(_lookedAt) > LookGoodFor)
+            if (_polledAt == 0 || _time.GetElapsedTime(_polledAt) > SnapshotLifetime)
             {
-                _looks = CopyMetricsSnapshot.All(_host, _time.NowMs);
-                _lookedAt = _time.GetTimestamp();
+                _polls = CopyMetricsSnapshot.All(_host, _time.NowMs);
+                _polledAt = _time.GetTimestamp();
             }
 
-            return _looks;
+            return _polls;
         }
     }
 
     private static Measurement<long>[] One(long value, params KeyValuePair<string, object?>[] tags) => [new(value, tags)];
 
-    private static KeyValuePair<string, object?> Of(CopyMetricsSnapshot look) => Tag(GridAttributes.Shard, look.Shard);
+    private static KeyValuePair<string, object?> Of(CopyMetricsSnapshot poll) => Tag(GridAttributes.Shard, poll.Shard);
 
-    private static KeyValuePair<string, object?> Role(CopyMetricsSnapshot look) => Tag(GridAttributes.Role, look.Role);
+    private static KeyValuePair<string, object?> Role(CopyMetricsSnapshot poll) => Tag(GridAttributes.Role, poll.Role);
 
-    private static KeyValuePair<string, object?> State(CopyMetricsSnapshot look) => Tag(GridAttributes.CopyState, Word(look.State.ToString()));
+    private static KeyValuePair<string, object?> State(CopyMetricsSnapshot poll) => Tag(GridAttributes.CopyState, Word(poll.State.ToString()));
 
     private static KeyValuePair<string, object?> To(LinkView link) => Tag(GridAttributes.Silo, GridAttributes.EndpointOf(link.Silo));
 

@@ -45,14 +45,14 @@ internal sealed record CopyMetricsSnapshot
     /// <summary>Takes a snapshot of every copy on the silo, each under its lock.</summary>
     public static CopyMetricsSnapshot[] All(CopyHost host, long nowMs)
     {
-        List<CopyMetricsSnapshot> looks = [];
+        List<CopyMetricsSnapshot> polls = [];
         foreach (HostedCopy hosted in host.All)
         {
-            if (hosted.Use(copy => hosted.IsFreed ? null : Of(hosted, copy, nowMs)) is { } look)
-                looks.Add(look);
+            if (hosted.Use(copy => hosted.IsFreed ? null : Of(hosted, copy, nowMs)) is { } poll)
+                polls.Add(poll);
         }
 
-        return [.. looks];
+        return [.. polls];
     }
 
     private static CopyMetricsSnapshot Of(HostedCopy hosted, ShardCopy copy, long nowMs)

@@ -10,9 +10,9 @@ internal sealed class GridHealthCheck(GridHealth health) : IHealthCheck
     {
         if (health.Hang() is { } hang)
             return Task.FromResult(HealthCheckResult.Unhealthy(hang));
-        IReadOnlyList<string> obstacles = health.Obstacles();
-        return Task.FromResult(obstacles.Count == 0
+        IReadOnlyList<string> problems = health.Obstacles();
+        return Task.FromResult(problems.Count == 0
             ? HealthCheckResult.Healthy("the silo is ready")
-            : new HealthCheckResult(context.Registration.FailureStatus, obstacles[0], data: new Dictionary<string, object> { ["obstacles"] = obstacles }));
+            : new HealthCheckResult(context.Registration.FailureStatus, problems[0], data: new Dictionary<string, object> { ["obstacles"] = problems }));
     }
 }

@@ -103,8 +103,8 @@ internal sealed class HostSettings
     public void ApplyTo(ClusterOptions cluster)
     {
         Check();
-        cluster.ClusterId = Said(Silo.ClusterId, _cluster.ClusterId) ?? (cluster.ClusterId is ClusterOptions.DefaultClusterId ? ConnectionText.DefaultId : cluster.ClusterId);
-        cluster.ServiceId = Said(Silo.ServiceId, _cluster.ServiceId) ?? (cluster.ServiceId is ClusterOptions.DefaultServiceId ? ConnectionText.DefaultId : cluster.ServiceId);
+        cluster.ClusterId = Configured(Silo.ClusterId, _cluster.ClusterId) ?? (cluster.ClusterId is ClusterOptions.DefaultClusterId ? ConnectionText.DefaultId : cluster.ClusterId);
+        cluster.ServiceId = Configured(Silo.ServiceId, _cluster.ServiceId) ?? (cluster.ServiceId is ClusterOptions.DefaultServiceId ? ConnectionText.DefaultId : cluster.ServiceId);
     }
 
     /// <summary>Sets the silo's endpoints.</summary>
@@ -125,7 +125,7 @@ internal sealed class HostSettings
 
     private bool IsSet(string key) => _configuration[$"{SiloFactsSettings.Section}:{key}"] is not null;
 
-    private static string? Said(string setting, string? connection) => setting.Length > 0 ? setting : connection;
+    private static string? Configured(string setting, string? connection) => setting.Length > 0 ? setting : connection;
 
     private void CheckTwice(string key, string setting, string? connection, string part)
     {

@@ -96,7 +96,7 @@ internal static class HostedSilo
     private static bool IsDevelopment(ServiceDescriptor table, IServiceProvider provider)
     {
         Type? type = table.ImplementationType ?? table.ImplementationInstance?.GetType() ?? table.ImplementationFactory?.Invoke(provider).GetType();
-        return type?.Assembly == typeof(DevelopmentClusterMembershipOptions).Assembly && provider.GetRequiredService<IMembershipTable>() is VotesOfTheLiving;
+        return type?.Assembly == typeof(DevelopmentClusterMembershipOptions).Assembly && provider.GetRequiredService<IMembershipTable>() is LiveVoteFilter;
     }
 
     private static string NameOf(SiloOptions options, SiloFactsSettings silo, EndpointOptions endpoints)

@@ -110,7 +110,7 @@ internal sealed partial class HostedStart(
     private async Task WaitForFirstSiloAsync(IPEndPoint first, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
-        for (bool told = false; ; told = true)
+        for (bool reported = false; ; reported = true)
         {
             try
             {
@@ -129,7 +129,7 @@ internal sealed partial class HostedStart(
                         silence);
                 }
 
-                if (!told)
+                if (!reported)
                     LogWaitingForFirst(first, FirstSiloTime.TotalSeconds);
                 await Task.Delay(FirstSiloPause, cancellation);
             }

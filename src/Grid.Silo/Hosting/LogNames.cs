@@ -26,11 +26,11 @@ internal static class LogNames
     /// <summary>Registers a logger with the fixed category for each type.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        Add<ClusterBell>("Copies.ClusterBell");
+        Add<MembershipWaker>("Copies.ClusterBell");
         Add<CopyCheck>("Elastic.CopyCheck");
         Add<Drainer>("Elastic.Drainer");
         Add<Rebalancer>("Elastic.Rebalancer");
-        Add<SiloBook>("Elastic.SiloBook");
+        Add<SiloFactsCache>("Elastic.SiloBook");
         Add<AcknowledgementSender>("Fronts.AcknowledgementSender");
         Add<PrimaryMap>("Fronts.ReignMap");
         Add<SiloFront>("Fronts.SiloFront");
@@ -46,7 +46,7 @@ internal static class LogNames
         Add<MembershipMemory>("Records.MembershipMemory");
         Add<RecordPromise>("Records.RecordPromise");
         Add<ShardRecordStore>("Records.ShardRecordStore");
-        Add<RecordKeepers>("Registers.RecordKeepers");
+        Add<VoterStatus>("Registers.RecordKeepers");
         Add<RegisterNode>("Registers.RegisterNode");
         Add<VoterConnections>("Registers.VoterConnections");
         Add<VoterHost>("Registers.VoterHost");
@@ -64,7 +64,7 @@ internal static class LogNames
         Add<ShardSupervisor>("Services.ShardKeeper");
         Add<ShardPolls>("Services.ShardPolls");
         Add<PeerHeartbeat>("Services.SiloGreeter");
-        Add<SiloPulse>("Services.SiloPulse");
+        Add<SiloLiveness>("Services.SiloPulse");
         Add<ClusterUsers>("Users.UserKeeper");
 
         void Add<T>(string name) => services.AddSingleton<ILogger<T>>(provider => new Named<T>(provider.GetRequiredService<ILoggerFactory>().CreateLogger($"Grid.Silo.{name}")));

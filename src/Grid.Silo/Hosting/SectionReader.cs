@@ -23,7 +23,7 @@ internal class SectionReader(IConfiguration configuration)
     protected virtual string From(IConfigurationSection entry) => "";
 
     /// <summary>Returns the warning for an unknown key.</summary>
-    protected virtual string TellUnknown(string section, IConfigurationSection entry, IEnumerable<string> known) => $"{section}:{entry.Key} is not a Grid setting and has no effect.";
+    protected virtual string DescribeUnknown(string section, IConfigurationSection entry, IEnumerable<string> known) => $"{section}:{entry.Key} is not a Grid setting and has no effect.";
 
     private T Set<T>(string section, IEnumerable<IConfigurationSection> entries, T target)
         where T : class
@@ -34,7 +34,7 @@ internal class SectionReader(IConfiguration configuration)
             if (KeyspaceSection.Is(entry, target))
                 SetKeyspaces(entry, (GridOptions)(object)target);
             else if (!properties.TryGetValue(entry.Key, out PropertyInfo? property))
-                Warnings.Add(TellUnknown(section, entry, properties.Keys));
+                Warnings.Add(DescribeUnknown(section, entry, properties.Keys));
             else if (entry.Value is not { } text)
                 Errors.Add($"{section}:{property.Name} must be a single value, not a section{From(entry)}.");
             else if (TryConvert(IsPassword(property) ? text : text.Trim(), property.PropertyType) is { } value)

@@ -30,7 +30,7 @@ internal static class StreamDeliveryTimeout
     /// <summary>Returns 125% of the replica timeout, and at least <paramref name="least"/>.</summary>
     private static TimeSpan For(int replicaTimeoutMs, TimeSpan least)
     {
-        TimeSpan patience = TimeSpan.FromMilliseconds(replicaTimeoutMs * 1.25);
-        return patience > least ? patience : least;
+        TimeSpan timeout = TimeSpan.FromMilliseconds(replicaTimeoutMs * 1.25);
+        return timeout > least ? timeout : least;
     }
 }

@@ -78,7 +78,7 @@ internal sealed partial class ClusterKeyspaces(
     }
 
     /// <summary>Saves the routing after every load, because an earlier save may have failed.</summary>
-    protected override void OnLooked(KeyspacesState state)
+    protected override void OnPolled(KeyspacesState state)
     {
         try
         {
@@ -102,20 +102,20 @@ internal sealed partial class ClusterKeyspaces(
         {
             settings.Keep(KeyspaceRules.LimitsOf(state), state.Routing?.ToRouting(settings.Current.ShardCount));
         }
-        catch (AggregateException defect)
+        catch (AggregateException internalError)
         {
-            LogNotTaken(defect);
+            LogNotTaken(internalError);
         }
     }
 
     /// <inheritdoc/>
-    protected override ValueTask Tell(IGridSiloService there) => there.LearnKeyspacesAsync();
+    protected override ValueTask Announce(IGridSiloService there) => there.LearnKeyspacesAsync();
 
     /// <inheritdoc/>
-    protected override void OnNotifyFailed(string silo, string reason) => LogNotTold(silo, reason);
+    protected override void OnNotifyFailed(string silo, string reason) => LogNotifyFailed(silo, reason);
 
     /// <inheritdoc/>
-    protected override void OnPollFailed(Exception failure) => LogNotLooked(failure);
+    protected override void OnPollFailed(Exception failure) => LogLoadFailed(failure);
 
     /// <summary>A corrupt copy matters only if the store has no routing. Otherwise the next save replaces it.</summary>
     private RoutingState? ReadCopy(KeyspacesState stored)
@@ -138,13 +138,13 @@ internal sealed partial class ClusterKeyspaces(
     private partial void LogWrittenBack(int keyspaces);
 
     [LoggerMessage(EventId = 2002, Level = LogLevel.Debug, Message = "Failed to load the cluster's keyspace settings; retrying")]
-    private partial void LogNotLooked(Exception failure);
+    private partial void LogLoadFailed(Exception failure);
 
     [LoggerMessage(EventId = 2003, Level = LogLevel.Error,
         Message = "The keyspace settings changed, but some components of the silo failed to apply them because of an internal error")]
-    private partial void LogNotTaken(Exception defect);
+    private partial void LogNotTaken(Exception internalError);
 
     [LoggerMessage(EventId = 2004, Level = LogLevel.Warning,
         Message = "Failed to notify silo {Silo} that the keyspace settings changed; it will load them within seconds, unless it runs an earlier version that uses only its configuration: {Reason}")]
-    private partial void LogNotTold(string silo, string reason);
+    private partial void LogNotifyFailed(string silo, string reason);
 }

@@ -96,7 +96,7 @@ internal sealed partial class KeyspaceSharding(
                 bool isAbandoned = changeId.Length > 0 && time.GetElapsedTime(seen.Since) > RoutingChanges.MaxFreezeTime;
                 try
                 {
-                    await (isAbandoned ? changes.CancelAsync(changeId) : keyspaces.LookAsync());
+                    await (isAbandoned ? changes.CancelAsync(changeId) : keyspaces.InspectAsync());
                 }
                 catch (Exception failure) when (!stopping.IsCancellationRequested)
                 {

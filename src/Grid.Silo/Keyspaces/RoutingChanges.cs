@@ -48,7 +48,7 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
         long began = time.GetTimestamp();
         while (true)
         {
-            RoutingState routing = (await keyspaces.LookAsync()).State.Routing ?? new();
+            RoutingState routing = (await keyspaces.InspectAsync()).State.Routing ?? new();
             string[] differing = [.. names.Distinct().Where(name => routing.SingleShard.ContainsKey(name) != isSingleShard)];
             if (differing.Length == 0)
                 return null;
@@ -71,7 +71,7 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
         // Keyspaces that are in use are not even frozen, and do not raise the format level.
         (string[] empty, RoutingRefusal? inUse) = await FindEmptyAsync(names);
         if (empty.Length == 0)
-            return ((await keyspaces.LookAsync()).State.Routing is not { } now || now.Version == version, inUse);
+            return ((await keyspaces.InspectAsync()).State.Routing is not { } now || now.Version == version, inUse);
         if (await cluster.RaiseFormatLevelAsync() is { } level)
             return (true, new($"single-shard keyspaces need format level 2, but {level.Reason}", level.IsTransient));
 

@@ -18,7 +18,7 @@ namespace Grid.Silo.Keyspaces;
 internal sealed partial class UsageExchange(
     IGridSiloServiceClient silos,
     SiloMembership membership,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     PagePool pages,
     GridSettings settings,
     TimeProvider time,
@@ -62,8 +62,8 @@ internal sealed partial class UsageExchange(
     {
         await foreach (ClusterMembershipSnapshot _ in membership.Updates.WithCancellation(stopping))
         {
-            if (FindPeers().Any(silo => book.Find(silo) is null))
-                await book.RefreshAsync();
+            if (FindPeers().Any(silo => siloFacts.Find(silo) is null))
+                await siloFacts.RefreshAsync();
             Request();
         }
     }
@@ -81,7 +81,7 @@ internal sealed partial class UsageExchange(
     private async Task RunRoundAsync(CancellationToken stopping)
     {
         string[] peers = FindPeers();
-        string[] reporting = [.. peers.Where(silo => book.Find(silo)?.SupportedFormatLevel >= FormatLevels.Extended)];
+        string[] reporting = [.. peers.Where(silo => siloFacts.Find(silo)?.SupportedFormatLevel >= FormatLevels.Extended)];
         UsageMessage own = UsageMessage.From(Ledger.BeginRound(new LedgerPeers(peers, reporting.Length < peers.Length, settings.Current.ShardCount)));
         Task[] begun = [.. reporting.Where(silo => !_calls.ContainsKey(silo)).Select(silo => _calls[silo] = CallAsync(silo, own))];
         await Task.WhenAll(begun).WaitAsync(ResponseTimeout, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

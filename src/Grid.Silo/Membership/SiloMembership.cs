@@ -9,7 +9,7 @@ namespace Grid.Silo.Membership;
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle, and callers may still hold its token.")]
 internal sealed class SiloMembership(IClusterMembershipService membership, ILocalSiloDetails local)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private View _view = new(default, Suspensions.None, [], [], [], []);
     private Suspensions _suspensions = Suspensions.None;
     private TaskCompletionSource _suspensionsChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -53,11 +53,11 @@ internal sealed class SiloMembership(IClusterMembershipService membership, ILoca
     public IAsyncEnumerable<ClusterMembershipSnapshot> Updates => ChangesAsync();
 
     /// <summary>Refreshes the view from the membership table.</summary>
-    /// <param name="patience">The timeout for the refresh.</param>
+    /// <param name="timeout">The timeout for the refresh.</param>
     /// <exception cref="TimeoutException">The refresh timed out.</exception>
-    public async Task<View> RefreshAsync(TimeSpan patience)
+    public async Task<View> RefreshAsync(TimeSpan timeout)
     {
-        await membership.Refresh(default, CancellationToken.None).AsTask().WaitAsync(patience);
+        await membership.Refresh(default, CancellationToken.None).AsTask().WaitAsync(timeout);
         return Current;
     }
 
@@ -73,7 +73,7 @@ internal sealed class SiloMembership(IClusterMembershipService membership, ILoca
     public void Learn(Suspensions next, bool isStored)
     {
         CancellationTokenSource? interrupted = null;
-        lock (_gate)
+        lock (_lock)
         {
             Suspensions known = _suspensions;
             if (next.Version < known.Version || (next.Version == known.Version && (!isStored || next.Silos.SequenceEqual(known.Silos))))

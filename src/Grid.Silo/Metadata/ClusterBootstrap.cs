@@ -96,8 +96,8 @@ internal sealed partial class ClusterBootstrap(
     public async Task CheckAsync()
     {
         StoredCluster state = await _store.ReadAsync();
-        if ((_owner.WhyForeign(state.State) ?? _mark.WhyAnother(state.State) ?? await _owner.CheckServiceIdAsync()) is { } stranger)
-            throw new OrleansConfigurationException(stranger);
+        if ((_owner.WhyForeign(state.State) ?? _mark.WhyAnother(state.State) ?? await _owner.CheckServiceIdAsync()) is { } foreign)
+            throw new OrleansConfigurationException(foreign);
         if ((WhyOtherShards(state) ?? SiloFormat.WhyUnsupported(state.State.RequiredFormatLevel, "The cluster")) is { } other)
             throw new OrleansConfigurationException(other);
         CheckUnusedFolders(state.State.Bootstrapped);
@@ -214,7 +214,7 @@ internal sealed partial class ClusterBootstrap(
             await _store.WriteAsync(state, _owner.Sign(new ClusterState { ShardCount = settings.Current.ShardCount }));
         if (!_store.IsOfSilos)
         {
-            if (!HasStood(state))
+            if (!IsClaimStable(state))
                 return false;
             await membership.RefreshAsync(StoreAttempt.TimeMax);
             if (await IsOfOthersAsync(state))
@@ -240,14 +240,14 @@ internal sealed partial class ClusterBootstrap(
             return false;
         foreach (ShardRecord record in planned)
             await records.CreateAsync(record);
-        ClusterState resumed = _owner.Sign(new ClusterState { ShardCount = shardCount, Bootstrapped = true, Founding = MarkedFounding() });
+        ClusterState resumed = _owner.Sign(new ClusterState { ShardCount = shardCount, Bootstrapped = true, Founding = MarkedClusterIdentity() });
         await _store.WriteAsync(state, resumed);
         Known = resumed;
         LogResumed(shardCount);
         return true;
     }
 
-    private string MarkedFounding() => _mark.Founding.Length > 0 ? _mark.Founding : Guid.NewGuid().ToString("N");
+    private string MarkedClusterIdentity() => _mark.Founding.Length > 0 ? _mark.Founding : Guid.NewGuid().ToString("N");
 
     /// <summary>
     /// Restores the cluster state when this silo has copies on disk but the metadata is lost. It is no longer known which copies are in
@@ -260,7 +260,7 @@ internal sealed partial class ClusterBootstrap(
             ShardCount = _mark.ShardCount > 0 ? _mark.ShardCount : settings.Current.ShardCount,
             Bootstrapped = true,
             LostUnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
-            Founding = MarkedFounding(),
+            Founding = MarkedClusterIdentity(),
         });
         await _store.WriteAsync(state, found);
         Known = found;
@@ -270,7 +270,7 @@ internal sealed partial class ClusterBootstrap(
     }
 
     /// <summary>Returns whether a claim has stayed unchanged for long enough.</summary>
-    private bool HasStood(StoredCluster claim)
+    private bool IsClaimStable(StoredCluster claim)
     {
         long nowMs = time.NowMs;
         if (_claim.Tag != claim.ETag)

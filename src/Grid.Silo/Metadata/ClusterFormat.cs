@@ -20,7 +20,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
     private static readonly TimeSpan BackgroundInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a refusal is taken for the present state of the cluster.</summary>
-    private static readonly TimeSpan ObstacleLifetime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RefusalLifetime = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
     private readonly Attempt[] _attempts = new Attempt[FormatLevels.Supported + 1];
@@ -50,10 +50,10 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         {
             ref Attempt attempt = ref _attempts[level];
             if (attempt.Task is { IsCompletedSuccessfully: true } last)
-                (attempt.Obstacle, attempt.ObstacleAt) = (last.Result is { IsTransient: false } ? last.Result.Reason : null, attempt.StartedAt);
+                (attempt.Obstacle, attempt.RefusedAt) = (last.Result is { IsTransient: false } ? last.Result.Reason : null, attempt.StartedAt);
             if (attempt.Task is null || time.GetElapsedTime(attempt.StartedAt) >= BackgroundInterval)
                 _ = RaiseAsync(level);
-            return time.GetElapsedTime(attempt.ObstacleAt) < ObstacleLifetime ? attempt.Obstacle : null;
+            return time.GetElapsedTime(attempt.RefusedAt) < RefusalLifetime ? attempt.Obstacle : null;
         }
     }
 
@@ -140,6 +140,6 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         public Task<FormatLevelRefusal?>? Task;
         public long StartedAt;
         public string? Obstacle;
-        public long ObstacleAt;
+        public long RefusedAt;
     }
 }

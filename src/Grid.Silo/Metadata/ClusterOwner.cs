@@ -46,10 +46,10 @@ internal sealed class ClusterOwner(IServiceProvider services)
         SiloMembership membership = services.GetRequiredService<SiloMembership>();
         string[] others = [.. membership.Current.Alive.Where(silo => silo != membership.Local)];
         string?[] names = await Task.WhenAll(others.Select(AskAsync));
-        int stranger = Array.FindIndex(names, name => name is not null && name != _own.ServiceId);
-        return stranger < 0
+        int foreign = Array.FindIndex(names, name => name is not null && name != _own.ServiceId);
+        return foreign < 0
             ? null
-            : $"Silo {SiloAddress.FromParsableString(others[stranger]).Endpoint} of cluster '{_own.ClusterId}' belongs to service '{names[stranger]}', but this silo belongs to '{_own.ServiceId}'. The silos of a cluster share their shard records and need the same ServiceId. Set Silo:ServiceId to '{names[stranger]}' to join that cluster, or give this silo its own ClusterId (Silo:ClusterId).";
+            : $"Silo {SiloAddress.FromParsableString(others[foreign]).Endpoint} of cluster '{_own.ClusterId}' belongs to service '{names[foreign]}', but this silo belongs to '{_own.ServiceId}'. The silos of a cluster share their shard records and need the same ServiceId. Set Silo:ServiceId to '{names[foreign]}' to join that cluster, or give this silo its own ClusterId (Silo:ClusterId).";
     }
 
     /// <summary>Returns null for a silo that does not respond, because it may be about to be declared dead.</summary>

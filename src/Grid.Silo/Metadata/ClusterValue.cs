@@ -21,9 +21,9 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
     /// <summary>The limit on compare-and-set conflicts. One of the concurrent writers succeeds in every round.</summary>
     private const int AttemptsMax = 100;
 
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(10);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private T _known = new();
     private bool _isKnown;
 
@@ -36,7 +36,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
     /// <summary>Reads the value, repairs the store if it is out of date, and applies the value.</summary>
     /// <returns>The stored value.</returns>
     /// <exception cref="InconsistentStateException">Every attempt conflicted with another writer.</exception>
-    public async Task<StoredValue<T>> LookAsync()
+    public async Task<StoredValue<T>> InspectAsync()
     {
         bool isChanged = false;
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
@@ -58,7 +58,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
             isChanged |= correction.IsChange;
         }
 
-        throw Restless();
+        throw TooManyConflicts();
     }
 
     /// <summary>Migrates the value to the next store.</summary>
@@ -73,7 +73,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            StoredValue<T> read = await LookAsync();
+            StoredValue<T> read = await InspectAsync();
             if (await change(read.State) is not { } next)
                 return [];
             if (!await TryWriteAsync(read, next))
@@ -82,22 +82,22 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
             return await NotifyOthersAsync();
         }
 
-        throw Restless();
+        throw TooManyConflicts();
     }
 
     /// <summary>Asks all other silos to reload the value.</summary>
     /// <returns>The silos that did not.</returns>
-    protected Task<string[]> NotifyOthersAsync() => silos.NotifyAllAsync(membership.Current.Alive.Where(silo => silo != membership.Local), Tell, AnswerTime, OnNotifyFailed);
+    protected Task<string[]> NotifyOthersAsync() => silos.NotifyAllAsync(membership.Current.Alive.Where(silo => silo != membership.Local), Announce, AnswerTime, OnNotifyFailed);
 
     /// <summary>Polls the store.</summary>
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        using PeriodicTimer timer = new(LookPeriod, AlignedTime.Of(time));
+        using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
             try
             {
-                await LookAsync();
+                await InspectAsync();
             }
             catch (Exception failure) when (!stopping.IsCancellationRequested)
             {
@@ -116,12 +116,12 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
     protected abstract void GoBy(T state);
 
     /// <summary>Called after every read, even if the value is unchanged.</summary>
-    protected virtual void OnLooked(T state)
+    protected virtual void OnPolled(T state)
     {
     }
 
     /// <summary>Asks another silo to reload the value.</summary>
-    protected abstract ValueTask Tell(IGridSiloService there);
+    protected abstract ValueTask Announce(IGridSiloService there);
 
     /// <summary>Called when a silo could not be notified.</summary>
     protected abstract void OnNotifyFailed(string silo, string reason);
@@ -129,7 +129,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
     /// <summary>Called when a poll fails. The next poll retries.</summary>
     protected abstract void OnPollFailed(Exception failure);
 
-    private static InconsistentStateException Restless() => new($"The value in the metadata store was changed concurrently {AttemptsMax} times in a row. Try again.");
+    private static InconsistentStateException TooManyConflicts() => new($"The value in the metadata store was changed concurrently {AttemptsMax} times in a row. Try again.");
 
     /// <returns>False if another writer changed the value first.</returns>
     private async Task<bool> TryWriteAsync(StoredValue<T> read, T next)
@@ -147,7 +147,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
 
     private void Learn(T state)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_isKnown || state.Version > _known.Version)
             {
@@ -158,7 +158,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
             }
         }
 
-        OnLooked(state);
+        OnPolled(state);
     }
 }
 

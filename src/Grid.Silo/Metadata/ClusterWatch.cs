@@ -20,7 +20,7 @@ internal sealed partial class ClusterWatch(
     IServiceProvider services, ClusterBootstrap bootstrap, ShardRecordStore records, CopyHost host, TimeProvider time, ILogger<ClusterWatch> logger)
 {
     /// <summary>The store counts as healthy again after this long without another loss.</summary>
-    private const int CalmMs = 5000;
+    private const int QuietMs = 5000;
 
     /// <summary>
     /// The poll interval for the embedded store, which loses data only when an operator renews it, and renewals are detected directly.
@@ -36,12 +36,12 @@ internal sealed partial class ClusterWatch(
     private const string Marking = "cluster's mark";
     private const string Leveling = "format level";
 
-    private readonly Troubles _troubles = services.GetRequiredService<Troubles>();
+    private readonly FailureReporter _failureReports = services.GetRequiredService<FailureReporter>();
     private readonly MembershipMemory _members = ActivatorUtilities.CreateInstance<MembershipMemory>(services);
     private readonly RegisterNode? _node = services.GetService<NextRecords>() is null ? services.GetService<RegisterNode>() : null;
     private volatile string? _problem;
-    private long _toldAtMs = long.MinValue / 2;
-    private long _lookedAtMs = long.MinValue / 2;
+    private long _reportedAtMs = long.MinValue / 2;
+    private long _polledAtMs = long.MinValue / 2;
     private long _renewedAtMs = long.MinValue / 2;
     private long _renewals;
     private (string? Tag, long Since) _pending;
@@ -63,8 +63,8 @@ internal sealed partial class ClusterWatch(
                 continue;
             try
             {
-                await LookAsync(stopping);
-                _lookedAtMs = nowMs;
+                await InspectAsync(stopping);
+                _polledAtMs = nowMs;
             }
             catch (InconsistentStateException)
             {
@@ -72,7 +72,7 @@ internal sealed partial class ClusterWatch(
             }
             catch (Exception failure) when (!stopping.IsCancellationRequested)
             {
-                LogNotLooked(failure);
+                LogLoadFailed(failure);
             }
         }
     }
@@ -83,21 +83,21 @@ internal sealed partial class ClusterWatch(
             return true;
         if (set.Renewals != _renewals)
             (_renewals, _renewedAtMs) = (set.Renewals, nowMs);
-        return nowMs - _lookedAtMs >= SeldomMs || nowMs - Math.Max(_renewedAtMs, records.LostAtMs) <= CalmMs;
+        return nowMs - _polledAtMs >= SeldomMs || nowMs - Math.Max(_renewedAtMs, records.LostAtMs) <= QuietMs;
     }
 
     /// <summary>Polls once.</summary>
-    internal async Task LookAsync(CancellationToken stopping)
+    internal async Task InspectAsync(CancellationToken stopping)
     {
         StoredCluster found = await ReadAsync(stopping);
         if (!found.State.Bootstrapped)
             await WriteBackAsync(found);
         else if (bootstrap.Owner.WhyForeign(found.State) is { } foreign)
-            Tell(foreign);
+            Announce(foreign);
         else
             await AcceptAsync(found);
         if (!bootstrap.Store.IsDevelopment)
-            await _members.LookAsync(isLost: time.NowMs - records.LostAtMs <= CalmMs, stopping);
+            await _members.InspectAsync(isLost: time.NowMs - records.LostAtMs <= QuietMs, stopping);
     }
 
     /// <summary>
@@ -126,11 +126,11 @@ internal sealed partial class ClusterWatch(
         if (state.LostUnixMs > bootstrap.Known!.LostUnixMs)
         {
             records.NoteLost(EventSeverity.Error, null, "another silo found that the metadata store lost data; this silo is checking its shard records");
-            _toldAtMs = records.LostAtMs;
+            _reportedAtMs = records.LostAtMs;
         }
 
         // Only primaries notice a missing shard record. The timestamp in the state notifies the other silos.
-        bool isLost = records.LostAtMs > _toldAtMs;
+        bool isLost = records.LostAtMs > _reportedAtMs;
         bool isUnsigned = state.ClusterId.Length == 0 && HasPrimaries();
         bool isUnnamed = state.Founding.Length == 0 && HasPrimaries();
 
@@ -146,16 +146,16 @@ internal sealed partial class ClusterWatch(
                 ServiceId = state.ServiceId,
                 ClusterId = state.ClusterId,
                 LostUnixMs = isLost ? NextLoss(state) : state.LostUnixMs,
-                Founding = isUnnamed ? NameFounding() : state.Founding,
+                Founding = isUnnamed ? ClusterIdentity() : state.Founding,
             };
             await bootstrap.Store.WriteAsync(found, isUnsigned ? bootstrap.Owner.Sign(next) : next);
-            _toldAtMs = lostAtMs;
+            _reportedAtMs = lostAtMs;
         }
 
         bootstrap.Known = found.State;
         Keep(found.State);
         AdoptLevel(found.State);
-        if (time.NowMs - records.LostAtMs > CalmMs)
+        if (time.NowMs - records.LostAtMs > QuietMs)
             records.NoteKept();
     }
 
@@ -171,9 +171,9 @@ internal sealed partial class ClusterWatch(
     private void AdoptLevel(ClusterState state)
     {
         if (bootstrap.Store.Format.Adopt(state.FormatLevel) is { } failure)
-            _troubles.Failed(Leveling, EventSeverity.Warning, null, $"the silo cannot save the format level to disk: {failure}");
+            _failureReports.Failed(Leveling, EventSeverity.Warning, null, $"the silo cannot save the format level to disk: {failure}");
         else
-            _troubles.Works(Leveling, null, "the silo saved the format level to disk");
+            _failureReports.Works(Leveling, null, "the silo saved the format level to disk");
     }
 
     private void Keep(ClusterState state)
@@ -181,16 +181,16 @@ internal sealed partial class ClusterWatch(
         try
         {
             bootstrap.Mark.Keep(state);
-            _troubles.Works(Marking, null, "the silo saved the cluster identity to disk");
+            _failureReports.Works(Marking, null, "the silo saved the cluster identity to disk");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            _troubles.Failed(Marking, EventSeverity.Warning, null, $"the silo cannot save the cluster identity to disk: {failure.Message}");
+            _failureReports.Failed(Marking, EventSeverity.Warning, null, $"the silo cannot save the cluster identity to disk: {failure.Message}");
         }
     }
 
     /// <summary>Picks a bootstrap ID, because an earlier version bootstrapped the cluster or dropped its ID.</summary>
-    private string NameFounding() => bootstrap.Known!.Founding is { Length: > 0 } known ? known : bootstrap.Mark.Founding is { Length: > 0 } kept ? kept : Guid.NewGuid().ToString("N");
+    private string ClusterIdentity() => bootstrap.Known!.Founding is { Length: > 0 } known ? known : bootstrap.Mark.Founding is { Length: > 0 } kept ? kept : Guid.NewGuid().ToString("N");
 
     /// <summary>
     /// Returns a timestamp later than the previous loss even if the clock was set back, so that other silos notice the new loss.
@@ -217,12 +217,12 @@ internal sealed partial class ClusterWatch(
         });
         await bootstrap.Store.WriteAsync(found, next);
         bootstrap.Known = next;
-        _toldAtMs = records.LostAtMs;
+        _reportedAtMs = records.LostAtMs;
         _problem = null;
         LogWrittenBack(next.ShardCount);
     }
 
-    private void Tell(string problem)
+    private void Announce(string problem)
     {
         if (_problem == problem)
             return;
@@ -239,5 +239,5 @@ internal sealed partial class ClusterWatch(
     private partial void LogForeign(string problem);
 
     [LoggerMessage(EventId = 2211, Level = LogLevel.Debug, Message = "Failed to check the cluster state in the metadata store; retrying")]
-    private partial void LogNotLooked(Exception failure);
+    private partial void LogLoadFailed(Exception failure);
 }

@@ -9,5 +9,5 @@ internal interface IRecordWitness
     /// Returns whether the primary named in <paramref name="record"/> is on this silo, in the record's epoch, and recognized by the other
     /// silos. Its record is then the newest, because only the primary may change it.
     /// </summary>
-    bool Vouches(ShardRecord record);
+    bool Confirms(ShardRecord record);
 }

@@ -18,7 +18,7 @@ namespace Grid.Silo.Metadata;
 internal sealed class LocalPrimaries(IServiceProvider services, TimeProvider time) : IRecordWitness
 {
     /// <inheritdoc/>
-    public bool Vouches(ShardRecord record)
+    public bool Confirms(ShardRecord record)
     {
         // Resolve lazily, because these services depend on the record store.
         if (services.GetService<CopyHost>()?.Find(record.Shard) is not { Primary: { IsDown: false } primary } hosted)

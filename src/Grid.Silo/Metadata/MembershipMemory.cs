@@ -20,7 +20,7 @@ internal sealed partial class MembershipMemory(
     ILogger<MembershipMemory> logger,
     TimeProvider time)
 {
-    private const int LookPeriodMs = 5000;
+    private const int PollPeriodMs = 5000;
 
     /// <summary>How long the version stays low so that missing silos whose rows this silo does not have can restore their own.</summary>
     private const int OthersTimeMs = 10_000;
@@ -28,7 +28,7 @@ internal sealed partial class MembershipMemory(
     private readonly IMembershipTable? _table = services.GetService<IMembershipTable>();
     private MembershipTableData? _known;
     private MembershipVersion _seen;
-    private long _lookedAtMs = long.MinValue / 2;
+    private long _polledAtMs = long.MinValue / 2;
     private long _lostAtMs;
 
     /// <summary>
@@ -41,16 +41,16 @@ internal sealed partial class MembershipMemory(
     /// <param name="isLost">Whether the store has lost other data.</param>
     /// <param name="stopping">Cancels the check.</param>
     /// <returns>True if the table was lost and has been restored.</returns>
-    public async Task<bool> LookAsync(bool isLost, CancellationToken stopping)
+    public async Task<bool> InspectAsync(bool isLost, CancellationToken stopping)
     {
         ClusterMembershipSnapshot view = cluster.CurrentSnapshot;
         long nowMs = time.NowMs;
-        if (_table is null || view.GetSiloStatus(local.SiloAddress) != SiloStatus.Active || (!isLost && _lostAtMs == 0 && _seen == view.Version && nowMs - _lookedAtMs < LookPeriodMs))
+        if (_table is null || view.GetSiloStatus(local.SiloAddress) != SiloStatus.Active || (!isLost && _lostAtMs == 0 && _seen == view.Version && nowMs - _polledAtMs < PollPeriodMs))
             return false;
         MembershipTableData table = await ReadAsync(_table, stopping);
         if (_lostAtMs == 0 && table.TryGet(local.SiloAddress) is not null)
         {
-            (_known, _seen, _lookedAtMs) = (table, view.Version, nowMs);
+            (_known, _seen, _polledAtMs) = (table, view.Version, nowMs);
             return false;
         }
 
@@ -64,7 +64,7 @@ internal sealed partial class MembershipMemory(
 
         if (!await WriteBackAsync(table, _known, view, nowMs - _lostAtMs >= OthersTimeMs, stopping))
             return false;
-        (_lostAtMs, _lookedAtMs) = (0, long.MinValue / 2);
+        (_lostAtMs, _polledAtMs) = (0, long.MinValue / 2);
         await cluster.Refresh(default, stopping).AsTask().WaitAsync(AttemptTimeMax, stopping);
         LogWrittenBack(_known.Members.Count);
         return true;
@@ -89,7 +89,7 @@ internal sealed partial class MembershipMemory(
     }
 
     /// <returns>True once the table has all silos, in a version that all silos accept.</returns>
-    private async Task<bool> WriteBackAsync(MembershipTableData table, MembershipTableData known, ClusterMembershipSnapshot view, bool isPatient, CancellationToken stopping)
+    private async Task<bool> WriteBackAsync(MembershipTableData table, MembershipTableData known, ClusterMembershipSnapshot view, bool waitsForOthers, CancellationToken stopping)
     {
         foreach ((MembershipEntry entry, string _) in known.Members)
         {
@@ -102,7 +102,7 @@ internal sealed partial class MembershipMemory(
         }
 
         bool all = view.Members.Values.All(member => member.Status is SiloStatus.Dead || table.TryGet(member.SiloAddress) is not null);
-        if (!all && !isPatient)
+        if (!all && !waitsForOthers)
             return false;
         while (table.Version.Version <= view.Version.Value)
         {

@@ -33,7 +33,7 @@ internal sealed partial class RecordPromise(IEnumerable<IRecordStorageWarnings> 
     /// Logs the warnings at startup. Those of the embedded store appear only in the status: they describe the current voters, which change
     /// as silos join.
     /// </summary>
-    public async Task TellAsync()
+    public async Task AnnounceAsync()
     {
         foreach (IRecordStorageWarnings store in stores.Where(static store => store is not RegisterWarnings))
         {

@@ -76,8 +76,8 @@ internal sealed partial class ShardPolls(
         }
 
         LossPlan plan = LossPlan.Decide(stored.Record, answers, view.Alive);
-        string? obstacle = plan.Obstacle ?? (found is null ? await bootstrap.WhyNotYetAsync() : null) ?? WhyNotLost(shard, found?.Record);
-        return (plan with { Obstacle = obstacle }, stored);
+        string? problem = plan.Obstacle ?? (found is null ? await bootstrap.WhyNotYetAsync() : null) ?? WhyNotLost(shard, found?.Record);
+        return (plan with { Obstacle = problem }, stored);
     }
 
     /// <summary>
@@ -121,9 +121,9 @@ internal sealed partial class ShardPolls(
         (answer with { HasPrimary = answer.HasPrimary && !(ignoreLocalPrimary && answer.Silo == host.Silo) }).ToPolled();
 
     /// <summary>Polls a silo about its copy of a shard. Returns null on timeout.</summary>
-    public async Task<CopyPoll?> AskAsync(int shard, string silo, TimeSpan patience) => silo == host.Silo
+    public async Task<CopyPoll?> AskAsync(int shard, string silo, TimeSpan timeout) => silo == host.Silo
         ? CopyReports.Poll(host, shard)
-        : await silos.AskAsync<CopyPoll?>(silo, async there => await there.PollAsync(shard), patience, reason =>
+        : await silos.AskAsync<CopyPoll?>(silo, async there => await there.PollAsync(shard), timeout, reason =>
         {
             LogNoAnswer(shard, silo, reason);
             return null;

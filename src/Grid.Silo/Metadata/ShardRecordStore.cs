@@ -22,7 +22,7 @@ namespace Grid.Silo.Metadata;
 /// against whatever was found, so a concurrent writer is detected.
 /// </remarks>
 internal sealed partial class ShardRecordStore(
-    IServiceProvider services, IOptions<GridOptions> options, Troubles troubles, ILogger<ShardRecordStore> logger, TimeProvider time)
+    IServiceProvider services, IOptions<GridOptions> options, FailureReporter failureReporter, ILogger<ShardRecordStore> logger, TimeProvider time)
 {
     private const string StateName = "shard-record";
 
@@ -85,7 +85,7 @@ internal sealed partial class ShardRecordStore(
             try
             {
                 await StoreAttempt.RunAsync(limit => _storage.WriteStateAsync(StateName, IdOf(next.Shard), state, limit), AttemptTimeMax);
-                troubles.Works(Writes, null, "the metadata store accepts writes again");
+                failureReporter.Works(Writes, null, "the metadata store accepts writes again");
                 return new RecordWrite(true, new StoredRecord(next, state.ETag));
             }
             catch (Exception failure)
@@ -93,7 +93,7 @@ internal sealed partial class ShardRecordStore(
                 if (failure is not InconsistentStateException)
                 {
                     LogWriteFailed(failure, next.Shard, attempt);
-                    troubles.Failed(Writes, EventSeverity.Error, next.Shard, $"the metadata store does not accept writes, so takeovers and in-sync set changes are blocked: {failure.Message}");
+                    failureReporter.Failed(Writes, EventSeverity.Error, next.Shard, $"the metadata store does not accept writes, so takeovers and in-sync set changes are blocked: {failure.Message}");
                 }
 
                 (RecordWrite? settled, etag) = await TrySettleAsync(next, etag);
@@ -111,7 +111,7 @@ internal sealed partial class ShardRecordStore(
         StoredRecord? found = await ReadAsync(known.Shard);
         if (!IsLost(found?.Record, known))
             return new KeptRecord(null, found!.Record.Epoch >= known.Epoch && found.Record.Primary != known.Primary ? found.Record : null);
-        if (!_witness.Vouches(known))
+        if (!_witness.Confirms(known))
             return default;
         NoteLost(known, found?.Record);
         GrainState<ShardRecordState> state = new(ShardRecordState.From(known), found?.ETag) { RecordExists = found is not null };
@@ -152,21 +152,21 @@ internal sealed partial class ShardRecordStore(
     /// <param name="shard">The shard, or null for a cluster-wide value.</param>
     /// <param name="failure">The error.</param>
     public void NoteNotRead(int? shard, Exception failure) =>
-        troubles.Failed(Reads, EventSeverity.Error, shard, $"the metadata store cannot be read, so takeovers are blocked: {failure.Message}");
+        failureReporter.Failed(Reads, EventSeverity.Error, shard, $"the metadata store cannot be read, so takeovers are blocked: {failure.Message}");
 
     /// <summary>Reports a successful read.</summary>
-    public void NoteRead() => troubles.Works(Reads, null, "the metadata store can be read again");
+    public void NoteRead() => failureReporter.Works(Reads, null, "the metadata store can be read again");
 
     /// <summary>Reports that the store has lost data, which makes all local primaries check their records.</summary>
     public void NoteLost(EventSeverity severity, int? shard, string text)
     {
         Volatile.Write(ref _lostAtMs, time.NowMs);
         Interlocked.Increment(ref _losses);
-        troubles.Failed(Memory, severity, shard, text);
+        failureReporter.Failed(Memory, severity, shard, text);
     }
 
     /// <summary>Reports that the store is complete again.</summary>
-    public void NoteKept() => troubles.Works(Memory, null, "the lost data has been restored to the metadata store");
+    public void NoteKept() => failureReporter.Works(Memory, null, "the lost data has been restored to the metadata store");
 
     private void NoteLost(ShardRecord known, ShardRecord? found) => NoteLost(
         EventSeverity.Error,
@@ -201,7 +201,7 @@ internal sealed partial class ShardRecordStore(
         // A write in epoch 0 creates the record, so a missing record or one created by another silo is not a loss.
         if (next.Epoch > 0 && (current is null || current.ETag != etag) && IsLost(current?.Record, next))
         {
-            if (_witness.Vouches(next))
+            if (_witness.Confirms(next))
             {
                 NoteLost(next, current?.Record);
                 return (null, current?.ETag);

@@ -30,7 +30,7 @@ internal interface ISiloRoster
 }
 
 /// <inheritdoc/>
-internal sealed class SiloRoster(IMembershipTable table, SiloMembership membership, SiloBook book, IGridSiloServiceClient silos) : ISiloRoster
+internal sealed class SiloRoster(IMembershipTable table, SiloMembership membership, SiloFactsCache siloFacts, IGridSiloServiceClient silos) : ISiloRoster
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 
@@ -48,7 +48,7 @@ internal sealed class SiloRoster(IMembershipTable table, SiloMembership membersh
 
     public async Task<int?> GetSupportedLevelAsync(string silo)
     {
-        SiloFacts? facts = book.Find(silo)
+        SiloFacts? facts = siloFacts.Find(silo)
             ?? await silos.AskAsync<SiloFacts?>(silo, static async there => await there.GetFactsAsync(), ResponseTimeout, static _ => null);
         return facts is { } known ? Math.Max(known.SupportedFormatLevel, FormatLevels.Initial) : null;
     }

@@ -12,7 +12,7 @@ internal abstract class CopyReaderGrain : Grain
     /// <summary>The idle timeout between requests.</summary>
     protected static readonly TimeSpan IdleTime = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(10);
 
     private long _usedAt = Stopwatch.GetTimestamp();
 
@@ -33,7 +33,7 @@ internal abstract class CopyReaderGrain : Grain
     /// <inheritdoc/>
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        this.RegisterGrainTimer(EndWhenLeftAlone, new GrainTimerCreationOptions(LookPeriod, LookPeriod) { KeepAlive = true });
+        this.RegisterGrainTimer(EndWhenLeftAlone, new GrainTimerCreationOptions(PollPeriod, PollPeriod) { KeepAlive = true });
         return Task.CompletedTask;
     }
 

@@ -43,7 +43,7 @@ internal sealed class GridSiloService(
     PairReceiver replicas,
     SiloTransport transport,
     IGrainFactory grains,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     Suspicions suspicions,
     ShardSupervisor supervisor,
     Drainer drainer,
@@ -76,9 +76,9 @@ internal sealed class GridSiloService(
 
     public ValueTask<UsageMessage> ExchangeUsageAsync(UsageMessage usage) => new(exchange.Respond(usage));
 
-    public ValueTask LearnUsersAsync() => new(users.LookAsync());
+    public ValueTask LearnUsersAsync() => new(users.InspectAsync());
 
-    public ValueTask LearnKeyspacesAsync() => new(keyspaces.LookAsync());
+    public ValueTask LearnKeyspacesAsync() => new(keyspaces.InspectAsync());
 
     public ValueTask AdoptFormatLevelAsync(int level) => new(Task.Run(() => format.Adopt(level)));
 
@@ -126,7 +126,7 @@ internal sealed class GridSiloService(
         {
             Copies = copies,
             Primaries = primaries,
-            Facts = book.Own,
+            Facts = siloFacts.Own,
             Rebalance = rebalancer.Status,
             RecordsProblem = supervisor.RecordsProblem,
             Disk = disk.ToStatus(),
@@ -138,7 +138,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<SiloExamination> ExamineAsync() => OffTurn(examiner.Examine);
 
-    public ValueTask<SiloFacts> GetFactsAsync() => new(book.Own);
+    public ValueTask<SiloFacts> GetFactsAsync() => new(siloFacts.Own);
 
     public ValueTask<IReadOnlyList<ClusterEvent>> GetEventsAsync(EventQuery query) => new(events.Get(query));
 
@@ -149,14 +149,14 @@ internal sealed class GridSiloService(
 
     public ValueTask NoteFactsAsync(SiloFacts facts)
     {
-        book.Note(facts);
+        siloFacts.Note(facts);
         rebalancer.Wake();
         return ValueTask.CompletedTask;
     }
 
     public ValueTask<SiloPlaces> GetPlacesAsync() => OffTurn(() => CopyReports.Places(host));
 
-    public async ValueTask<SiloStores> GetStoresAsync() => await mover.LookAsync();
+    public async ValueTask<SiloStores> GetStoresAsync() => await mover.InspectAsync();
 
     public async ValueTask<string?> SetDrainingAsync(bool draining) => await drainer.SetByHandAsync(draining);
 

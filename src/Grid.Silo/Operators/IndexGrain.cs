@@ -25,7 +25,7 @@ internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate) : Gr
     public async Task<byte[][]> GetIndexesAsync(string keyspace)
     {
         Checks.KeyspaceName(keyspace);
-        KeyspacesState state = (await keyspaces.LookAsync()).State;
+        KeyspacesState state = (await keyspaces.InspectAsync()).State;
         return [.. IndexRules.Decode(state).GetValueOrDefault(keyspace, []).Select(static index => index.EncodeForListing())];
     }
 
@@ -39,8 +39,8 @@ internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate) : Gr
     private async Task<bool> IsRedeclarationAsync(IIncomingGrainCallContext call) =>
         call.MethodName is nameof(SetIndexAsync)
         && await gate.IdentifyAsync(call, typeof(IIndexGrain)) is { } user
-        && !user.Everywhere.HasFlag(GridRights.Administer)
+        && !user.Everywhere.HasFlag(GridPermissions.Administer)
         && (call.Request.GetArgument(0), call.Request.GetArgument(2)) is (string keyspace, byte[] definition)
-        && user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridRights.View)
-        && IndexRules.Decode((await keyspaces.LookAsync()).State).GetValueOrDefault(keyspace, []).Contains(IndexDefinition.Decode(definition));
+        && user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridPermissions.View)
+        && IndexRules.Decode((await keyspaces.InspectAsync()).State).GetValueOrDefault(keyspace, []).Contains(IndexDefinition.Decode(definition));
 }

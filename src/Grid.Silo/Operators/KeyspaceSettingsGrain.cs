@@ -17,7 +17,7 @@ internal sealed class KeyspaceSettingsGrain(ClusterKeyspaces keyspaces, RoutingC
     public async Task<KeyspaceSettings> GetKeyspaceSettingsAsync(string keyspace)
     {
         Checks.KeyspaceName(keyspace);
-        await keyspaces.LookAsync();
+        await keyspaces.InspectAsync();
         return keyspaces.SettingsOf(keyspace);
     }
 
@@ -27,7 +27,7 @@ internal sealed class KeyspaceSettingsGrain(ClusterKeyspaces keyspaces, RoutingC
 
         // Settings that will be rejected must not change the routing.
         if (settings?.SingleShard is { } isSingleShard
-            && KeyspaceRules.Change((await keyspaces.LookAsync()).State, keyspace, settings).Problem is null
+            && KeyspaceRules.Change((await keyspaces.InspectAsync()).State, keyspace, settings).Problem is null
             && await routing.SetAsync([keyspace], isSingleShard) is { } refusal)
         {
             return new KeyspaceAnswer(keyspaces.SettingsOf(keyspace), refusal.Reason, IsConflict: false, []);

@@ -31,7 +31,7 @@ internal sealed partial class OperatorGrain
         ShardStatus status = StatusReport.MergeShards(await AskAllAsync(membership.Current), settings.Current.ShardCount)[shard];
         if (status.Primary is null)
             return new MoveProgress(false, null, "the shard has no primary at the moment");
-        if (book.Of(silo).Draining)
+        if (siloFacts.Of(silo).Draining)
             return Stuck($"silo {silo} is draining");
         IShardReplicationGrain grain = GrainFactory.GetGrain<IShardReplicationGrain>(shard);
         string[] others = OthersOf(status, silo);
@@ -113,7 +113,7 @@ internal sealed partial class OperatorGrain
     {
         if (plan.Best is { } best)
             return best.Name;
-        string[] draining = book.Draining;
+        string[] draining = siloFacts.Draining;
         IReadOnlyList<string> active = membership.Current.Active;
         IEnumerable<string> targets = active.Except(draining).Any() ? active.Except(draining) : active;
         foreach (string silo in Replication.Primary.ReplicaPlacement.Rank(shard, targets))

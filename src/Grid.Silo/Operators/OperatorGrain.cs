@@ -25,7 +25,7 @@ internal sealed partial class OperatorGrain(
     SiloMembership membership,
     ShardPolls polls,
     ShardRecordStore records,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     HandOvers handOvers,
     GridSettings settings,
     RecordPromise promise,
@@ -35,7 +35,7 @@ internal sealed partial class OperatorGrain(
     TimeProvider time,
     ILogger<OperatorGrain> logger,
     CallGate gate,
-    RecordKeepers? keepers = null) : Grain, IGridOperatorGrain, IIncomingGrainCallFilter
+    VoterStatus? voters = null) : Grain, IGridOperatorGrain, IIncomingGrainCallFilter
 {
     private const int DigestAttempts = 4;
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(1);
@@ -52,7 +52,7 @@ internal sealed partial class OperatorGrain(
     public async Task<ClusterStatus> GetStatusAsync()
     {
         SiloMembership.View view = membership.Current;
-        Task<RecordsStatus?> asked = keepers?.AskAsync(CancellationToken.None) ?? Task.FromResult<RecordsStatus?>(null);
+        Task<RecordsStatus?> asked = voters?.AskAsync(CancellationToken.None) ?? Task.FromResult<RecordsStatus?>(null);
         SiloAnswer[] answers = await AskAllAsync(view);
         List<ShardStatus> shards = StatusReport.MergeShards(answers, options.Value.ShardCount);
         await ExplainAsync(shards);
@@ -111,10 +111,10 @@ internal sealed partial class OperatorGrain(
             throw new ArgumentOutOfRangeException(nameof(shard), shard, $"The cluster has shards 0 to {options.Value.ShardCount - 1}.");
     }
 
-    private Task<SiloAnswer[]> AskAllAsync(SiloMembership.View view, TimeSpan? patience = null) =>
-        Task.WhenAll(view.Reachable.Select(silo => AskAsync(silo, patience ?? AnswerTime)));
+    private Task<SiloAnswer[]> AskAllAsync(SiloMembership.View view, TimeSpan? timeout = null) =>
+        Task.WhenAll(view.Reachable.Select(silo => AskAsync(silo, timeout ?? AnswerTime)));
 
-    private async Task<SiloAnswer> AskAsync(string silo, TimeSpan patience) => new(silo, await silos.AskAsync(silo, static there => there.GetCopiesAsync(), patience, LogNoAnswer));
+    private async Task<SiloAnswer> AskAsync(string silo, TimeSpan timeout) => new(silo, await silos.AskAsync(silo, static there => there.GetCopiesAsync(), timeout, LogNoAnswer));
 
     private async Task<CopyDigest[]> DigestOnceAsync(int shard)
     {

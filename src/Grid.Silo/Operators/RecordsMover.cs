@@ -49,7 +49,7 @@ internal sealed partial class RecordsMover(
     protected override ILogger Logger => logger;
 
     /// <summary>Describes this silo's stores. This reads both tables, so the silo also learns which one is active.</summary>
-    public async Task<SiloStores> LookAsync()
+    public async Task<SiloStores> InspectAsync()
     {
         if (table is null || next is null)
             return new SiloStores("", "", "", null);
@@ -84,7 +84,7 @@ internal sealed partial class RecordsMover(
             obstacle = $"{failure.Message.TrimEnd('.')}; try again";
         }
 
-        return new RecordsMove { From = next.Present, To = next.Name, Moved = done, Records = all, Done = obstacle is null && done == all && (await LookAsync()).NextId.Length == 0, Obstacle = obstacle };
+        return new RecordsMove { From = next.Present, To = next.Name, Moved = done, Records = all, Done = obstacle is null && done == all && (await InspectAsync()).NextId.Length == 0, Obstacle = obstacle };
     }
 
     /// <summary>Prepares the next store in advance.</summary>
@@ -134,8 +134,8 @@ internal sealed partial class RecordsMover(
             return $"the store has no record of shard {lost}; its primary, if it has one, restores it within seconds. Try again, or accept the shard's loss";
         if (left > 0)
             return null;
-        bool isNews = false;
-        if (await InTimeAsync(async limit => isNews = await table.FinishAsync(limit)) && isNews)
+        bool isNew = false;
+        if (await InTimeAsync(async limit => isNew = await table.FinishAsync(limit)) && isNew)
             events.Add(EventKind.Move, EventSeverity.Info, $"membership and shard records have moved from {next!.Present} to {next.Name}");
         return null;
     }
@@ -190,7 +190,7 @@ internal sealed partial class RecordsMover(
     private async Task<SiloStores> AskAsync(string silo)
     {
         if (silo == membership.Local)
-            return await LookAsync();
+            return await InspectAsync();
         try
         {
             return await silos.At(silo).GetStoresAsync().AsTask().WaitAsync(AnswerTime, time);

@@ -14,27 +14,27 @@ namespace Grid.Silo.Operators;
 /// becomes the only voter and starts with what the others still have. Running silos restore the rest, and more voters are added as usual.
 /// </summary>
 /// <remarks>The operator's tool calls this on the silo port, where even a silo that has not joined responds.</remarks>
-internal sealed partial class RecordsRenewal(RegisterNode node, RecordKeepers keepers, IServiceProvider services, ILogger<RecordsRenewal> logger) : IDisposable
+internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus voters, IServiceProvider services, ILogger<RecordsRenewal> logger) : IDisposable
 {
     /// <summary>
     /// The number of consecutive checks that must find no quorum. A silo that misses one may only be busy, and renewing alongside a live
     /// quorum would split the cluster.
     /// </summary>
-    private const int LooksNeeded = 3;
+    private const int RequiredPolls = 3;
 
-    private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long running silos have to restore a completely lost membership table before others may join.</summary>
     private static readonly TimeSpan WriteBackTime = TimeSpan.FromSeconds(20);
 
-    private readonly SemaphoreSlim _gate = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
 
     /// <summary>Handles a request from the operator's tool.</summary>
     public async Task<byte[]> AnswerAsync(byte[] contents)
     {
         RenewalRequest? request = JsonSerializer.Deserialize(contents, RegisterJson.Default.RenewalRequest);
-        await _gate.WaitAsync().ConfigureAwait(false);
+        await _lock.WaitAsync().ConfigureAwait(false);
         try
         {
             RenewalReport report = request?.ClusterId == node.Settings.ClusterId
@@ -44,11 +44,11 @@ internal sealed partial class RecordsRenewal(RegisterNode node, RecordKeepers ke
         }
         finally
         {
-            _gate.Release();
+            _lock.Release();
         }
     }
 
-    public void Dispose() => _gate.Dispose();
+    public void Dispose() => _lock.Dispose();
 
     private async Task<RenewalReport> RunAsync(bool accept)
     {
@@ -62,7 +62,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, RecordKeepers ke
         }
 
         List<Register> left = [];
-        for (int look = 1; ; look++)
+        for (int poll = 1; ; poll++)
         {
             (RenewalReport report, VoterSet? last, Register[] found) = await ExamineAsync().ConfigureAwait(false);
             if (report.Better is not null || (last is not null && report.Obstacle is not null))
@@ -70,13 +70,13 @@ internal sealed partial class RecordsRenewal(RegisterNode node, RecordKeepers ke
 
             // Accumulate the results, because a silo that is busy now may have responded earlier. The newest value of each record wins.
             left.AddRange(found);
-            if (look == LooksNeeded)
+            if (poll == RequiredPolls)
             {
                 report = report with { Records = left.Select(static register => register.Key).Distinct().Count() };
                 return accept && last is not null ? report with { Obstacle = await BeginAsync(last, left).ConfigureAwait(false) } : report;
             }
 
-            await Task.Delay(LookPause).ConfigureAwait(false);
+            await Task.Delay(PollDelay).ConfigureAwait(false);
         }
     }
 
@@ -84,18 +84,18 @@ internal sealed partial class RecordsRenewal(RegisterNode node, RecordKeepers ke
     /// <returns>The report for the operator, the newest known voter set, and its surviving records.</returns>
     private async Task<(RenewalReport Report, VoterSet? Last, Register[] Left)> ExamineAsync()
     {
-        Greeting own = node.Greeting;
-        (VoterSet? last, Greeting[] silos) = await LookAsync(own).ConfigureAwait(false);
+        VoterHandshake own = node.VoterHandshake;
+        (VoterSet? last, VoterHandshake[] silos) = await InspectAsync(own).ConfigureAwait(false);
         if (last is null)
             return (new RenewalReport { Obstacle = "no reachable silo has any metadata, so there is nothing to renew; the first configured silo (Clustering:Silos) bootstraps a new cluster" }, null, []);
-        Greeting best = silos.OrderByDescending(static silo => silo.VotesIn).ThenByDescending(silo => silo == own).First();
+        VoterHandshake best = silos.OrderByDescending(static silo => silo.VotesIn).ThenByDescending(silo => silo == own).First();
         if (best != own)
             return (new RenewalReport { Better = best.Voter.Address }, last, []);
 
         // A set that has handed over decides nothing, however many of its voters answer.
         VoterSet deciding = node.Successor is { } next && next.Number > last.Number ? next : last;
-        RecordsStatus status = await keepers.AskAsync(deciding, CancellationToken.None).ConfigureAwait(false);
-        int voting = RecordKeepers.CountVoting(status);
+        RecordsStatus status = await voters.AskAsync(deciding, CancellationToken.None).ConfigureAwait(false);
+        int voting = VoterStatus.CountVoting(status);
         Register[] left = await CopyAsync(last, silos.Where(silo => silo.VotesIn > 0 && silo.VotesIn == best.VotesIn)).ConfigureAwait(false);
         RenewalReport report = new() { Keepers = status };
         return voting >= deciding.Majority
@@ -104,12 +104,12 @@ internal sealed partial class RecordsRenewal(RegisterNode node, RecordKeepers ke
     }
 
     /// <summary>Contacts every silo that may know the voters, until none reports a newer voter set.</summary>
-    private async Task<(VoterSet? Last, Greeting[] Silos)> LookAsync(Greeting own)
+    private async Task<(VoterSet? Last, VoterHandshake[] Silos)> InspectAsync(VoterHandshake own)
     {
         for (VoterSet? last = own.Set; ;)
         {
-            Greeting?[] others = await Task.WhenAll(Others(last).Select(other => node.Peers.GreetAsync(other, CancellationToken.None))).ConfigureAwait(false);
-            Greeting[] silos = [.. others.OfType<Greeting>().Append(own).Where(silo => silo.Set is { } set && (last is null || set.Cluster == last.Cluster))];
+            VoterHandshake?[] others = await Task.WhenAll(Others(last).Select(other => node.Peers.GreetAsync(other, CancellationToken.None))).ConfigureAwait(false);
+            VoterHandshake[] silos = [.. others.OfType<VoterHandshake>().Append(own).Where(silo => silo.Set is { } set && (last is null || set.Cluster == last.Cluster))];
             VoterSet? newest = silos.Select(static silo => silo.Set).MaxBy(static set => set!.Number);
             if (newest?.Number == last?.Number)
                 return (last, silos);
@@ -140,7 +140,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, RecordKeepers ke
     ];
 
     /// <summary>Returns the values accepted by the silos with the newest state.</summary>
-    private async Task<Register[]> CopyAsync(VoterSet last, IEnumerable<Greeting> silos)
+    private async Task<Register[]> CopyAsync(VoterSet last, IEnumerable<VoterHandshake> silos)
     {
         VoterAnswer[] answers = await Task.WhenAll(silos.Select(silo =>
             node.Peers.AskAsync(new Question(0, silo.Voter, last with { Number = silo.VotesIn }, new CopyRequest()), CancellationToken.None))).ConfigureAwait(false);

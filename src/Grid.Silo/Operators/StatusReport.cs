@@ -13,7 +13,7 @@ namespace Grid.Silo.Operators;
 internal static class StatusReport
 {
     private const int NamedMax = 8;
-    private static readonly TimeSpan ToldTime = TimeSpan.FromDays(1);
+    private static readonly TimeSpan ReportPeriod = TimeSpan.FromDays(1);
 
     /// <summary>Returns every shard in order, with its reported copies. If two copies claim to be primary, the higher epoch wins.</summary>
     public static List<ShardStatus> MergeShards(IReadOnlyCollection<SiloAnswer> answers, int shardCount)
@@ -69,11 +69,11 @@ internal static class StatusReport
         Name(warnings, shards.Where(shard => shard.Copies.Any(copy => copy.Faulted)), "a replica that received three corrupt payloads in a row and now requests uncompressed ones; check that silo's log, memory and network");
         Name(warnings, shards.Where(shard => shard.Laggards.Count > 0), "a replica that cannot keep up with the writes and exceeded Grid:SyncPinBytesMax; raise that setting, or give its silo more bandwidth and CPU");
         int wanted = options.Replicas + 1;
-        ShardStatus[] thin = [.. shards.Where(shard => shard.Primary is not null && shard.InSync.Count < wanted)];
+        ShardStatus[] underReplicated = [.. shards.Where(shard => shard.Primary is not null && shard.InSync.Count < wanted)];
         if (answers.Count < wanted)
             warnings.Add($"Each shard should have {wanted} copies, but the cluster has {answers.Count} silo(s), so losing a silo can lose data. Start more silos.");
         else
-            Name(warnings, thin, $"fewer than the target of {wanted} in-sync copies");
+            Name(warnings, underReplicated, $"fewer than the target of {wanted} in-sync copies");
         if (options.MinInSync == 0 && options.Replicas > 0)
             warnings.Add($"{GridConstants.ConfigurationSection}:{nameof(options.MinInSync)} is 0: while the primary is a shard's only in-sync copy, acknowledged writes are lost if it fails.");
         if (options.Replicas == 0)
@@ -85,7 +85,7 @@ internal static class StatusReport
     /// <summary>Returns a warning if the metadata store lost data in the last day, because it may do so again.</summary>
     public static IEnumerable<string> Losses(ClusterState? state, DateTimeOffset now)
     {
-        if (state is { LostUnixMs: > 0 } && DateTimeOffset.FromUnixTimeMilliseconds(state.LostUnixMs) is var lost && now - lost < ToldTime)
+        if (state is { LostUnixMs: > 0 } && DateTimeOffset.FromUnixTimeMilliseconds(state.LostUnixMs) is var lost && now - lost < ReportPeriod)
             yield return string.Create(CultureInfo.InvariantCulture, $"The metadata store lost the cluster metadata at {lost:yyyy-MM-dd HH:mm:ss} UTC, and the silos restored what they knew. The store evicts keys, was emptied while silos were running, or restarted empty; next time, shards may be lost. Use a durable store (Redis: maxmemory-policy noeviction, appendonly yes; embedded clustering: Grid:DataDirectory).");
     }
 

@@ -13,7 +13,7 @@ internal sealed class UserGrain(ClusterUsers users, CallGate gate) : Grain, IUse
 
     public async Task<UserRecord[]> GetUsersAsync()
     {
-        await users.LookAsync();
+        await users.InspectAsync();
         return [.. users.Users.Select(static user => new UserRecord { Name = user.Name, Password = user.Password.Length > 0 ? "set" : "", Grants = user.Grants })];
     }
 

@@ -24,13 +24,13 @@ internal sealed class BatchedCalls<T>(Func<string, Func<T[], Task>> open, Action
     /// <summary>The queue for one silo.</summary>
     private sealed class Line(Func<T[], Task> send, Action<T[], Exception> onFailure) : IThreadPoolWorkItem
     {
-        private readonly Lock _gate = new();
+        private readonly Lock _lock = new();
         private readonly Dictionary<int, T> _waiting = [];
         private bool _sending;
 
         public void Add(int shard, in T item)
         {
-            lock (_gate)
+            lock (_lock)
             {
                 _waiting[shard] = item;
                 if (_sending)
@@ -60,7 +60,7 @@ internal sealed class BatchedCalls<T>(Func<string, Func<T[], Task>> open, Action
 
         private T[]? Take()
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (_waiting.Count == 0)
                 {

@@ -25,10 +25,10 @@ internal sealed class CommandLink(string silo, PairLine line, int shard, Action<
     public Task SendAsync(PooledBuffer item) => line.SendAsync(this, item);
 
     /// <summary>Completes when there is capacity for more items. Call this under the line's lock.</summary>
-    public Task WhenRoomAsync() => (_room ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    public Task WhenCapacityAsync() => (_room ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
     /// <inheritdoc/>
-    public override void OnRoom()
+    public override void OnCapacity()
     {
         _room?.SetResult();
         _room = null;

@@ -16,11 +16,11 @@ namespace Grid.Silo.Pairs;
 internal sealed class PairConnections(
     SiloConnector connector, SiloMembership membership, TimeProvider time, ILogger<PairConnections> logger) : SiloLoop, ISiloConnections
 {
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, ConnectionSlot> _kept = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<ConnectionContext, string> _received = new();
-    private readonly Lock _looking = new();
+    private readonly Lock _polling = new();
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -39,7 +39,7 @@ internal sealed class PairConnections(
             return kept.Attempt;
         if (!membership.Current.Reachable.Contains(silo))
             return Task.CompletedTask;
-        lock (_looking)
+        lock (_polling)
         {
             // Start the first attempt before publishing the entry.
             if (!_kept.TryGetValue(silo, out kept))
@@ -72,11 +72,11 @@ internal sealed class PairConnections(
 
     private async Task KeepAsync(CancellationToken stopping)
     {
-        using PeriodicTimer timer = new(LookPeriod, AlignedTime.Of(time));
+        using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
             ForgetGone();
-            Look();
+            Poll();
         }
     }
 
@@ -94,9 +94,9 @@ internal sealed class PairConnections(
         }
     }
 
-    private void Look()
+    private void Poll()
     {
-        lock (_looking)
+        lock (_polling)
         {
             foreach ((string silo, ConnectionSlot kept) in _kept)
                 MaintainConnection(silo, kept);
@@ -115,7 +115,7 @@ internal sealed class PairConnections(
     {
         if (!_kept.TryRemove(silo, out ConnectionSlot? kept))
             return;
-        lock (_looking)
+        lock (_polling)
             kept.Dispose();
     }
 

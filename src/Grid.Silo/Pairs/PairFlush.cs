@@ -12,7 +12,7 @@ internal sealed class PairFlush(TimeProvider time) : IFlushable
     /// <summary>The maximum delay while turns keep following each other.</summary>
     private static readonly TimeSpan HeldMax = TimeSpan.FromMicroseconds(250);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private PairLine[] _lines = [];
     private int _turns;
     private long _heldSince;
@@ -20,7 +20,7 @@ internal sealed class PairFlush(TimeProvider time) : IFlushable
     /// <summary>Updates the set of active lines after a link opens or closes.</summary>
     public void Note(PairLine line)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (line.IsInUse != _lines.Contains(line))
                 Volatile.Write(ref _lines, line.IsInUse ? [.. _lines, line] : [.. _lines.Where(other => other != line)]);

@@ -61,8 +61,8 @@ internal static class PairFrames
         foreach (int shard in answer.Absent)
             bytes.WriteVarInt(shard);
         bytes.WriteVarInt(answer.Acknowledgements.Length);
-        foreach (AcknowledgeCall told in answer.Acknowledgements)
-            Write(bytes, told);
+        foreach (AcknowledgeCall reported in answer.Acknowledgements)
+            Write(bytes, reported);
         return bytes;
     }
 
@@ -89,19 +89,19 @@ internal static class PairFrames
             : throw new MalformedException($"The message specifies {count} elements but has only {reader.Remaining} bytes left.");
     }
 
-    private static void Write(PooledBuffer to, in AcknowledgeCall told)
+    private static void Write(PooledBuffer to, in AcknowledgeCall reported)
     {
-        to.WriteVarInt(told.Shard);
-        told.CopyId.TryWriteBytes(to.GetSpan(CopyIdBytes));
+        to.WriteVarInt(reported.Shard);
+        reported.CopyId.TryWriteBytes(to.GetSpan(CopyIdBytes));
         to.Advance(CopyIdBytes);
-        to.WriteInt64(told.Epoch);
-        to.WriteInt64(told.Attach);
-        to.WriteInt64(told.Offset);
-        to.WriteInt64(told.Applied);
-        to.WriteInt64(told.Kept);
-        to.WriteInt64(told.SentAtMs);
-        to.WriteInt64(told.PersistedBefore);
-        to.WriteByte((byte)told.Memory);
+        to.WriteInt64(reported.Epoch);
+        to.WriteInt64(reported.Attach);
+        to.WriteInt64(reported.Offset);
+        to.WriteInt64(reported.Applied);
+        to.WriteInt64(reported.Kept);
+        to.WriteInt64(reported.SentAtMs);
+        to.WriteInt64(reported.PersistedBefore);
+        to.WriteByte((byte)reported.Memory);
     }
 
     private static AcknowledgeCall ReadAcknowledgement(ref SpanReader from)

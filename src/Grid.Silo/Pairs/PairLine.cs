@@ -17,7 +17,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
     /// <summary>The round trip of a larger call says more about its own size than about the network's queues.</summary>
     private const int MaxProbeBytes = 64 << 10;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly PairQueue _queue = new(new PairBounds());
     private readonly SnapshotPacer _pacer = new();
     private int _links;
@@ -32,7 +32,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
     /// <summary>Adds a link.</summary>
     public void Open()
     {
-        lock (_gate)
+        lock (_lock)
             _links++;
     }
 
@@ -42,7 +42,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
     {
         bool isLast;
         bool begins;
-        lock (_gate)
+        lock (_lock)
         {
             _queue.End(link);
             isLast = --_links == 0;
@@ -61,8 +61,8 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
     public Task SendAsync(CommandLink link, PooledBuffer item)
     {
         Task room;
-        lock (_gate)
-            room = _queue.Add(link, item) ? Task.CompletedTask : link.WhenRoomAsync();
+        lock (_lock)
+            room = _queue.Add(link, item) ? Task.CompletedTask : link.WhenCapacityAsync();
         Volatile.Write(ref _hasNew, true);
         return room;
     }
@@ -74,7 +74,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
             return;
         Volatile.Write(ref _hasNew, false);
         bool begins;
-        lock (_gate)
+        lock (_lock)
             begins = Begins();
         if (!begins)
             return;
@@ -92,7 +92,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
     /// <summary>Returns the size of the next snapshot piece for this silo. See <see cref="SnapshotPacer"/>.</summary>
     public int NextPieceBytes(int chunkBytes)
     {
-        lock (_gate)
+        lock (_lock)
             return _pacer.NextPieceBytes(chunkBytes, Now);
     }
 
@@ -108,7 +108,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
         if (await carry(call).ConfigureAwait(false))
         {
             TimeSpan now = Now;
-            lock (_gate)
+            lock (_lock)
             {
                 if (call.Bytes <= MaxProbeBytes)
                     _pacer.OnAnswered(now - call.BeganAt, call.HasWrites, now);
@@ -127,14 +127,14 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
     private async Task RepeatAsync(PairCall call)
     {
         TimeSpan? pause;
-        lock (_gate)
+        lock (_lock)
             pause = _queue.OnFailed(call);
         if (pause is null)
             return;
         await Task.Delay(pause.Value, time).ConfigureAwait(false);
         if (isOver())
             return;
-        lock (_gate)
+        lock (_lock)
             _queue.Repeat(call);
     }
 
@@ -149,7 +149,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
 
     private PairCall? Take()
     {
-        lock (_gate)
+        lock (_lock)
         {
             PairCall? call = _queue.TryBegin(Now);
             _isSending = call is not null;

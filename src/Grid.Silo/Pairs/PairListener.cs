@@ -17,7 +17,7 @@ namespace Grid.Silo.Pairs;
 internal sealed partial class PairListener(PairReceiver replicas, SiloFront front, SiloTransport transport, PairConnections connections, SiloMembership membership, ILogger<PairListener> logger)
 {
     /// <summary>The handshake timeout.</summary>
-    internal TimeSpan GreetingTime { get; init; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Adds the middleware to the silo port, after TLS.</summary>
     public static void AddTo(IServiceCollection services)
@@ -32,7 +32,7 @@ internal sealed partial class PairListener(PairReceiver replicas, SiloFront fron
         try
         {
             using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(context.ConnectionClosed);
-            deadline.CancelAfter(GreetingTime);
+            deadline.CancelAfter(HandshakeTimeout);
             if (await Handshake.IsNextAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false))
             {
                 await ReceiveAsync(context, deadline.Token).ConfigureAwait(false);
@@ -53,11 +53,11 @@ internal sealed partial class PairListener(PairReceiver replicas, SiloFront fron
     {
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
-        string? obstacle = ObstacleTo(handshake.Version, to, from);
-        await context.Transport.Output.WriteAsync(Handshake.Response(obstacle, Handshake.Queries).ToBytes(), cancellation).ConfigureAwait(false);
-        if (obstacle is not null)
+        string? problem = WhyRejected(handshake.Version, to, from);
+        await context.Transport.Output.WriteAsync(Handshake.Response(problem, Handshake.Queries).ToBytes(), cancellation).ConfigureAwait(false);
+        if (problem is not null)
         {
-            LogRefused(context.RemoteEndPoint, obstacle);
+            LogRefused(context.RemoteEndPoint, problem);
             return;
         }
 
@@ -66,7 +66,7 @@ internal sealed partial class PairListener(PairReceiver replicas, SiloFront fron
             await new ServedSilo(from, context, replicas, front, transport, logger).RunAsync().ConfigureAwait(false);
     }
 
-    private string? ObstacleTo(byte version, string to, string from)
+    private string? WhyRejected(byte version, string to, string from)
     {
         if (version != Handshake.CurrentVersion)
             return $"the peer's protocol version is {version}, but this silo's is {Handshake.CurrentVersion}";

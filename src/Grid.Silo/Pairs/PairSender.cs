@@ -97,16 +97,16 @@ internal sealed partial class PairSender(
             if (_faults is not null)
                 Release(items);
             if (answer is not null)
-                Tell(silo, call, answer);
+                Announce(silo, call, answer);
             return true;
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException or OperationCanceledException or ObjectDisposedException or IOException or RequestLostException)
         {
             LogNotAnswered(silo, call.Links.Count, failure.Message);
         }
-        catch (Exception defect)
+        catch (Exception internalError)
         {
-            LogDefect(defect, silo, call.Links.Count);
+            LogInternalError(internalError, silo, call.Links.Count);
         }
 
         return false;
@@ -124,24 +124,24 @@ internal sealed partial class PairSender(
         return isSent ? reply.Task : null;
     }
 
-    private void Tell(string silo, PairCall call, PairAnswer answer)
+    private void Announce(string silo, PairCall call, PairAnswer answer)
     {
         foreach (AcknowledgeCall acknowledgement in answer.Acknowledgements)
-            Tell(acknowledgement.Shard, (Host: shards.Find(acknowledgement.Shard), Told: acknowledgement with { Silo = silo }), static to => to.Host?.Acknowledge(to.Told.ToAcknowledgement()));
+            Announce(acknowledgement.Shard, (Host: shards.Find(acknowledgement.Shard), Reported: acknowledgement with { Silo = silo }), static to => to.Host?.Acknowledge(to.Reported.ToAcknowledgement()));
         foreach (int shard in answer.Absent)
-            Tell(shard, (Link: call.Links.Find(link => link.Shard == shard) as CommandLink, Silo: silo), static of => of.Link?.Refused($"the copy on silo {of.Silo} has no active replica"));
+            Announce(shard, (Link: call.Links.Find(link => link.Shard == shard) as CommandLink, Silo: silo), static of => of.Link?.Refused($"the copy on silo {of.Silo} has no active replica"));
     }
 
     /// <summary>Notifies a primary. A failure does not affect the others, and the link's next item repeats the information.</summary>
-    private void Tell<T>(int shard, T what, Action<T> tell)
+    private void Announce<T>(int shard, T what, Action<T> notify)
     {
         try
         {
-            tell(what);
+            notify(what);
         }
         catch (Exception failure)
         {
-            LogNotTold(failure, shard);
+            LogNotifyFailed(failure, shard);
         }
     }
 
@@ -179,9 +179,9 @@ internal sealed partial class PairSender(
 
     [LoggerMessage(EventId = 2405, Level = LogLevel.Warning,
         Message = "A call with items for {Links} replicas on silo {Silo} failed because of an internal error on either silo; retrying while their links are open")]
-    private partial void LogDefect(Exception defect, string silo, int links);
+    private partial void LogInternalError(Exception internalError, string silo, int links);
 
     [LoggerMessage(EventId = 2406, Level = LogLevel.Warning,
         Message = "Failed to deliver a replica's response to the primary of shard {Shard}; the next item will repeat it")]
-    private partial void LogNotTold(Exception failure, int shard);
+    private partial void LogNotifyFailed(Exception failure, int shard);
 }

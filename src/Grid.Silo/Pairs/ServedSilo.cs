@@ -35,14 +35,14 @@ internal sealed partial class ServedSilo(
         {
             Reply(id, PairFrames.WriteAnswer(await replicas.TakeAsync(items).ConfigureAwait(false)).HandOver());
         }
-        catch (Exception defect)
+        catch (Exception internalError)
         {
-            LogDefect(logger, defect, silo);
-            Fail(id, defect.Message);
+            LogInternalError(logger, internalError, silo);
+            Fail(id, internalError.Message);
         }
     }
 
     [LoggerMessage(EventId = 2407, Level = LogLevel.Warning,
         Message = "An internal error occurred while applying replication items from silo {Silo}; they will be resent")]
-    private static partial void LogDefect(ILogger logger, Exception defect, string silo);
+    private static partial void LogInternalError(ILogger logger, Exception internalError, string silo);
 }

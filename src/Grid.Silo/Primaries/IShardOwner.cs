@@ -39,7 +39,7 @@ internal interface IShardOwner : IPrimaryOutput
     }
 
     /// <summary>Called on a turn when a step has thrown. The term ends next.</summary>
-    void OnDefect(Exception defect, Instant now);
+    void OnInternalError(Exception internalError, Instant now);
 
     /// <summary>Called once, on a turn and outside the lock, when the term has ended and the host rejects all requests.</summary>
     void OnTermEnded(string reason);

@@ -50,7 +50,7 @@ internal sealed partial class ShardHost
     private bool _isReportScheduled;
 
     /// <summary>An exception thrown outside a turn, which ends the term on the next turn.</summary>
-    private Exception? _defect;
+    private Exception? _internalError;
 
     /// <summary>Creates the host and its primary. Call this under the copy's lock, and then start the primary with <see cref="Run"/>.</summary>
     public ShardHost(
@@ -73,7 +73,7 @@ internal sealed partial class ShardHost
     public bool IsBlocked => _worker.Parked is { IsBlocked: true, IsRunning: false };
 
     /// <summary>Whether a step has thrown outside a turn. Read this under the lock.</summary>
-    internal bool HasDefect => _defect is not null;
+    internal bool HasDefect => _internalError is not null;
 
     /// <summary>Executes a batch on the calling thread if the token allows that and the shard is free. Otherwise queues it.</summary>
     /// <param name="token">Receives the reply, possibly before this method returns and under the copy's lock.</param>
@@ -246,7 +246,7 @@ internal sealed partial class ShardHost
     /// <returns>False if the term is ending or the step declined.</returns>
     internal bool RunLocked<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
     {
-        if (_defect is not null || Primary.IsDown)
+        if (_internalError is not null || Primary.IsDown)
             return false;
         try
         {
@@ -256,9 +256,9 @@ internal sealed partial class ShardHost
                 return false;
             EndStep(now);
         }
-        catch (Exception defect)
+        catch (Exception internalError)
         {
-            _defect = defect;
+            _internalError = internalError;
             RequestTurn();
         }
 
@@ -343,17 +343,17 @@ internal sealed partial class ShardHost
         try
         {
             _effects.RunDeferred();
-            if (_defect is { } earlier)
+            if (_internalError is { } earlier)
                 ExceptionDispatchInfo.Throw(earlier);
             _worker.BeginStep(now);
             step(Primary, argument, now);
             EndStep(now);
         }
-        catch (Exception defect)
+        catch (Exception internalError)
         {
             // The state may be inconsistent, so the primary must not continue.
-            _owner.OnDefect(defect, now);
-            Primary.StepDown($"an internal error ended its term: {defect.Message}");
+            _owner.OnInternalError(internalError, now);
+            Primary.StepDown($"an internal error ended its term: {internalError.Message}");
         }
     }
 
@@ -362,7 +362,7 @@ internal sealed partial class ShardHost
     {
         while (!_sentLater.IsEmpty && _sentLater.TryDequeue(out (string Silo, long Attach) item))
             _taken.Add(item.Silo, item.Attach);
-        bool hasMore = _taken.Tell((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
+        bool hasMore = _taken.Announce((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
         if (hasMore && !_isReportScheduled)
         {
             _isReportScheduled = true;

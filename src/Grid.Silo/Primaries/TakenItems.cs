@@ -18,12 +18,12 @@ internal sealed class TakenItems
 
     /// <summary>Reports queued items, including those queued by the callback, up to the limit for one turn.</summary>
     /// <returns>True if items remain for another turn.</returns>
-    public bool Tell<T>(T argument, Action<T, string, long> tell)
+    public bool Announce<T>(T argument, Action<T, string, long> notify)
     {
         for (int sent = 0; sent < SentPerTurnMax && _items.TryDequeue(out (string Silo, long Attach) item);)
         {
             int before = _items.Count;
-            tell(argument, item.Silo, item.Attach);
+            notify(argument, item.Silo, item.Attach);
             sent += _items.Count - before;
         }
 

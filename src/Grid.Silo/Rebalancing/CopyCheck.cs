@@ -34,7 +34,7 @@ internal sealed partial class CopyCheck(
 
     private HashSet<HostedCopy> _idle = [];
     private MembershipVersion _membershipSeen;
-    private int _looks;
+    private int _polls;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -48,7 +48,7 @@ internal sealed partial class CopyCheck(
         await Parallel.ForEachAsync(restored.Where(static copy => copy is { Primary: null, Replica: null }), stopping, OfferAsync);
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
-            await LookAsync(stopping);
+            await InspectAsync(stopping);
     }
 
     /// <returns>The table, or null if it cannot be read in time. The copies must not wait for it.</returns>
@@ -67,10 +67,10 @@ internal sealed partial class CopyCheck(
         }
     }
 
-    private async Task LookAsync(CancellationToken stopping)
+    private async Task InspectAsync(CancellationToken stopping)
     {
         MembershipVersion version = membership.Current.Version;
-        if (version != _membershipSeen || ++_looks % RecordPeriods == 0)
+        if (version != _membershipSeen || ++_polls % RecordPeriods == 0)
         {
             _membershipSeen = version;
             foreach (HostedCopy hosted in host.All.Where(static copy => copy.Primary is { IsDown: false }))

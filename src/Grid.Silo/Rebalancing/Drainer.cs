@@ -14,7 +14,7 @@ namespace Grid.Silo.Rebalancing;
 /// </summary>
 internal sealed partial class Drainer(
     SiloMembership membership,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     SiloRole role,
     CopyHost host,
     GridSettings settings,
@@ -33,7 +33,7 @@ internal sealed partial class Drainer(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     private readonly CancellationTokenSource _enough = new();
-    private bool _toldOfLast;
+    private bool _hasReportedLastCopies;
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(Drainer), Stage, static _ => Task.CompletedTask, LeaveAsync);
 
@@ -54,7 +54,7 @@ internal sealed partial class Drainer(
         role.DrainsByHand = draining;
         LogByHand(draining);
         events.Add(EventKind.Drain, EventSeverity.Info, draining ? "an operator started draining this silo" : "an operator canceled draining this silo");
-        await book.TellAsync();
+        await siloFacts.AnnounceAsync();
         rebalancer.Wake();
 
         // Once the silo is leaving, the time-limited shutdown drain takes over.
@@ -71,7 +71,7 @@ internal sealed partial class Drainer(
         // Even a silo without copies announces this. If all silos stop, the membership may no longer change, and the others would wait
         // for this silo to take their copies.
         if (!cancellation.IsCancellationRequested)
-            await book.TellAsync();
+            await siloFacts.AnnounceAsync();
         await DrainAsync(cancellation);
         role.End();
     }
@@ -91,7 +91,7 @@ internal sealed partial class Drainer(
         await recording.WaitAsync(limit.Token);
         if (covered is { } left)
         {
-            TellWhatIsLeft([.. left.Where(static shard => shard.Elsewhere < shard.Wanted)]);
+            ReportUnderReplicated([.. left.Where(static shard => shard.Elsewhere < shard.Wanted)]);
             return;
         }
 
@@ -99,31 +99,31 @@ internal sealed partial class Drainer(
         events.Add(EventKind.Drain, EventSeverity.Warning, "the silo is leaving without knowing whether its shards have other copies");
     }
 
-    private void TellWhatIsLeft(ShardCover[] thin)
+    private void ReportUnderReplicated(ShardCover[] underReplicated)
     {
-        if (thin.Length == 0)
+        if (underReplicated.Length == 0)
         {
             LogEmpty();
             events.Add(EventKind.Drain, EventSeverity.Info, "all of the silo's shards have moved to other silos");
             return;
         }
 
-        events.Add(EventKind.Drain, EventSeverity.Warning, $"the silo is leaving {thin.Length} shards under-replicated");
-        bool isAnybodyLeft = Targets().Length > 0;
-        if (isAnybodyLeft)
-            LogLeftThin(thin.Length, List(thin, static shard => $"{shard.Shard} ({shard.Elsewhere} of {shard.Wanted})"));
-        ShardCover[] last = [.. thin.Where(static shard => shard.IsLast)];
+        events.Add(EventKind.Drain, EventSeverity.Warning, $"the silo is leaving {underReplicated.Length} shards under-replicated");
+        bool hasRemainingSilos = Targets().Length > 0;
+        if (hasRemainingSilos)
+            LogUnderReplicated(underReplicated.Length, List(underReplicated, static shard => $"{shard.Shard} ({shard.Elsewhere} of {shard.Wanted})"));
+        ShardCover[] last = [.. underReplicated.Where(static shard => shard.IsLast)];
         if (last.Length == 0)
             return;
-        if (book.IsOnDisk)
+        if (siloFacts.IsOnDisk)
         {
-            LogLastOnDisk(isAnybodyLeft ? LogLevel.Warning : LogLevel.Information, last.Length);
+            LogLastOnDisk(hasRemainingSilos ? LogLevel.Warning : LogLevel.Information, last.Length);
             return;
         }
 
-        if (!isAnybodyLeft)
+        if (!hasRemainingSilos)
         {
-            LogNobodyStays(last.Length);
+            LogNoSiloRemains(last.Length);
             return;
         }
 
@@ -134,12 +134,12 @@ internal sealed partial class Drainer(
     private static string List(ShardCover[] shards, Func<ShardCover, string> text) => string.Join(", ", shards.Take(ListedMax).Select(text)) + (shards.Length > ListedMax ? " ..." : "");
 
     /// <summary>Reports once that some shards would be lost if the silo stopped now.</summary>
-    private void TellOfLast(IReadOnlyList<ShardCover> cover)
+    private void ReportLastCopies(IReadOnlyList<ShardCover> cover)
     {
         ShardCover[] last = [.. cover.Where(static shard => shard is { IsLast: true, IsCovered: false })];
-        if (last.Length == 0 || _toldOfLast || !role.Leaves)
+        if (last.Length == 0 || _hasReportedLastCopies || !role.Leaves)
             return;
-        _toldOfLast = true;
+        _hasReportedLastCopies = true;
         string which = List(last, static shard => $"{shard.Shard}");
         events.Add(EventKind.Drain, EventSeverity.Warning, $"{last.Length} shards of this silo have no copy on a remaining silo yet; waiting for them: {which}");
         LogWaitsForLast(last.Length, settings.Current.DrainMs / 1000, which);
@@ -154,10 +154,10 @@ internal sealed partial class Drainer(
         {
             try
             {
-                await book.RefreshAsync();
+                await siloFacts.RefreshAsync();
                 await HandOverAsync(enough);
                 left = await CoverAsync();
-                TellOfLast(left);
+                ReportLastCopies(left);
             }
             catch (Exception failure)
             {
@@ -174,7 +174,7 @@ internal sealed partial class Drainer(
     private bool HasPrimaries() => Targets().Length > 0 && host.All.Any(copy => copy.Primary is { IsDown: false } primary && ReceiversOf(copy, primary).Length > 0);
 
     /// <summary>Returns the other silos that are staying.</summary>
-    private string[] Targets() => [.. book.Staying.Where(silo => silo != host.Silo)];
+    private string[] Targets() => [.. siloFacts.Staying.Where(silo => silo != host.Silo)];
 
     /// <summary>Returns whether a silo is joining, because it can take the copies when no other silo is left.</summary>
     private bool IsAnyJoining() => membership.Current.Members.Any(static member => member.Status is Orleans.Runtime.SiloStatus.Created or Orleans.Runtime.SiloStatus.Joining);
@@ -188,7 +188,7 @@ internal sealed partial class Drainer(
     /// <summary>Hands over each primary that can move now to the replica silo with the fewest primaries for its weight.</summary>
     private async Task HandOverAsync(CancellationToken enough)
     {
-        Dictionary<string, double> load = Targets().Select(book.Of).ToDictionary(facts => facts.Silo, facts => facts.Primaries / (double)facts.Weight);
+        Dictionary<string, double> load = Targets().Select(siloFacts.Of).ToDictionary(facts => facts.Silo, facts => facts.Primaries / (double)facts.Weight);
         List<(int Shard, string To)> moves = [];
         foreach (HostedCopy hosted in host.All.OrderBy(hosted => hosted.Shard))
         {
@@ -198,7 +198,7 @@ internal sealed partial class Drainer(
             if (receivers.Length == 0)
                 continue;
             string receiver = receivers.MinBy(silo => (load.GetValueOrDefault(silo), silo))!;
-            load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / book.Of(receiver).Weight);
+            load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / siloFacts.Of(receiver).Weight);
             moves.Add((hosted.Shard, receiver));
         }
 
@@ -216,10 +216,10 @@ internal sealed partial class Drainer(
         int wanted = settings.Current.Replicas + 1;
 
         // Copies that will return with this silo are not replaced, as long as the shard stays writable without them.
-        int needed = book.Own.Returns ? Math.Min(wanted, settings.Current.MinInSync + 1) : wanted;
+        int needed = siloFacts.Own.Returns ? Math.Min(wanted, settings.Current.MinInSync + 1) : wanted;
         int reachable = targets.Length == 0 && IsAnyJoining() ? 1 : Math.Min(needed, targets.Length);
         Dictionary<int, PrimaryPlace> newest = [];
-        foreach (SiloPlaces? places in await Task.WhenAll(membership.Current.Reachable.Select(book.PlacesOfAsync)))
+        foreach (SiloPlaces? places in await Task.WhenAll(membership.Current.Reachable.Select(siloFacts.PlacesOfAsync)))
         {
             foreach (PrimaryPlace place in places?.Primaries ?? [])
             {
@@ -253,7 +253,7 @@ internal sealed partial class Drainer(
     private partial void LogEmpty();
 
     [LoggerMessage(EventId = 2509, Level = LogLevel.Warning, Message = "The silo is leaving {Shards} shards under-replicated: {Which}")]
-    private partial void LogLeftThin(int shards, string which);
+    private partial void LogUnderReplicated(int shards, string which);
 
     [LoggerMessage(EventId = 2510, Level = LogLevel.Warning,
         Message = "{Shards} shards of this silo have no copy on a remaining silo; waiting up to {Seconds} s for them: {Which}")]
@@ -265,7 +265,7 @@ internal sealed partial class Drainer(
 
     [LoggerMessage(EventId = 2512, Level = LogLevel.Information,
         Message = "No other silo remains: the data of {Shards} shards is lost when the last silo stops. Run 'grid backup DIRECTORY' first, or set Grid:DataDirectory so that the silos restore their data from disk")]
-    private partial void LogNobodyStays(int shards);
+    private partial void LogNoSiloRemains(int shards);
 
     [LoggerMessage(
         EventId = 2513,

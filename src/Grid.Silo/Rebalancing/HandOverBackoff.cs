@@ -18,13 +18,13 @@ internal sealed class HandOverBackoff(TimeProvider time)
 
     private const int PairsMax = 1024;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<(int Shard, string Silo), (int Failures, long LastAt)> _failed = [];
 
     /// <summary>Returns the remaining delay before a shard may be handed over to a silo, or zero.</summary>
     public TimeSpan Left(int shard, string silo, bool drains = false)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_failed.TryGetValue((shard, silo), out (int Failures, long LastAt) failed))
                 return TimeSpan.Zero;
@@ -39,7 +39,7 @@ internal sealed class HandOverBackoff(TimeProvider time)
     /// <summary>Records a failed handover.</summary>
     public void OnFailure(int shard, string silo)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_failed.Count >= PairsMax)
                 ForgetOld();
@@ -50,7 +50,7 @@ internal sealed class HandOverBackoff(TimeProvider time)
     /// <summary>Records a successful handover.</summary>
     public void OnSuccess(int shard, string silo)
     {
-        lock (_gate)
+        lock (_lock)
             _failed.Remove((shard, silo));
     }
 

@@ -8,7 +8,7 @@ internal sealed class RebalancePlan
 {
     private readonly MoveSchedule _moves = new();
     private int _done;
-    private long _begunAtMs;
+    private long _startedAtMs;
     private long _bytesAtBegin;
     private long _bytesLeft;
 
@@ -26,7 +26,7 @@ internal sealed class RebalancePlan
     {
         _moves.Clear();
         _done = 0;
-        _begunAtMs = 0;
+        _startedAtMs = 0;
     }
 
     /// <summary>Completes finished moves, starts new ones, and returns the next step of each.</summary>
@@ -41,11 +41,11 @@ internal sealed class RebalancePlan
     {
         IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps = _moves.Next(present, replicas, silos, balance, movesMax, nowMs, out int arrived);
         _done += arrived;
-        _bytesLeft = _moves.Waiting.Sum(static wish => wish.Shard.BytesTo(wish.Move.Target)) + _moves.Moving.Sum(move => present[move.Key].BytesTo(move.Value.Target));
+        _bytesLeft = _moves.Waiting.Sum(static planned => planned.Shard.BytesTo(planned.Move.Target)) + _moves.Moving.Sum(move => present[move.Key].BytesTo(move.Value.Target));
         if (Left == 0)
-            _begunAtMs = 0;
-        else if (_begunAtMs == 0)
-            (_begunAtMs, _done, _bytesAtBegin) = (nowMs, 0, _bytesLeft);
+            _startedAtMs = 0;
+        else if (_startedAtMs == 0)
+            (_startedAtMs, _done, _bytesAtBegin) = (nowMs, 0, _bytesLeft);
         return steps;
     }
 
@@ -66,7 +66,7 @@ internal sealed class RebalancePlan
     {
         if (Left == 0)
             return 0;
-        long spentMs = nowMs - _begunAtMs;
+        long spentMs = nowMs - _startedAtMs;
         long copied = _bytesAtBegin - _bytesLeft;
         if (_bytesLeft > 0)
             return copied > 0 ? (long)(spentMs * (double)_bytesLeft / copied) : null;

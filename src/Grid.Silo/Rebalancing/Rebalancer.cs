@@ -17,18 +17,18 @@ namespace Grid.Silo.Rebalancing;
 /// </summary>
 internal sealed partial class Rebalancer(
     SiloMembership membership,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     CopyHost host,
     GridSettings settings,
     IGrainFactory grains,
     EventRing events,
-    Troubles troubles,
+    FailureReporter failureReporter,
     HandOvers handOvers,
     AwaitedSilos awaited,
     ILogger<Rebalancer> logger,
     TimeProvider time) : SiloLoop
 {
-    private const string Looking = "rebalance";
+    private const string PollTopic = "rebalance";
 
     private static readonly TimeSpan QuickPeriod = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan IdlePeriod = TimeSpan.FromSeconds(2);
@@ -87,13 +87,13 @@ internal sealed partial class Rebalancer(
             bool busy = false;
             try
             {
-                busy = await LookAsync();
-                troubles.Works(Looking, null, "the rebalancer can read the cluster layout again");
+                busy = await InspectAsync();
+                failureReporter.Works(PollTopic, null, "the rebalancer can read the cluster layout again");
             }
             catch (Exception failure)
             {
                 LogFailed(failure);
-                troubles.Failed(Looking, EventSeverity.Warning, null, $"the rebalancer cannot read the cluster layout and is retrying: {failure.Message}");
+                failureReporter.Failed(PollTopic, EventSeverity.Warning, null, $"the rebalancer cannot read the cluster layout and is retrying: {failure.Message}");
             }
 
             await _wake.WaitAsync(busy ? QuickPeriod : IdlePeriod, stopping);
@@ -103,14 +103,14 @@ internal sealed partial class Rebalancer(
     /// <summary>Returns whether this silo leads. The leader is the first of the staying silos by address.</summary>
     private bool Leads(SiloMembership.View view)
     {
-        string[] staying = book.Staying;
+        string[] staying = siloFacts.Staying;
         IReadOnlyList<string> candidates = staying.Length > 0 ? staying : view.Active;
         return candidates.Count > 0 && candidates[0] == membership.Local;
     }
 
     /// <summary>Reads the cluster layout and takes the next steps.</summary>
     /// <returns>True while work remains.</returns>
-    private async Task<bool> LookAsync()
+    private async Task<bool> InspectAsync()
     {
         SiloMembership.View view = membership.Current;
         long nowMs = time.NowMs;
@@ -124,16 +124,16 @@ internal sealed partial class Rebalancer(
             return false;
         }
 
-        await book.RefreshAsync();
-        (ShardPresent[] present, bool isWhole) = await PresentAsync(view);
+        await siloFacts.RefreshAsync();
+        (ShardPresent[] present, bool isComplete) = await PresentAsync(view);
         if (HandsOver(present, nowMs))
             return true;
         GridOptions options = settings.Current;
 
         // Make only mandatory moves while a silo is leaving, because the machines and the grain directory are busy and other moves would
         // delay writes further. Fair shares also cannot be computed while a silo is unresponsive or expected to return with its copies.
-        bool isQuiet = isWhole && !awaited.IsAny(nowMs) && nowMs - _changedAtMs >= options.RebalanceDelayMs && !book.Active.Any(static silo => silo.Leaving);
-        LayoutSilo[] layout = [.. book.Active.Select(facts => facts.ToLayout())];
+        bool isQuiet = isComplete && !awaited.IsAny(nowMs) && nowMs - _changedAtMs >= options.RebalanceDelayMs && !siloFacts.Active.Any(static silo => silo.Leaving);
+        LayoutSilo[] layout = [.. siloFacts.Active.Select(facts => facts.ToLayout())];
         _plan.EnoughCopies = options.MinInSync + 1;
         IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps = _plan.Next(present, options.Replicas, layout, options.Rebalance && isQuiet, options.MovesMax, nowMs);
         string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : isQuiet ? "Settled" : "Waiting";
@@ -148,8 +148,8 @@ internal sealed partial class Rebalancer(
     /// </summary>
     private bool HandsOver(ShardPresent[] present, long nowMs)
     {
-        string[] draining = book.Draining;
-        string[] staying = book.Staying;
+        string[] draining = siloFacts.Draining;
+        string[] staying = siloFacts.Staying;
         if (present.Any(shard => MoveSchedule.IsAtRisk(shard, staying)) || !present.Any(shard => draining.Contains(shard.Primary) && !shard.InSync.All(draining.Contains)))
         {
             _handingOverSinceMs = 0;
@@ -162,7 +162,7 @@ internal sealed partial class Rebalancer(
     }
 
     /// <summary>Postpones a queued move if a silo has started leaving, because it would delay that silo's handovers.</summary>
-    private string? WhyNotNow() => _handingOverSinceMs == 0 && book.Active.Any(static silo => silo.Leaving) ? "a leaving silo takes priority" : null;
+    private string? WhyNotNow() => _handingOverSinceMs == 0 && siloFacts.Active.Any(static silo => silo.Leaving) ? "a leaving silo takes priority" : null;
 
     /// <summary>
     /// Returns every shard's placement and whether all active silos responded. A silo that is shutting down has no primaries and may not
@@ -170,14 +170,14 @@ internal sealed partial class Rebalancer(
     /// </summary>
     private async Task<(ShardPresent[] Shards, bool IsWhole)> PresentAsync(SiloMembership.View view)
     {
-        bool isWhole = true;
+        bool isComplete = true;
         ShardPresent[] present = [.. Enumerable.Range(0, settings.Current.ShardCount).Select(shard => new ShardPresent(shard, "", [], [], null, 0))];
         long[] epochs = new long[present.Length];
-        foreach ((string silo, SiloPlaces? places) in view.Reachable.Zip(await Task.WhenAll(view.Reachable.Select(book.PlacesOfAsync))))
+        foreach ((string silo, SiloPlaces? places) in view.Reachable.Zip(await Task.WhenAll(view.Reachable.Select(siloFacts.PlacesOfAsync))))
         {
             if (places is null)
             {
-                isWhole &= !view.Active.Contains(silo);
+                isComplete &= !view.Active.Contains(silo);
                 continue;
             }
 
@@ -196,7 +196,7 @@ internal sealed partial class Rebalancer(
                 _since[shard] = (epochs[shard], time.NowMs);
         }
 
-        return (present, isWhole);
+        return (present, isComplete);
     }
 
     private async Task TakeAsync(ShardPresent shard, ShardStep step)
@@ -213,12 +213,12 @@ internal sealed partial class Rebalancer(
             if (step.HandOverTo is { } receiver && MayHandOver(shard, receiver))
             {
                 LogHandsOver(shard.Shard, shard.Primary, receiver);
-                if (!troubles.IsFailing(Moving(shard.Shard)))
+                if (!failureReporter.IsFailing(Moving(shard.Shard)))
                     events.Add(EventKind.Move, EventSeverity.Info, shard.Shard, 0, "the rebalancer is moving the primary", receiver);
                 if (await handOvers.MoveAsync(shard.Shard, receiver, WhyNotNow) is { } problem)
                     NotMoved(shard.Shard, problem, receiver, isPutOff: WhyNotNow() is not null);
                 else
-                    troubles.Works(Moving(shard.Shard), shard.Shard, "the rebalancer moved the primary");
+                    failureReporter.Works(Moving(shard.Shard), shard.Shard, "the rebalancer moved the primary");
             }
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException)
@@ -229,13 +229,13 @@ internal sealed partial class Rebalancer(
 
     private bool MayHandOver(ShardPresent shard, string receiver) =>
         handOvers.Pauses.Left(shard.Shard, receiver) == TimeSpan.Zero
-        && (book.Draining.Contains(shard.Primary) || time.NowMs - _since.GetValueOrDefault(shard.Shard).SinceMs >= StaysMs);
+        && (siloFacts.Draining.Contains(shard.Primary) || time.NowMs - _since.GetValueOrDefault(shard.Shard).SinceMs >= StaysMs);
 
     private void NotMoved(int shard, string reason, string receiver, bool isPutOff)
     {
         LogNotMoved(shard, reason);
         if (!isPutOff)
-            troubles.Failed(Moving(shard), EventSeverity.Warning, shard, $"the rebalancer could not move the shard and is retrying: {reason}", receiver);
+            failureReporter.Failed(Moving(shard), EventSeverity.Warning, shard, $"the rebalancer could not move the shard and is retrying: {reason}", receiver);
     }
 
     private static string Moving(int shard) => string.Create(CultureInfo.InvariantCulture, $"rebalance, shard {shard}");

@@ -24,7 +24,7 @@ internal sealed partial class SiloSuspender(
     PeerHeartbeat heartbeat,
     Suspicions suspicions,
     SilenceLimits limits,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     SiloStalls stalls,
     CopyHost host,
     IGridSiloServiceClient silos,
@@ -42,7 +42,7 @@ internal sealed partial class SiloSuspender(
         using PeriodicTimer timer = new(heartbeat.Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            book.TellIfDebuggerChanged();
+            siloFacts.AnnounceDebuggerChange();
             await CheckAsync();
 
             // Shards wait for the suspension, so a silence that reaches its limit before the next tick is checked at that moment.
@@ -87,7 +87,7 @@ internal sealed partial class SiloSuspender(
     {
         SiloMembership.View view = membership.Current;
         long version = view.Suspensions.Version;
-        if (book.IsClusterMixed || !view.Active.Contains(silo) || !suspicions.IsWitness(silo, version))
+        if (siloFacts.IsClusterMixed || !view.Active.Contains(silo) || !suspicions.IsWitness(silo, version))
             return;
         List<string> witnesses = [membership.Local];
         List<Task<string?>> asked = [.. view.Active.Except([silo, membership.Local]).Select(other => AskAsync(other, silo, version))];
@@ -102,7 +102,7 @@ internal sealed partial class SiloSuspender(
 
         if (next is null || !await store.TryWriteAsync(next))
             return;
-        _ = book.TellAsync();
+        _ = siloFacts.AnnounceAsync();
         LogSuspended(silo, heartbeat.SilenceMs(silo));
         Report(EventKind.SiloSuspended, EventSeverity.Warning, silo, "is not responding and was suspended");
     }
@@ -124,7 +124,7 @@ internal sealed partial class SiloSuspender(
         stalls.Forget();
         if (!await store.TryWriteAsync(next))
             return;
-        _ = book.TellAsync();
+        _ = siloFacts.AnnounceAsync();
         LogResumed();
         Report(EventKind.SiloResumed, EventSeverity.Info, membership.Local, "is responding again and has resumed");
     }

@@ -23,7 +23,7 @@ internal sealed partial class ClientListener(
 {
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HashSet<ServedClient> _connections = [];
     private bool _isLeaving;
     private long _bundles;
@@ -33,7 +33,7 @@ internal sealed partial class ClientListener(
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _connections.Count;
         }
     }
@@ -66,7 +66,7 @@ internal sealed partial class ClientListener(
     /// <summary>Asks all clients to refresh their routes.</summary>
     public void NotifyRoutesChanged()
     {
-        lock (_gate)
+        lock (_lock)
         {
             foreach (ServedClient connection in _connections)
                 connection.NotifyRoutesChanged();
@@ -84,15 +84,15 @@ internal sealed partial class ClientListener(
         }
 
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
-        string? obstacle = ObstacleTo(handshake);
-        await context.Transport.Output.WriteAsync(Handshake.Response(obstacle, Handshake.Queries).ToBytes(), deadline.Token).ConfigureAwait(false);
-        if (obstacle is null)
+        string? problem = WhyRejected(handshake);
+        await context.Transport.Output.WriteAsync(Handshake.Response(problem, Handshake.Queries).ToBytes(), deadline.Token).ConfigureAwait(false);
+        if (problem is null)
             await ReceiveAsync(context).ConfigureAwait(false);
         else
-            LogRefused(context.RemoteEndPoint, obstacle);
+            LogRefused(context.RemoteEndPoint, problem);
     }
 
-    private string? ObstacleTo(in Handshake handshake)
+    private string? WhyRejected(in Handshake handshake)
     {
         if (handshake.Version != Handshake.CurrentVersion)
             return $"the client's protocol version is {handshake.Version}, but this silo's is {Handshake.CurrentVersion}";
@@ -102,7 +102,7 @@ internal sealed partial class ClientListener(
     private async Task ReceiveAsync(ConnectionContext context)
     {
         ServedClient connection = new(this, context, front, transport.Relay, gate, limits);
-        lock (_gate)
+        lock (_lock)
         {
             _connections.Add(connection);
             if (_isLeaving)
@@ -118,14 +118,14 @@ internal sealed partial class ClientListener(
         }
         finally
         {
-            lock (_gate)
+            lock (_lock)
                 _connections.Remove(connection);
         }
     }
 
     private void Leave()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isLeaving = true;
             foreach (ServedClient connection in _connections)

@@ -29,7 +29,7 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
 
     private const int SequenceBits = 16;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly FrontCalls _calls;
     private readonly int _count;
     private ManualResetValueTaskSourceCore<BatchBundle> _source;
@@ -68,7 +68,7 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     /// <summary>Waits for more replies.</summary>
     public ValueTask<BatchBundle> Collect(long ticket, long nowMs)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_waiting || _over || ticket != _ticket)
                 throw new InvalidOperationException($"Ticket {ticket:x} has already been used.");
@@ -84,7 +84,7 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     /// <summary>Applies the timeouts. Returns false if the remaining replies were never collected and have been discarded.</summary>
     public bool Tick(long nowMs)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_over)
                 return true;
@@ -106,7 +106,7 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     /// <summary>Answers the waiting call with the ready replies at shutdown, and discards later replies.</summary>
     public void End()
     {
-        lock (_gate)
+        lock (_lock)
         {
             AnswerIf(due: true);
             if (!_over)
@@ -118,7 +118,7 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     /// <summary>Adds the reply to a batch.</summary>
     public void Reply(int place, PooledBuffer reply)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_over)
             {
@@ -137,7 +137,7 @@ internal sealed class FrontCall : IValueTaskSource<BatchBundle>
     {
         if (Interlocked.Increment(ref _executed) != _count)
             return;
-        lock (_gate)
+        lock (_lock)
             AnswerIf(!_answeredOnce && _ready.Count > 0);
     }
 

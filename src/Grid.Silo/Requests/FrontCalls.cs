@@ -12,11 +12,11 @@ internal sealed class FrontCalls : IDisposable
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(FrontCall.PartialMs);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<long, FrontCall> _calls = [];
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
-    private readonly List<FrontCall> _looked = [];
+    private readonly List<FrontCall> _examined = [];
     private long _nextId = RandomNumberGenerator.GetInt32(1, int.MaxValue);
     private bool _ticking;
     private bool _ended;
@@ -40,7 +40,7 @@ internal sealed class FrontCalls : IDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _calls.Count;
         }
     }
@@ -50,7 +50,7 @@ internal sealed class FrontCalls : IDisposable
     /// </summary>
     public FrontCall? TryOpen(int count)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_calls.Count >= CallsMax || _ended)
                 return null;
@@ -68,7 +68,7 @@ internal sealed class FrontCalls : IDisposable
     public ValueTask<BatchBundle> Collect(long ticket)
     {
         FrontCall? call;
-        lock (_gate)
+        lock (_lock)
             call = _calls.GetValueOrDefault(FrontCall.IdOf(ticket));
         return call?.Collect(ticket, NowMs)
             ?? throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo: its replies were already collected, or were discarded after {FrontCall.ForgottenMs} ms.");
@@ -84,7 +84,7 @@ internal sealed class FrontCalls : IDisposable
     /// <summary>Removes a finished call.</summary>
     public void Forget(FrontCall call)
     {
-        lock (_gate)
+        lock (_lock)
             _calls.Remove(call.Id);
     }
 
@@ -94,7 +94,7 @@ internal sealed class FrontCalls : IDisposable
     public void Dispose()
     {
         FrontCall[] open;
-        lock (_gate)
+        lock (_lock)
         {
             _ended = true;
             open = [.. _calls.Values];
@@ -115,9 +115,9 @@ internal sealed class FrontCalls : IDisposable
 
     private void Tick()
     {
-        lock (_looked)
+        lock (_examined)
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (_calls.Count == 0)
                 {
@@ -125,17 +125,17 @@ internal sealed class FrontCalls : IDisposable
                     return;
                 }
 
-                _looked.AddRange(_calls.Values);
+                _examined.AddRange(_calls.Values);
             }
 
             long now = NowMs;
-            foreach (FrontCall call in _looked)
+            foreach (FrontCall call in _examined)
             {
                 if (!call.Tick(now))
                     Forget(call);
             }
 
-            _looked.Clear();
+            _examined.Clear();
         }
     }
 }

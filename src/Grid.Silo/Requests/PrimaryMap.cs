@@ -21,7 +21,7 @@ internal sealed partial class PrimaryMap(
     TimeProvider time,
     ILogger<PrimaryMap> logger) : SiloLoop
 {
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<string, int[]> _primaries = [];
     private string?[] _siloOfShard = [];
@@ -55,7 +55,7 @@ internal sealed partial class PrimaryMap(
 
     private async Task KeepAsync(CancellationToken stopping)
     {
-        using PeriodicTimer timer = new(LookPeriod, AlignedTime.Of(time));
+        using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
         do
         {
             await Task.WhenAll(membership.Current.Active.Where(silo => silo != membership.Local).Select(AskAsync));
@@ -73,7 +73,7 @@ internal sealed partial class PrimaryMap(
 
     private async Task AskAsync(string silo)
     {
-        int[] primaries = await silos.AskAsync(silo, static there => there.GetReignsAsync(), LookPeriod, LogSilent) ?? [];
+        int[] primaries = await silos.AskAsync(silo, static there => there.GetReignsAsync(), PollPeriod, LogSilent) ?? [];
         lock (_primaries)
             _primaries[silo] = primaries;
     }

@@ -32,7 +32,7 @@ internal sealed class ServedClient(
         try
         {
             Read(request, request.Kind == FrameKind.Query
-                ? _mayQuery ??= keyspace => gate.MayRead(_caller, keyspace, GridRights.Read | GridRights.Scan)
+                ? _mayQuery ??= keyspace => gate.MayRead(_caller, keyspace, GridPermissions.Read | GridPermissions.Scan)
                 : _mayRead ??= keyspace => gate.MayRead(_caller, keyspace));
         }
         finally

@@ -21,7 +21,7 @@ internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
     private readonly ILogger _logger = loggers.CreateLogger(Category);
 
     /// <summary>Separate limits, so that unauthenticated clients cannot suppress entries about users by inventing names.</summary>
-    private readonly RecentEntries _ofStrangers = new(), _ofUsers = new();
+    private readonly RecentEntries _ofUnauthenticated = new(), _ofUsers = new();
 
     /// <summary>How long a repeated entry is suppressed.</summary>
     internal TimeSpan RejectionLogPeriod { get; init; } = TimeSpan.FromSeconds(10);
@@ -33,7 +33,7 @@ internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
     public void Refused(string user, EndPoint? from, string why)
     {
         (string name, string address, string reason) = (Plain(user), AddressOf(from), Plain(why));
-        if (IsNews(_ofStrangers, $"{name} {address} {reason}"))
+        if (IsNew(_ofUnauthenticated, $"{name} {address} {reason}"))
             LogRefused(name, address, reason);
     }
 
@@ -41,7 +41,7 @@ internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
     public void Denied(string user, string what)
     {
         string tried = Plain(what);
-        if (IsNews(_ofUsers, $"{user} {tried}"))
+        if (IsNew(_ofUsers, $"{user} {tried}"))
             LogDenied(user, tried);
     }
 
@@ -66,7 +66,7 @@ internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
     public void Limited(string user, string setting, string reason)
     {
         // Deduplicate by the setting, because the numbers in the reason differ each time.
-        if (IsNews(_ofUsers, $"{user} {setting}"))
+        if (IsNew(_ofUsers, $"{user} {setting}"))
             LogLimited(Plain(user), reason);
     }
 
@@ -78,12 +78,12 @@ internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
     private static bool IsPlain(char letter) =>
         char.GetUnicodeCategory(letter) is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
 
-    private bool IsNews(RecentEntries told, string line)
+    private bool IsNew(RecentEntries reported, string line)
     {
-        bool isNews = told.Add(line, RejectionLogPeriod, out int omitted);
+        bool isNew = reported.Add(line, RejectionLogPeriod, out int omitted);
         if (omitted > 0)
             LogOmitted(omitted);
-        return isNews;
+        return isNew;
     }
 
     [LoggerMessage(EventId = 1, EventName = "LoggedIn", Level = LogLevel.Information,

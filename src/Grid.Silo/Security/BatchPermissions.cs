@@ -15,15 +15,15 @@ namespace Grid.Silo.Security;
 internal static class BatchPermissions
 {
     /// <summary>Returns the permissions that an operation requires.</summary>
-    public static GridRights Needed(OperationKind kind, OperationFlags flags) => kind switch
+    public static GridPermissions Needed(OperationKind kind, OperationFlags flags) => kind switch
     {
-        OperationKind.Get or OperationKind.Peek => GridRights.Read,
-        OperationKind.Set => flags.HasFlag(OperationFlags.ReturnExisting) ? GridRights.Read | GridRights.Write : GridRights.Write,
-        OperationKind.Expire or OperationKind.Increment => GridRights.Write,
-        OperationKind.Delete or OperationKind.Clear => GridRights.Delete,
-        OperationKind.Scan or OperationKind.Changes => flags.HasFlag(OperationFlags.KeysOnly) ? GridRights.Scan : GridRights.Scan | GridRights.Read,
-        OperationKind.Statistics => GridRights.View,
-        _ => GridRights.All,
+        OperationKind.Get or OperationKind.Peek => GridPermissions.Read,
+        OperationKind.Set => flags.HasFlag(OperationFlags.ReturnExisting) ? GridPermissions.Read | GridPermissions.Write : GridPermissions.Write,
+        OperationKind.Expire or OperationKind.Increment => GridPermissions.Write,
+        OperationKind.Delete or OperationKind.Clear => GridPermissions.Delete,
+        OperationKind.Scan or OperationKind.Changes => flags.HasFlag(OperationFlags.KeysOnly) ? GridPermissions.Scan : GridPermissions.Scan | GridPermissions.Read,
+        OperationKind.Statistics => GridPermissions.View,
+        _ => GridPermissions.All,
     };
 
     /// <summary>Marks the operations that a user has no permission for, and overwrites the principal of each command.</summary>
@@ -40,7 +40,7 @@ internal static class BatchPermissions
             RequestHeader.Read(blob.Span, out int operations);
             OperationReader reader = new(blob.Span, operations);
             ReadOnlySpan<byte> keyspace = default;
-            GridRights rights = GridRights.None;
+            GridPermissions permissions = GridPermissions.None;
             while (reader.TryRead(out Operation operation))
             {
                 if (operation.IsCommand)
@@ -52,10 +52,10 @@ internal static class BatchPermissions
                 if (operation.Keyspace != keyspace)
                 {
                     keyspace = operation.Keyspace;
-                    rights = user.EffectiveOn(keyspace);
+                    permissions = user.EffectiveOn(keyspace);
                 }
 
-                if ((Needed(operation.Kind, operation.Flags) & ~rights) == 0 || IsReadinessCheck(operation))
+                if ((Needed(operation.Kind, operation.Flags) & ~permissions) == 0 || IsReadinessCheck(operation))
                     continue;
                 reader.Refuse(blob.WritableSpan);
                 first ??= new RefusedOperation(operation.Kind, Encoding.UTF8.GetString(keyspace));

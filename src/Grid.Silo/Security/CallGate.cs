@@ -66,7 +66,7 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
     }
 
     /// <summary>Returns whether the client of a direct connection may read the keyspace with this UTF-8 name.</summary>
-    public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace, GridRights needed = GridRights.Read) =>
+    public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace, GridPermissions needed = GridPermissions.Read) =>
         !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(needed));
 
     /// <summary>Returns whether a call comes from an external client rather than a silo process.</summary>
@@ -116,17 +116,17 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
         bool isNextPiece = isKnown && MethodPermissions.IsNextPiece(call);
         (_, KnownUser user) = await FindAsync(call, isNextPiece);
         string? keyspace = isKnown ? MethodPermissions.KeyspaceOf(call) : null;
-        GridRights has = keyspace is null ? user.Everywhere : user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace));
+        GridPermissions has = keyspace is null ? user.Everywhere : user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace));
 
         // Administer and Export imply View.
-        if ((has & (GridRights.Administer | GridRights.Export)) != 0)
-            has |= GridRights.View;
-        GridRights? needed = isKnown ? MethodPermissions.Of(call) : null;
+        if ((has & (GridPermissions.Administer | GridPermissions.Export)) != 0)
+            has |= GridPermissions.View;
+        GridPermissions? needed = isKnown ? MethodPermissions.Of(call) : null;
         if (needed is null || (needed & ~has) != 0)
             throw Denied(user, keyspace is null ? $"call {call.MethodName} of {call.TargetId.Type}" : $"call {call.MethodName} on keyspace '{keyspace}'");
-        if (needed is GridRights.Administer)
+        if (needed is GridPermissions.Administer)
             audit.Administers(user.Name, TextOf(call));
-        else if (needed is GridRights.Export && !isNextPiece)
+        else if (needed is GridPermissions.Export && !isNextPiece)
             audit.Exports(user.Name, TextOf(call));
         await InvokeAsync(call, contract);
     }

@@ -12,9 +12,9 @@ internal sealed class Callers
     /// <summary>
     /// How long revoked connections stay open, so that a client that added the first user or changed its password still receives the reply.
     /// </summary>
-    private static readonly TimeSpan FarewellTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<ConnectionContext, Caller?> _connections = [];
     private readonly Dictionary<string, (Caller Caller, int Connections)> _clients = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -33,7 +33,7 @@ internal sealed class Callers
     public void Learn(UserTable users)
     {
         ConnectionContext[] over;
-        lock (_gate)
+        lock (_lock)
         {
             UserTable before = _users;
             _users = users;
@@ -47,9 +47,9 @@ internal sealed class Callers
 
     private async Task EndAsync(ConnectionContext[] connections)
     {
-        await Task.Delay(FarewellTime).ConfigureAwait(false);
+        await Task.Delay(CloseTimeout).ConfigureAwait(false);
         ConnectionContext[] left;
-        lock (_gate)
+        lock (_lock)
             left = [.. connections.Where(_connections.ContainsKey)];
         foreach (ConnectionContext connection in left)
             connection.Abort(new ConnectionAbortedException("The cluster's users have changed. Log in again."));
@@ -59,7 +59,7 @@ internal sealed class Callers
     /// <returns>False if the cluster has users.</returns>
     public bool TryAdd(ConnectionContext connection)
     {
-        lock (_gate)
+        lock (_lock)
             return !_users.HasUsers && _connections.TryAdd(connection, null);
     }
 
@@ -71,7 +71,7 @@ internal sealed class Callers
     /// <returns>False if the user was removed or has a new password, or if another user has a client with this ID.</returns>
     public bool TryAdd(ConnectionContext connection, KnownUser user, string client, [NotNullWhen(true)] out Caller? caller)
     {
-        lock (_gate)
+        lock (_lock)
         {
             (Caller? known, int connections) = _clients.GetValueOrDefault(client);
             caller = known ?? new Caller(user.Name, client);
@@ -86,7 +86,7 @@ internal sealed class Callers
     /// <summary>Unregisters a closed connection.</summary>
     public void Remove(ConnectionContext connection)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_connections.Remove(connection, out Caller? caller) || caller is null)
                 return;
@@ -102,7 +102,7 @@ internal sealed class Callers
     public Caller? Find(string key)
     {
         int mark = key.IndexOf(Caller.ObjectMark, StringComparison.Ordinal);
-        lock (_gate)
+        lock (_lock)
             return _clients.GetValueOrDefault(mark < 0 ? key : key[..mark]).Caller is { } caller && (mark < 0 || caller.Sender == key) ? caller : null;
     }
 
@@ -111,7 +111,7 @@ internal sealed class Callers
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _clients.Values.Select(static client => client.Caller)];
         }
     }
@@ -119,7 +119,7 @@ internal sealed class Callers
     /// <summary>Returns the user name of a connection, or an empty string if it is anonymous.</summary>
     public string UserOf(ConnectionContext connection)
     {
-        lock (_gate)
+        lock (_lock)
             return _connections.GetValueOrDefault(connection)?.User ?? "";
     }
 
@@ -128,7 +128,7 @@ internal sealed class Callers
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _connections.Count;
         }
     }
@@ -136,7 +136,7 @@ internal sealed class Callers
     /// <summary>Returns the number of connections of a user.</summary>
     public int CountOf(string user)
     {
-        lock (_gate)
+        lock (_lock)
             return _connections.Values.Count(caller => caller?.User == user);
     }
 
@@ -145,7 +145,7 @@ internal sealed class Callers
     /// <param name="user">The connection's user, or an empty string if it is anonymous.</param>
     public int CountLike(ConnectionContext connection, out string user)
     {
-        lock (_gate)
+        lock (_lock)
         {
             string own = _connections.GetValueOrDefault(connection)?.User ?? "";
             user = own;

@@ -40,9 +40,9 @@ internal static class CertificateNames
                     reader.ReadEncodedValue();
             }
         }
-        catch (AsnContentException damaged)
+        catch (AsnContentException corrupt)
         {
-            throw new CryptographicException("Failed to read the subject alternative names of a client certificate.", damaged);
+            throw new CryptographicException("Failed to read the subject alternative names of a client certificate.", corrupt);
         }
 
         return names;

@@ -23,7 +23,7 @@ internal sealed class ClientLimits(GridSettings settings, Callers callers, Audit
     /// <summary>Matches how long the front keeps uncollected replies.</summary>
     private static readonly TimeSpan KeptTime = TimeSpan.FromMinutes(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<IdSpan, Load> _loads = [];
     private long _sweptAt = time.GetTimestamp();
     private long _connections, _requests, _bytes;
@@ -65,7 +65,7 @@ internal sealed class ClientLimits(GridSettings settings, Callers callers, Audit
             return null;
         GridOptions limits = settings.Current;
         (string Setting, string Reason)? refusal;
-        lock (_gate)
+        lock (_lock)
         {
             Sweep();
             if (!_loads.TryGetValue(client, out Load? load))
@@ -83,7 +83,7 @@ internal sealed class ClientLimits(GridSettings settings, Callers callers, Audit
     /// <summary>Releases admitted work after it has been answered.</summary>
     public void Leave(IdSpan client, ClientWork work)
     {
-        lock (_gate)
+        lock (_lock)
             Take(client, work);
     }
 
@@ -174,7 +174,7 @@ internal sealed class ClientLimits(GridSettings settings, Callers callers, Audit
     /// <summary>Keeps a bundle's work in flight until the client collects the remaining replies.</summary>
     public void Keep(IdSpan client, long ticket, ClientWork work)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_loads.TryGetValue(client, out Load? load))
                 load.Kept[ticket] = (work, time.GetTimestamp());
@@ -185,7 +185,7 @@ internal sealed class ClientLimits(GridSettings settings, Callers callers, Audit
     /// <returns>False if no work was kept for the ticket.</returns>
     public bool TryContinue(IdSpan client, long ticket, out ClientWork work)
     {
-        lock (_gate)
+        lock (_lock)
         {
             (ClientWork Work, long Since) kept = default;
             bool isKept = _loads.TryGetValue(client, out Load? load) && load.Kept.Remove(ticket, out kept);

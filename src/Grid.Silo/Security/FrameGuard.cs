@@ -14,10 +14,10 @@ namespace Grid.Silo.Security;
 /// </remarks>
 /// <param name="input">The bytes from the client.</param>
 /// <param name="caller">The client that owns the connection.</param>
-/// <param name="greetingBytes">The length of the handshake, which comes first and has already been checked.</param>
+/// <param name="handshakeBytes">The length of the handshake, which comes first and has already been checked.</param>
 /// <param name="rules">The allowed targets.</param>
 /// <param name="onBroken">Receives the reason for a disconnect.</param>
-internal sealed class FrameGuard(PipeReader input, Caller caller, int greetingBytes, TargetRules rules, Action<string> onBroken) : PipeReader
+internal sealed class FrameGuard(PipeReader input, Caller caller, int handshakeBytes, TargetRules rules, Action<string> onBroken) : PipeReader
 {
     /// <summary>Orleans' clients need a few hundred bytes, plus the application's request context.</summary>
     private const int MaxHeadBytes = 1 << 20;
@@ -27,7 +27,7 @@ internal sealed class FrameGuard(PipeReader input, Caller caller, int greetingBy
     private readonly Pipe _checked = new(new PipeOptions(pauseWriterThreshold: 0, minimumSegmentSize: 16 * 1024, useSynchronizationContext: false));
 
     /// <summary>The remaining bytes of the handshake or of a message body, which pass unchanged.</summary>
-    private long _passing = greetingBytes;
+    private long _passing = handshakeBytes;
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {

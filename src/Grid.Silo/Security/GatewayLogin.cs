@@ -20,7 +20,7 @@ internal sealed class GatewayLogin(
     Credentials credentials,
     TargetRules rules,
     AuditLog audit,
-    Serializer<ClientGreeting> greetings)
+    Serializer<ClientPreamble> handshakes)
 {
     private static readonly TimeSpan LoginTime = TimeSpan.FromSeconds(10);
 
@@ -104,7 +104,7 @@ internal sealed class GatewayLogin(
             return;
         }
 
-        (string? client, int length) = await ClientGreeting.PeekAsync(transport.Input, greetings, cancellation).ConfigureAwait(false);
+        (string? client, int length) = await ClientPreamble.PeekAsync(transport.Input, handshakes, cancellation).ConfigureAwait(false);
         if (client is null)
             return;
 

@@ -18,24 +18,24 @@ internal static class MethodPermissions
     };
 
     /// <summary>Returns the permissions that a call requires, or null if clients may not make the call.</summary>
-    public static GridRights? Of(IIncomingGrainCallContext call) => call.MethodName switch
+    public static GridPermissions? Of(IIncomingGrainCallContext call) => call.MethodName switch
     {
-        nameof(IKeyspaceGrain.GetAsync) or nameof(IKeyspaceGrain.GetManyAsync) => GridRights.Read,
-        nameof(IKeyspaceGrain.SetAsync) => call.Request.GetArgument(0) is SetRequest { ReturnExisting: true } ? GridRights.Read | GridRights.Write : GridRights.Write,
-        nameof(IKeyspaceGrain.ExpireAsync) or nameof(IKeyspaceGrain.IncrementAsync) => GridRights.Write,
-        nameof(IKeyspaceGrain.DeleteAsync) or nameof(IKeyspaceGrain.ClearAsync) => GridRights.Delete,
-        nameof(IKeyspaceGrain.GetStatisticsAsync) => GridRights.View,
+        nameof(IKeyspaceGrain.GetAsync) or nameof(IKeyspaceGrain.GetManyAsync) => GridPermissions.Read,
+        nameof(IKeyspaceGrain.SetAsync) => call.Request.GetArgument(0) is SetRequest { ReturnExisting: true } ? GridPermissions.Read | GridPermissions.Write : GridPermissions.Write,
+        nameof(IKeyspaceGrain.ExpireAsync) or nameof(IKeyspaceGrain.IncrementAsync) => GridPermissions.Write,
+        nameof(IKeyspaceGrain.DeleteAsync) or nameof(IKeyspaceGrain.ClearAsync) => GridPermissions.Delete,
+        nameof(IKeyspaceGrain.GetStatisticsAsync) => GridPermissions.View,
 
         nameof(IGridOperatorGrain.GetStatusAsync) or nameof(IGridOperatorGrain.GetEventsAsync) or nameof(IGridOperatorGrain.GetSamplesAsync) or nameof(IGridOperatorGrain.GetKeyspacesAsync)
-            or nameof(IGridOperatorGrain.ExamineAsync) or nameof(IGridOperatorGrain.DigestAsync) or nameof(IGridOperatorGrain.PlanLossAsync) => GridRights.View,
-        nameof(IGridOperatorGrain.MoveRecordsAsync) when call.Request.GetArgument(0) is false => GridRights.View,
+            or nameof(IGridOperatorGrain.ExamineAsync) or nameof(IGridOperatorGrain.DigestAsync) or nameof(IGridOperatorGrain.PlanLossAsync) => GridPermissions.View,
+        nameof(IGridOperatorGrain.MoveRecordsAsync) when call.Request.GetArgument(0) is false => GridPermissions.View,
         nameof(IGridOperatorGrain.DropReplicaAsync) or nameof(IGridOperatorGrain.SetDrainingAsync) or nameof(IGridOperatorGrain.MoveShardAsync) or nameof(IGridOperatorGrain.ReleaseShardAsync)
-            or nameof(IGridOperatorGrain.AcceptLossAsync) or nameof(IGridOperatorGrain.MoveRecordsAsync) => GridRights.Administer,
+            or nameof(IGridOperatorGrain.AcceptLossAsync) or nameof(IGridOperatorGrain.MoveRecordsAsync) => GridPermissions.Administer,
 
-        nameof(IGridOperatorGrain.OpenExportAsync) or nameof(IExportGrain.BeginAsync) or nameof(IExportGrain.NextAsync) => GridRights.Export,
-        nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridRights.Administer,
-        nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) or nameof(IIndexGrain.GetIndexesAsync) => GridRights.View,
-        nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) or nameof(IIndexGrain.SetIndexAsync) => GridRights.Administer,
+        nameof(IGridOperatorGrain.OpenExportAsync) or nameof(IExportGrain.BeginAsync) or nameof(IExportGrain.NextAsync) => GridPermissions.Export,
+        nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridPermissions.Administer,
+        nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) or nameof(IIndexGrain.GetIndexesAsync) => GridPermissions.View,
+        nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) or nameof(IIndexGrain.SetIndexAsync) => GridPermissions.Administer,
         _ => null,
     };
 }

@@ -52,8 +52,8 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
         object helper = services.GetRequiredService(Type.GetType("Orleans.Runtime.Messaging.ConnectionPreambleHelper, Orleans.Core", throwOnError: true)!);
         ((ValueTask)Call(helper, "Write", connection, preamble)!).AsTask().GetAwaiter().GetResult();
         byte[] bytes = Drain(pipe);
-        Serializer<ClientGreeting> serializer = services.GetRequiredService<Serializer<ClientGreeting>>();
-        (string?, int) read = ClientGreeting.PeekAsync(ReaderOf(bytes), serializer, CancellationToken.None).GetAwaiter().GetResult();
+        Serializer<ClientPreamble> serializer = services.GetRequiredService<Serializer<ClientPreamble>>();
+        (string?, int) read = ClientPreamble.PeekAsync(ReaderOf(bytes), serializer, CancellationToken.None).GetAwaiter().GetResult();
         Require(read == (Client, bytes.Length), "the client ID in the handshake");
     }
 

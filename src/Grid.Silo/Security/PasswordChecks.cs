@@ -37,7 +37,7 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
 
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly SemaphoreSlim _one = new(1, 1);
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, Dictionary<string, int>> _places = [];
     private readonly Dictionary<string, (string Hash, byte[] Quick)> _right = new(StringComparer.Ordinal), _wrong = new(StringComparer.Ordinal);
     private int _waiting;
@@ -54,13 +54,13 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
         byte[] quick = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
         string hash = user?.Password ?? "";
         bool isKnownRight = IsIn(_right, name, hash, quick);
-        if (!TryHear(place, takesPlace: !isKnownRight))
+        if (!TryAttempt(place, takesPlace: !isKnownRight))
             return LoginAnswer.Later;
         if (isKnownRight)
             return LoginAnswer.Welcome;
         try
         {
-            if (await LookAsync(name, hash, password, quick).ConfigureAwait(false) is not { } isRight)
+            if (await InspectAsync(name, hash, password, quick).ConfigureAwait(false) is not { } isRight)
                 return LoginAnswer.Later;
             if (isRight)
                 return LoginAnswer.Welcome;
@@ -79,7 +79,7 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
     public void Dispose() => _one.Dispose();
 
     /// <returns>Null if too many checks are pending.</returns>
-    private async Task<bool?> LookAsync(string name, string hash, string password, byte[] quick)
+    private async Task<bool?> InspectAsync(string name, string hash, string password, byte[] quick)
     {
         if (Interlocked.Increment(ref _waiting) > WaitingMax)
         {
@@ -104,27 +104,27 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
         }
     }
 
-    private bool IsIn(Dictionary<string, (string Hash, byte[] Quick)> looked, string name, string hash, byte[] quick)
+    private bool IsIn(Dictionary<string, (string Hash, byte[] Quick)> examined, string name, string hash, byte[] quick)
     {
-        lock (_gate)
-            return looked.TryGetValue(name, out (string Hash, byte[] Quick) known) && known.Hash == hash && CryptographicOperations.FixedTimeEquals(known.Quick, quick);
+        lock (_lock)
+            return examined.TryGetValue(name, out (string Hash, byte[] Quick) known) && known.Hash == hash && CryptographicOperations.FixedTimeEquals(known.Quick, quick);
     }
 
-    private void Remember(Dictionary<string, (string Hash, byte[] Quick)> looked, string name, string hash, byte[] quick)
+    private void Remember(Dictionary<string, (string Hash, byte[] Quick)> examined, string name, string hash, byte[] quick)
     {
         if (name.Length > NameLengthMax)
             return;
-        lock (_gate)
+        lock (_lock)
         {
-            if (looked.Count == RememberedMax)
-                looked.Clear();
-            looked[name] = (hash, quick);
+            if (examined.Count == RememberedMax)
+                examined.Clear();
+            examined[name] = (hash, quick);
         }
     }
 
-    private bool TryHear((IPAddress Network, string User) place, bool takesPlace)
+    private bool TryAttempt((IPAddress Network, string User) place, bool takesPlace)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Dictionary<string, int> users = _places.GetValueOrDefault(place.Network) ?? [];
             int there = users.GetValueOrDefault(place.User);
@@ -142,7 +142,7 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
 
     private void Leave((IPAddress Network, string User) place)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Dictionary<string, int> users = _places[place.Network];
             if (--users[place.User] == 0)

@@ -12,7 +12,7 @@ namespace Grid.Silo.Security;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class PendingConnections(GridSettings settings, AuditLog audit)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<ConnectionContext, (object Address, LinkedListNode<ConnectionContext> Place)> _all = [];
     private readonly Dictionary<object, LinkedList<ConnectionContext>> _byAddress = [];
     private long _refused;
@@ -22,7 +22,7 @@ internal sealed class PendingConnections(GridSettings settings, AuditLog audit)
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _all.Count;
         }
     }
@@ -40,7 +40,7 @@ internal sealed class PendingConnections(GridSettings settings, AuditLog audit)
     /// <summary>Stops counting a connection that has authenticated or closed.</summary>
     public void Remove(ConnectionContext connection)
     {
-        lock (_gate)
+        lock (_lock)
             TakeAway(connection);
     }
 
@@ -49,7 +49,7 @@ internal sealed class PendingConnections(GridSettings settings, AuditLog audit)
     {
         int most = settings.Current.PendingConnectionsMax;
         ConnectionContext? over = null;
-        lock (_gate)
+        lock (_lock)
         {
             object address = AddressOf(connection);
             if (!_byAddress.TryGetValue(address, out LinkedList<ConnectionContext>? line))

@@ -22,7 +22,7 @@ internal sealed partial class RefusedClients(IOptions<ClusterOptions> cluster, I
     private static readonly TimeSpan ReadTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(10);
 
-    private long _told;
+    private long _reported;
 
     /// <summary>Adds the middleware to the gateway.</summary>
     public static void AddTo(IServiceCollection services)
@@ -40,7 +40,7 @@ internal sealed partial class RefusedClients(IOptions<ClusterOptions> cluster, I
         catch (InvalidOperationException refusal) when (refusal.Message.StartsWith(RefusalBegins, StringComparison.Ordinal))
         {
             if (refusal.Message.StartsWith(OtherCluster, StringComparison.Ordinal))
-                Tell(context.RemoteEndPoint);
+                Announce(context.RemoteEndPoint);
             await SendAllAsync(context);
             throw;
         }
@@ -69,10 +69,10 @@ internal sealed partial class RefusedClients(IOptions<ClusterOptions> cluster, I
         }
     }
 
-    private void Tell(EndPoint? client)
+    private void Announce(EndPoint? client)
     {
-        long told = Volatile.Read(ref _told), now = Stopwatch.GetTimestamp();
-        if ((told == 0 || Stopwatch.GetElapsedTime(told, now) > RejectionLogPeriod) && Interlocked.CompareExchange(ref _told, now, told) == told)
+        long reported = Volatile.Read(ref _reported), now = Stopwatch.GetTimestamp();
+        if ((reported == 0 || Stopwatch.GetElapsedTime(reported, now) > RejectionLogPeriod) && Interlocked.CompareExchange(ref _reported, now, reported) == reported)
             LogRefused(client, cluster.Value.ClusterId);
     }
 

@@ -42,8 +42,8 @@ internal static class ServiceToken
             byte[] signed = Encoding.ASCII.GetBytes($"{head}.{claims}"), by = Base64Url.DecodeFromChars(signature);
             if (!keys.Any(one => (key.Length == 0 || one.Id.Length == 0 || one.Id == key) && one.HasSigned(algorithm, signed, by)))
                 return new TokenVerdict("", "its signature does not match any of the issuer's keys", IsKeyUnknown: true);
-            using JsonDocument said = Read(claims);
-            return new TokenVerdict(TextOf(said.RootElement, "sub"), WhyNot(said.RootElement, issuer, audience, now.ToUnixTimeSeconds()));
+            using JsonDocument printed = Read(claims);
+            return new TokenVerdict(TextOf(printed.RootElement, "sub"), WhyNot(printed.RootElement, issuer, audience, now.ToUnixTimeSeconds()));
         }
         catch (Exception wrong) when (wrong is JsonException or FormatException or InvalidOperationException)
         {

@@ -23,7 +23,7 @@ internal sealed partial class ServiceTokens(IOptions<GridSecurityOptions> option
     private readonly SemaphoreSlim _one = new(1, 1);
     private volatile IssuerKey[] _keys = [];
     private volatile Attempt? _last;
-    private string _told = "";
+    private string _reported = "";
 
     /// <summary>Whether token authentication is enabled.</summary>
     public bool IsOn => options.Value.TokenKeys.Length > 0;
@@ -81,12 +81,12 @@ internal sealed partial class ServiceTokens(IOptions<GridSecurityOptions> option
                 return;
             _last = new Attempt(time.GetTimestamp());
             _keys = IssuerKey.ReadSet(await ReadAsync().ConfigureAwait(false));
-            _told = "";
+            _reported = "";
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or HttpRequestException or InvalidDataException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            if (failure.Message != _told)
-                LogNotRead(Key, options.Value.TokenKeys, _told = failure.Message);
+            if (failure.Message != _reported)
+                LogNotRead(Key, options.Value.TokenKeys, _reported = failure.Message);
         }
         finally
         {

@@ -13,7 +13,7 @@ namespace Grid.Silo.Shards;
 internal sealed class ClusterChanges(
     SiloMembership membership,
     PeerHeartbeat heartbeat,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     AwaitedSilos awaited,
     SiloRole role,
     GridSettings settings,
@@ -43,10 +43,10 @@ internal sealed class ClusterChanges(
     {
         _view = membership.Current;
         _avoided = [];
-        TellOfDraining(primary, turns);
+        UpdateDrainingSilos(primary, turns);
         _awaits = false;
         _lacksSinceMs = time.NowMs;
-        TellOfAwaited(primary, turns);
+        UpdateAwaited(primary, turns);
         turns.Run(primary, static (primary, alive, now) => primary.Start(alive, now), _view.Active);
     }
 
@@ -55,21 +55,21 @@ internal sealed class ClusterChanges(
     {
         // Read first: the primary must know that a silo is awaited before it learns that the silo is gone.
         SiloMembership.View view = membership.Current;
-        TellOfAwaited(primary, turns);
+        UpdateAwaited(primary, turns);
         if (!ReferenceEquals(view, _view))
         {
             _view = view;
             turns.Run(primary, static (primary, alive, now) => primary.OnSilosChanged(alive, now), view.Active);
         }
 
-        TellOfDraining(primary, turns);
+        UpdateDrainingSilos(primary, turns);
         turns.Run(primary, TickNow, heartbeat);
     }
 
     /// <summary>Delivers a tick, unless there are changes to deliver first. Call this under the copy's lock, on any thread.</summary>
     public bool TryTick(ShardPrimary primary, Instant now)
     {
-        bool isUnchanged = ReferenceEquals(membership.Current, _view) && ReferenceEquals(book.Draining, _avoided) && Awaits(primary) == _awaits;
+        bool isUnchanged = ReferenceEquals(membership.Current, _view) && ReferenceEquals(siloFacts.Draining, _avoided) && Awaits(primary) == _awaits;
         if (!isUnchanged || WhyInactive is not null)
             return false;
         TickNow(primary, heartbeat, now);
@@ -79,7 +79,7 @@ internal sealed class ClusterChanges(
     /// <summary>Returns whether all in-sync copies are on leaving silos while other silos remain.</summary>
     public bool WouldBeLost(ShardPrimary primary)
     {
-        string[] staying = book.Staying;
+        string[] staying = siloFacts.Staying;
         return staying.Length > 0 && !primary.Record.InSync.Any(copy => staying.Contains(copy.Silo));
     }
 
@@ -98,9 +98,9 @@ internal sealed class ClusterChanges(
     }
 
     /// <summary>Prevents the primary from starting unrequested replicas on draining silos.</summary>
-    private void TellOfDraining(ShardPrimary primary, IPrimaryTurns turns)
+    private void UpdateDrainingSilos(ShardPrimary primary, IPrimaryTurns turns)
     {
-        string[] draining = book.Draining;
+        string[] draining = siloFacts.Draining;
         if (ReferenceEquals(draining, _avoided))
             return;
         _avoided = draining;
@@ -108,7 +108,7 @@ internal sealed class ClusterChanges(
     }
 
     /// <summary>Prevents the primary from replacing replicas whose silos are expected to return.</summary>
-    private void TellOfAwaited(ShardPrimary primary, IPrimaryTurns turns)
+    private void UpdateAwaited(ShardPrimary primary, IPrimaryTurns turns)
     {
         bool awaits = Awaits(primary);
         if (awaits == _awaits)

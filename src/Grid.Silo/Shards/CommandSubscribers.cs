@@ -13,7 +13,7 @@ internal sealed class CommandSubscribers(
 {
     private static readonly GrainType Replicas = GrainType.Create("grid-replica");
 
-    private Look? _latest;
+    private Poll? _latest;
 
     /// <summary>Whether links must use the command streams, because of a setting or of other subscribers.</summary>
     public bool RequireStreams
@@ -23,9 +23,9 @@ internal sealed class CommandSubscribers(
             if (settings.Current.ReplicateOverStreams)
                 return true;
             (MajorMinorVersion version, var all) = bindings.GetAllBindings();
-            Look? latest = Volatile.Read(ref _latest);
+            Poll? latest = Volatile.Read(ref _latest);
             if (latest is null || latest.Version != version)
-                Volatile.Write(ref _latest, latest = new Look(version, all.Values.Any(Follows)));
+                Volatile.Write(ref _latest, latest = new Poll(version, all.Values.Any(Follows)));
             return latest.Found;
         }
     }
@@ -48,5 +48,5 @@ internal sealed class CommandSubscribers(
         }
     }
 
-    private sealed record Look(MajorMinorVersion Version, bool Found);
+    private sealed record Poll(MajorMinorVersion Version, bool Found);
 }

@@ -36,14 +36,14 @@ internal sealed class CopyTakeover(
     public Task<(TakeoverPlan Plan, StoredRecord? Stored)> DecideAsync(int shard) => polls.DecideAsync(shard, ignoreLocalPrimary: true);
 
     /// <summary>Returns the remaining backoff after an internal error ended the copy's last term; 0 or less if there is none.</summary>
-    public long PauseMs(int shard) => host.Find(shard) is { } hosted ? hosted.Defects.NextTermAtMs - time.NowMs : 0;
+    public long PauseMs(int shard) => host.Find(shard) is { } hosted ? hosted.ErrorBackoff.NextTermAtMs - time.NowMs : 0;
 
     /// <summary>Executes a takeover plan for this silo, up to the point where the copy may serve.</summary>
     /// <returns>The copy, or the reason why the takeover failed.</returns>
     public async Task<(TakenCopy? Taken, string? Problem)> TakeAsync(int shard, TakeoverPlan plan, StoredRecord stored)
     {
         if (plan.BeginsAnew)
-            return await BeginAnewAsync(shard, stored);
+            return await RestartEmptyAsync(shard, stored);
         HostedCopy hosted = host.GetOrCreate(shard);
         if (Own(hosted, plan) is not { } token)
             return (null, $"Shard {shard}: the copy was replaced during the takeover; try again.");
@@ -109,12 +109,12 @@ internal sealed class CopyTakeover(
     /// Recreates a shard that lost its first primary before any write, so no data is lost. The new, empty copy replaces this silo's
     /// existing copy only after the record names it, because until then the record could still name the existing one.
     /// </summary>
-    private async Task<(TakenCopy? Taken, string? Problem)> BeginAnewAsync(int shard, StoredRecord stored)
+    private async Task<(TakenCopy? Taken, string? Problem)> RestartEmptyAsync(int shard, StoredRecord stored)
     {
         // If the previous primary is alive and accepts a first write during this delay, the record changes and the write below fails.
         long waitMs = TakeoverPlan.WaitBeforeAnewMs(settings.Current.LeaseMs, settings.Current.ReplicaTimeoutMs);
         await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time);
-        if (await ConfirmAnewAsync(shard, stored.Record) is not { BeginsAnew: true } plan || plan.Silo != membership.Local)
+        if (await ConfirmEmptyRestartAsync(shard, stored.Record) is not { BeginsAnew: true } plan || plan.Silo != membership.Local)
             return (null, $"Shard {shard}: its first primary is gone, and not all silos have confirmed yet that nothing was written; try again.");
         ShardCopy fresh = host.MakeCopy(shard, Guid.NewGuid());
         fresh.State = CopyState.Complete;
@@ -130,7 +130,7 @@ internal sealed class CopyTakeover(
     /// <summary>
     /// Polls all silos, not only those in the record, because a silo that has seen a newer record proves that the store lost a write.
     /// </summary>
-    private async Task<TakeoverPlan?> ConfirmAnewAsync(int shard, ShardRecord record)
+    private async Task<TakeoverPlan?> ConfirmEmptyRestartAsync(int shard, ShardRecord record)
     {
         SiloMembership.View view = membership.Current;
         CopyPoll?[] answers = await Task.WhenAll(view.Alive.Select(silo => polls.AskAsync(shard, silo, PollTime)));

@@ -19,14 +19,14 @@ internal sealed partial class LeaseRenewals
 {
     private readonly IGridSiloServiceClient _silos;
     private readonly CopyHost _host;
-    private readonly Troubles _troubles;
+    private readonly FailureReporter _failureReports;
     private readonly ILogger<LeaseRenewals> _logger;
-    private readonly BatchedCalls<Wish> _calls;
+    private readonly BatchedCalls<Renewal> _calls;
 
-    public LeaseRenewals(IGridSiloServiceClient silos, CopyHost host, Troubles troubles, ILogger<LeaseRenewals> logger)
+    public LeaseRenewals(IGridSiloServiceClient silos, CopyHost host, FailureReporter failureReporter, ILogger<LeaseRenewals> logger)
     {
-        (_silos, _host, _troubles, _logger) = (silos, host, troubles, logger);
-        _calls = new(silo => wishes => AskAsync(silo, wishes), OnFailure);
+        (_silos, _host, _failureReports, _logger) = (silos, host, failureReporter, logger);
+        _calls = new(silo => renewals => AskAsync(silo, renewals), OnFailure);
     }
 
     /// <summary>
@@ -36,7 +36,7 @@ internal sealed partial class LeaseRenewals
     public void Ask(LeaseRequest request, CopyName copy, Action<LeaseRequest, CopyName> granted)
     {
         if (copy.Silo != _host.Silo)
-            _calls.Add(copy.Silo, request.Shard, new Wish(request, copy, granted));
+            _calls.Add(copy.Silo, request.Shard, new Renewal(request, copy, granted));
     }
 
     /// <summary>Evaluates lease requests against this silo's copies.</summary>
@@ -53,34 +53,34 @@ internal sealed partial class LeaseRenewals
         return granted;
     }
 
-    private async Task AskAsync(string silo, Wish[] wishes)
+    private async Task AskAsync(string silo, Renewal[] renewals)
     {
-        LeaseCall[] calls = [.. wishes.Select(wish => new LeaseCall(wish.Request.Shard, wish.Copy.CopyId, wish.Request.Epoch, wish.Request.LeaseMs, wish.Request.RecordVersion))];
+        LeaseCall[] calls = [.. renewals.Select(planned => new LeaseCall(planned.Request.Shard, planned.Copy.CopyId, planned.Request.Epoch, planned.Request.LeaseMs, planned.Request.RecordVersion))];
         bool[] granted = await _silos.At(silo).GrantAsync(calls).AsTask()
             .WaitAsync(TimeSpan.FromMilliseconds(calls.Max(static call => call.LeaseMs)));
-        if (granted.Length != wishes.Length)
-            throw new InvalidOperationException($"received {granted.Length} responses for {wishes.Length} requests");
-        bool told = true;
-        for (int i = 0; i < wishes.Length; i++)
-            told &= !granted[i] || Tell(silo, wishes[i]);
-        if (told)
-            _troubles.Works(Subject(silo), null, $"silo {silo} is granting leases again");
+        if (granted.Length != renewals.Length)
+            throw new InvalidOperationException($"received {granted.Length} responses for {renewals.Length} requests");
+        bool reported = true;
+        for (int i = 0; i < renewals.Length; i++)
+            reported &= !granted[i] || Announce(silo, renewals[i]);
+        if (reported)
+            _failureReports.Works(Subject(silo), null, $"silo {silo} is granting leases again");
     }
 
-    private void OnFailure(string silo, Wish[] wishes, Exception failure)
+    private void OnFailure(string silo, Renewal[] renewals, Exception failure)
     {
         if (failure is TimeoutException or OrleansException or OperationCanceledException)
-            LogNotGranted(silo, wishes.Length, failure.Message);
+            LogNotGranted(silo, renewals.Length, failure.Message);
         else
-            OnUnexpected(silo, wishes.Length, failure);
+            OnUnexpected(silo, renewals.Length, failure);
     }
 
     /// <summary>Delivers a grant. A failure does not affect the grants for other primaries.</summary>
-    private bool Tell(string silo, Wish wish)
+    private bool Announce(string silo, Renewal planned)
     {
         try
         {
-            wish.Granted(wish.Request, wish.Copy);
+            planned.Granted(planned.Request, planned.Copy);
             return true;
         }
         catch (Exception failure)
@@ -93,11 +93,11 @@ internal sealed partial class LeaseRenewals
     /// <summary>Logs only the first of a series of failures as an error, because renewals run several times a second.</summary>
     private void OnUnexpected(string silo, int shards, Exception failure)
     {
-        if (_troubles.IsFailing(Subject(silo)))
+        if (_failureReports.IsFailing(Subject(silo)))
             LogNotGranted(silo, shards, failure.Message);
         else
             LogUnexpected(failure, silo, shards);
-        _troubles.Failed(Subject(silo), EventSeverity.Error, null, $"cannot obtain leases from silo {silo}, so shards with a copy there are unavailable: {failure.Message}", silo);
+        _failureReports.Failed(Subject(silo), EventSeverity.Error, null, $"cannot obtain leases from silo {silo}, so shards with a copy there are unavailable: {failure.Message}", silo);
     }
 
     private static string Subject(string silo) => $"leases from {silo}";
@@ -110,5 +110,5 @@ internal sealed partial class LeaseRenewals
         Message = "Failed to obtain leases for {Shards} shards from silo {Silo} because of an internal error on either silo; retrying")]
     private partial void LogUnexpected(Exception failure, string silo, int shards);
 
-    private sealed record Wish(LeaseRequest Request, CopyName Copy, Action<LeaseRequest, CopyName> Granted);
+    private sealed record Renewal(LeaseRequest Request, CopyName Copy, Action<LeaseRequest, CopyName> Granted);
 }

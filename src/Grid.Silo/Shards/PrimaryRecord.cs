@@ -22,14 +22,14 @@ internal sealed class PrimaryRecord(
     ShardPrimary primary, IPrimaryTurns turns, ShardRecordStore records, string? etag, PrimaryReports reports, TimeProvider time)
 {
     private string? _etag = etag;
-    private Task _looking = Task.CompletedTask;
+    private Task _polling = Task.CompletedTask;
     private long _seenAtMs = time.NowMs;
 
     /// <summary>
     /// The interval between routine checks of the record, in milliseconds. The reads also keep an evicting store from treating the record
     /// as unused.
     /// </summary>
-    internal int LookMs { get; init; } = 10_000;
+    internal int PollMs { get; init; } = 10_000;
 
     /// <summary>Writes a changed record and reports the outcome to the primary on a later turn.</summary>
     public async Task WriteAsync(ShardRecord record)
@@ -42,18 +42,18 @@ internal sealed class PrimaryRecord(
 
     /// <summary>Checks the stored record if a check is due. Call this periodically.</summary>
     /// <returns>The latest check, which never faults.</returns>
-    public Task LookWhenDueAsync()
+    public Task PollWhenDueAsync()
     {
         long nowMs = time.NowMs;
-        if (_looking.IsCompleted && (nowMs - _seenAtMs >= LookMs || records.LostAtMs > _seenAtMs))
-            _looking = LookAsync(nowMs);
-        return _looking;
+        if (_polling.IsCompleted && (nowMs - _seenAtMs >= PollMs || records.LostAtMs > _seenAtMs))
+            _polling = InspectAsync(nowMs);
+        return _polling;
     }
 
     /// <summary>
     /// Restores the record if the store has lost it. Skipped while a write is in progress, because the write does this itself.
     /// </summary>
-    private async Task LookAsync(long nowMs)
+    private async Task InspectAsync(long nowMs)
     {
         try
         {

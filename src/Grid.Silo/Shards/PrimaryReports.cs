@@ -25,8 +25,8 @@ internal sealed partial class PrimaryReports(
             LogBecamePrimary(shard, epoch, details);
         else
             LogEvent(shard, epoch, what, silo, details);
-        string told = what == PrimaryEvent.InSyncChanged ? $"in sync: {string.Join(", ", inSync.Select(static copy => copy.Silo))}" : details;
-        events.Note(what, shard, epoch, silo, told, isThin: inSync.Length <= settings.Current.Replicas);
+        string reported = what == PrimaryEvent.InSyncChanged ? $"in sync: {string.Join(", ", inSync.Select(static copy => copy.Silo))}" : details;
+        events.Note(what, shard, epoch, silo, reported, isUnderReplicated: inSync.Length <= settings.Current.Replicas);
     }
 
     /// <summary>Counts a complete copy that needs a full sync because the backlog no longer covers its offset.</summary>
@@ -48,8 +48,8 @@ internal sealed partial class PrimaryReports(
     /// <summary>Reports a completed takeover.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="plan">The takeover plan.</param>
-    /// <param name="soughtSince">The timestamp at which the activation started the takeover.</param>
-    public void OnTakenOver(int shard, TakeoverPlan plan, long soughtSince)
+    /// <param name="startedAt">The timestamp at which the activation started the takeover.</param>
+    public void OnTakenOver(int shard, TakeoverPlan plan, long startedAt)
     {
         if (plan.BeginsAnew)
         {
@@ -57,8 +57,8 @@ internal sealed partial class PrimaryReports(
             return;
         }
 
-        takeovers.OnTermBegan(plan, soughtSince);
-        events.NoteTakeover(plan, shard, soughtSince);
+        takeovers.OnTermBegan(plan, startedAt);
+        events.NoteTakeover(plan, shard, startedAt);
     }
 
     /// <summary>Reports a failed takeover, which will be retried.</summary>
@@ -78,10 +78,10 @@ internal sealed partial class PrimaryReports(
     }
 
     /// <summary>Reports an exception in a primary, which must step down because its state may be inconsistent.</summary>
-    public void OnDefect(int shard, long epoch, Exception defect)
+    public void OnInternalError(int shard, long epoch, Exception internalError)
     {
-        LogDefect(defect, shard, epoch);
-        events.Add(EventKind.Failure, EventSeverity.Error, shard, epoch, $"the primary is stepping down after an internal error: {defect.Message}");
+        LogInternalError(internalError, shard, epoch);
+        events.Add(EventKind.Failure, EventSeverity.Error, shard, epoch, $"the primary is stepping down after an internal error: {internalError.Message}");
     }
 
     [LoggerMessage(EventId = 2803, Level = LogLevel.Debug, Message = "Shard {Shard}: stepped down in epoch {Epoch}: {Reason}")]
@@ -122,5 +122,5 @@ internal sealed partial class PrimaryReports(
 
     [LoggerMessage(EventId = 2814, Level = LogLevel.Critical,
         Message = "Shard {Shard}: internal error in the primary of epoch {Epoch}; stepping down")]
-    private partial void LogDefect(Exception defect, int shard, long epoch);
+    private partial void LogInternalError(Exception internalError, int shard, long epoch);
 }

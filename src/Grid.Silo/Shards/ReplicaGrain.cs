@@ -193,10 +193,10 @@ internal sealed partial class ReplicaGrain(
         {
             step(replica, argument, time.Now);
         }
-        catch (Exception defect)
+        catch (Exception internalError)
         {
             // No thread may use this state machine again.
-            LogDefect(defect, _shard);
+            LogInternalError(internalError, _shard);
             hosted.Replica = null;
             return default;
         }
@@ -240,7 +240,7 @@ internal sealed partial class ReplicaGrain(
 
     /// <summary>The state may be inconsistent after an exception, so a new state machine starts from the copy.</summary>
     [LoggerMessage(EventId = 2818, Level = LogLevel.Critical, Message = "Shard {Shard}: internal error in the replica; restarting it")]
-    private partial void LogDefect(Exception defect, int shard);
+    private partial void LogInternalError(Exception internalError, int shard);
 
     private void LetGo()
     {

@@ -70,10 +70,10 @@ internal sealed partial class ShardGrain : IShardOwner
 
     void IShardOwner.EndTurn() => _streams!.Calls.EndTurn();
 
-    void IShardOwner.OnDefect(Exception defect, Instant now)
+    void IShardOwner.OnInternalError(Exception internalError, Instant now)
     {
-        reports.OnDefect(_shard, _host!.Primary.Epoch, defect);
-        _hosted!.Defects.Note(now.MonotonicMs);
+        reports.OnInternalError(_shard, _host!.Primary.Epoch, internalError);
+        _hosted!.ErrorBackoff.Note(now.MonotonicMs);
     }
 
     void IShardOwner.OnTermEnded(string reason)

@@ -18,7 +18,7 @@ internal sealed partial class ShardGrain
     {
         if (_primary is null)
             return _attempts!.WaitAsync();
-        _ = _record!.LookWhenDueAsync();
+        _ = _record!.PollWhenDueAsync();
         return default;
     }
 

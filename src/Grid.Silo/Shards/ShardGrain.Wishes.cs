@@ -7,7 +7,7 @@ internal sealed partial class ShardGrain
 {
     private const int OperatorWordMs = 30_000;
 
-    private long _operatorSpokeAtMs = long.MinValue / 2;
+    private long _operatorRequestAtMs = long.MinValue / 2;
 
     /// <inheritdoc/>
     public async ValueTask<string?> WantAsync(string[] silos, bool byOperator)
@@ -16,8 +16,8 @@ internal sealed partial class ShardGrain
             return problem;
         long nowMs = time.NowMs;
         if (byOperator)
-            _operatorSpokeAtMs = nowMs;
-        else if (nowMs - _operatorSpokeAtMs < OperatorWordMs && !(_primary is { } primary && cluster.WouldBeLost(primary)))
+            _operatorRequestAtMs = nowMs;
+        else if (nowMs - _operatorRequestAtMs < OperatorWordMs && !(_primary is { } primary && cluster.WouldBeLost(primary)))
             return $"Shard {_shard} is being moved by an operator.";
         Run(static (primary, wanted, now) => primary.Want(wanted, now), silos);
         return null;
@@ -33,7 +33,7 @@ internal sealed partial class ShardGrain
         _hosted!.IsPinned = silo is not null;
 
         // The move is complete, so the rebalancer may place the replicas again.
-        _operatorSpokeAtMs = long.MinValue / 2;
+        _operatorRequestAtMs = long.MinValue / 2;
         return null;
     }
 }

@@ -29,12 +29,12 @@ internal sealed partial class ShardSupervisor(
     TimeProvider time) : SiloLoop
 {
     /// <summary>A shard with a known primary is checked only once in this many ticks.</summary>
-    internal const int LooksPerRound = 20;
+    internal const int TicksPerRound = 20;
 
     /// <summary>For this long after metadata loss, all primaries are called on every tick, which makes them check their records.</summary>
     private const int LossMs = 10_000;
 
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
 
     private readonly ClusterWatch _watch = ActivatorUtilities.CreateInstance<ClusterWatch>(services, bootstrap);
     private readonly ShardRecordStore _records = services.GetRequiredService<ShardRecordStore>();
@@ -74,7 +74,7 @@ internal sealed partial class ShardSupervisor(
     {
         await StartupRetry.RunAsync(LoadMetadataAsync, services.GetRequiredService<ILogger<ClusterBootstrap>>(), time, cancellation);
         _prepared.SetResult();
-        await promise.TellAsync();
+        await promise.AnnounceAsync();
     }
 
     protected override async Task RunAsync(CancellationToken stopping)
@@ -89,7 +89,7 @@ internal sealed partial class ShardSupervisor(
 
         // With only its local configuration, this silo might evict entries that it must keep, or accept keys of another shard.
         if (services.GetService<ClusterKeyspaces>() is { } keyspaces)
-            await keyspaces.LookAsync();
+            await keyspaces.InspectAsync();
     }
 
     private async Task WatchAsync(CancellationToken stopping)
@@ -100,10 +100,10 @@ internal sealed partial class ShardSupervisor(
 
     private async Task KeepAsync(CancellationToken stopping)
     {
-        using PeriodicTimer timer = new(LookPeriod, AlignedTime.Of(time));
-        for (int look = 0; await timer.WaitForNextTickAsync(stopping); look++)
+        using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
+        for (int poll = 0; await timer.WaitForNextTickAsync(stopping); poll++)
         {
-            int present = look;
+            int present = poll;
             bool isLost = time.NowMs - _records.LostAtMs <= LossMs;
             await EnsureMineAsync(shard => IsDue(shard, present, isServed: !isLost && !_problems.ContainsKey(shard) && _map?.SiloOf(shard) is not null), stopping);
         }
@@ -113,7 +113,7 @@ internal sealed partial class ShardSupervisor(
     /// Returns whether a shard is checked on a tick. Available shards are staggered, so that an idle silo does not call all of them every
     /// second.
     /// </summary>
-    internal static bool IsDue(int shard, int look, bool isServed) => !isServed || (shard + look) % LooksPerRound == 0;
+    internal static bool IsDue(int shard, int poll, bool isServed) => !isServed || (shard + poll) % TicksPerRound == 0;
 
     private Task EnsureMineAsync(Func<int, bool> isDue, CancellationToken stopping)
     {

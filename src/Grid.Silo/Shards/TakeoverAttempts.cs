@@ -30,14 +30,14 @@ internal sealed class TakeoverAttempts(
 
     private Task<string?>? _attempt;
     private long _retryAtMs;
-    private long _soughtSince;
+    private long _startedAt;
     private bool _isOver;
 
     /// <summary>Whether the last attempt failed or found no usable copy.</summary>
     public bool IsUnavailable { get; private set; }
 
     /// <summary>How long a caller waits for an attempt.</summary>
-    internal TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(2);
+    internal TimeSpan WaitLimit { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Makes the first attempt. A caller with a stale cached location would repeatedly activate the grain there, so a misplaced activation
@@ -46,7 +46,7 @@ internal sealed class TakeoverAttempts(
     public async Task StartAsync()
     {
         (TakeoverPlan Plan, StoredRecord? Stored)? decided = null;
-        _soughtSince = Stopwatch.GetTimestamp();
+        _startedAt = Stopwatch.GetTimestamp();
         try
         {
             decided = await takeover.DecideAsync(shard);
@@ -78,11 +78,11 @@ internal sealed class TakeoverAttempts(
         if (siloEnds.IsCancellationRequested)
             return $"Shard {shard} is on a silo that is stopping; try again.";
         if (_isOver)
-            return TellOver();
+            return MovingMessage();
         Begin(null);
         try
         {
-            return await _attempt!.WaitAsync(Patience);
+            return await _attempt!.WaitAsync(WaitLimit);
         }
         catch (TimeoutException)
         {
@@ -140,12 +140,12 @@ internal sealed class TakeoverAttempts(
         if (taken is null)
             return problem;
         if (_isOver)
-            return TellOver();
+            return MovingMessage();
         if (!beginTerm(taken))
             return $"Shard {shard}: the copy changed owners before it became primary in epoch {taken.Plan.Epoch}; try again.";
-        reports.OnTakenOver(shard, taken.Plan, _soughtSince);
+        reports.OnTakenOver(shard, taken.Plan, _startedAt);
         return null;
     }
 
-    private string TellOver() => $"Shard {shard} is moving to another activation; try again.";
+    private string MovingMessage() => $"Shard {shard} is moving to another activation; try again.";
 }

@@ -49,7 +49,7 @@ internal sealed class CohortSender(
     {
         try
         {
-            await limiter.WaitAsync((long)chunk.Length * Count, _signPeriod, GiveSign, cancellation);
+            await limiter.WaitAsync((long)chunk.Length * Count, _signPeriod, SendHeartbeat, cancellation);
             int payload = chunk.Length - LinkItem.HeadLength;
             for (int sent = 0; sent < payload && Count > 0; cancellation.ThrowIfCancellationRequested())
             {
@@ -88,17 +88,17 @@ internal sealed class CohortSender(
     }
 
     /// <summary>Waits, without cancellation, for the next data to be produced, and sends heartbeats meanwhile.</summary>
-    public async ValueTask<T> WhileMakingAsync<T>(ValueTask<T> making)
+    public async ValueTask<T> WhileProducingAsync<T>(ValueTask<T> making)
     {
         if (making.IsCompletedSuccessfully)
             return making.Result;
         Task<T> made = making.AsTask();
         while (!await EndsWithinAsync(made, _signPeriod, CancellationToken.None))
-            GiveSign();
+            SendHeartbeat();
         return await made;
     }
 
-    private void GiveSign() => SendToAll(items.SignOfLife());
+    private void SendHeartbeat() => SendToAll(items.SignOfLife());
 
     private void SendToAll(PooledBuffer item)
     {
@@ -131,7 +131,7 @@ internal sealed class CohortSender(
         {
             IEnumerable<Task> news = late.Select(static one => one.Room);
             if (!await EndsWithinAsync(Task.WhenAny(othersWaitSince is null ? news.Concat(idle) : news), _signPeriod, cancellation))
-                GiveSign();
+                SendHeartbeat();
             long now = time.GetTimestamp();
             if (othersWaitSince is null && idle.Exists(static task => task.IsCompleted))
                 othersWaitSince = now;

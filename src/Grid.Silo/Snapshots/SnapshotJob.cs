@@ -42,7 +42,7 @@ internal sealed class SnapshotJob : IDisposable
         await cohort.SendEachAsync(member => AnnouncementFor(member.Identity, Plan.Announcement), _cancelled);
         using SnapshotProducer producer = NewProducer(_setting.Tuner);
         await using IAsyncEnumerator<PooledBuffer> chunks = producer.ProduceAsync(_cancelled).GetAsyncEnumerator(_cancelled);
-        while (await cohort.WhileMakingAsync(chunks.MoveNextAsync()))
+        while (await cohort.WhileProducingAsync(chunks.MoveNextAsync()))
         {
             if (cohort.Count > 0)
                 await cohort.SendAsync(chunks.Current, _cancelled);

@@ -48,7 +48,7 @@ internal sealed class SyncSlots : IDisposable
     {
         lock (_lock)
             _waiting.AddLast((owner, granted));
-        GiveFree();
+        GrantFree();
     }
 
     /// <summary>Releases the owner's slot or cancels its request.</summary>
@@ -66,20 +66,20 @@ internal sealed class SyncSlots : IDisposable
             }
         }
 
-        GiveFree();
+        GrantFree();
     }
 
     public void Dispose() => _settings.Changed -= OnChanged;
 
-    private void OnChanged(GridOptions options) => GiveFree();
+    private void OnChanged(GridOptions options) => GrantFree();
 
-    private void GiveFree()
+    private void GrantFree()
     {
-        while (TryGive(out Action? granted))
+        while (TryGrant(out Action? granted))
             granted();
     }
 
-    private bool TryGive([NotNullWhen(true)] out Action? granted)
+    private bool TryGrant([NotNullWhen(true)] out Action? granted)
     {
         lock (_lock)
         {

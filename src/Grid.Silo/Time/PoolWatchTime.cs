@@ -13,7 +13,7 @@ internal sealed class PoolWatchTime(TimeProvider time) : TimeProvider
     private const string Membership = "Orleans.Membership";
 
     /// <summary>Identifies stall checks, because no other membership timer has such a short period.</summary>
-    private static readonly TimeSpan LookPeriodMax = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxPollPeriod = TimeSpan.FromMilliseconds(100);
 
     /// <inheritdoc/>
     public override long TimestampFrequency => time.TimestampFrequency;
@@ -37,13 +37,13 @@ internal sealed class PoolWatchTime(TimeProvider time) : TimeProvider
     /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        if (time != System || period <= TimeSpan.Zero || period > LookPeriodMax)
+        if (time != System || period <= TimeSpan.Zero || period > MaxPollPeriod)
             return time.CreateTimer(callback, state, dueTime, period);
-        return BeatThread.CreateTimer(static look => ((Look)look!).Take(), new Look(callback, state), dueTime, period);
+        return BeatThread.CreateTimer(static poll => ((Poll)poll!).Take(), new Poll(callback, state), dueTime, period);
     }
 
     /// <summary>A stall check. At most one is queued at a time, however long the pool stalls.</summary>
-    private sealed class Look(TimerCallback callback, object? state) : IThreadPoolWorkItem
+    private sealed class Poll(TimerCallback callback, object? state) : IThreadPoolWorkItem
     {
         private int _isTaken;
 

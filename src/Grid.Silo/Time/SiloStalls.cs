@@ -18,9 +18,9 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
     private static readonly TimeSpan Worrying = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QuietTime = TimeSpan.FromMinutes(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Queue<(long EndedAt, TimeSpan Length)> _stalls = new();
-    private long? _toldAt;
+    private long? _reportedAt;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -30,7 +30,7 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
     {
         long now = time.GetTimestamp();
         TimeSpan longest = TimeSpan.Zero;
-        lock (_gate)
+        lock (_lock)
         {
             foreach ((long endedAt, TimeSpan length) in _stalls)
             {
@@ -45,7 +45,7 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
     /// <summary>Forgets the stalls so far.</summary>
     public void Forget()
     {
-        lock (_gate)
+        lock (_lock)
             _stalls.Clear();
     }
 
@@ -54,7 +54,7 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
     {
         long now = time.GetTimestamp();
         TimeSpan late = elapsed - Period;
-        lock (_gate)
+        lock (_lock)
         {
             while (_stalls.TryPeek(out (long EndedAt, TimeSpan Length) oldest) && time.GetElapsedTime(oldest.EndedAt, now) > Remembered)
                 _stalls.Dequeue();
@@ -63,10 +63,10 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
             _stalls.Enqueue((now, late));
         }
 
-        if (late < Worrying || (_toldAt is { } told && time.GetElapsedTime(told, now) < QuietTime))
+        if (late < Worrying || (_reportedAt is { } reported && time.GetElapsedTime(reported, now) < QuietTime))
             return;
-        _toldAt = now;
-        LogStoodStill((long)late.TotalMilliseconds);
+        _reportedAt = now;
+        LogStalled((long)late.TotalMilliseconds);
     }
 
     protected override async Task RunAsync(CancellationToken stopping)
@@ -87,5 +87,5 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
 
     [LoggerMessage(EventId = 3002, Level = LogLevel.Warning,
         Message = "This silo stalled for {StallMs} ms because no CPU was available or the process was suspended. Run fewer silos on the machine or add CPUs. Other silos temporarily allow it more time to respond (Grid:StallGraceMs)")]
-    private partial void LogStoodStill(long stallMs);
+    private partial void LogStalled(long stallMs);
 }

@@ -14,7 +14,7 @@ internal sealed class ThreadBoost
     /// <summary>A process that uses more of its CPUs is busy rather than blocked, and more threads would only slow it down.</summary>
     private const double MaxCpuShare = 0.25;
 
-    private int _calmTicks;
+    private int _quietTicks;
 
     /// <summary>The minimum number of threads that the pool should have, or 0 to leave it alone.</summary>
     public int Threads { get; private set; }
@@ -27,10 +27,10 @@ internal sealed class ThreadBoost
     {
         if (isStalled && cpuShare <= MaxCpuShare)
         {
-            _calmTicks = 0;
+            _quietTicks = 0;
             Threads = Math.Clamp((2 * threadCount) + MinStep, Threads, MaxThreads);
         }
-        else if (Threads > 0 && ++_calmTicks >= HoldTicks)
+        else if (Threads > 0 && ++_quietTicks >= HoldTicks)
         {
             Threads = 0;
         }

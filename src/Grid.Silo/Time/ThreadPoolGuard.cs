@@ -14,7 +14,7 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
     /// <summary>The silos of a process share its pool, so only one of them guards it at a time.</summary>
     private static readonly SemaphoreSlim Turn = new(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly ThreadBoost _boost = new();
     private volatile bool _isProbeQueued;
     private TimeSpan _cpuAtProbe;
@@ -37,7 +37,7 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
         }
         finally
         {
-            lock (_gate)
+            lock (_lock)
             {
                 _isGuarding = false;
                 SetMinimum(0);
@@ -49,7 +49,7 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
 
     private void Tick()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_isGuarding)
                 return;

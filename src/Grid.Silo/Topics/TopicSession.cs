@@ -31,7 +31,7 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
         _user = user;
         foreach (Subscription subscription in _subscriptions.Values.ToArray())
         {
-            if (Check(subscription.Filter, GridRights.Read) is { } denied)
+            if (Check(subscription.Filter, GridPermissions.Read) is { } denied)
             {
                 _ = UnsubscribeAsync(subscription.Id);
                 Add(new TopicDelivery(subscription.Id, Error: denied));
@@ -48,7 +48,7 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
             switch (request.Kind)
             {
                 case TopicRequestKind.Publish:
-                    return Check(filter, GridRights.Write) is { } denied
+                    return Check(filter, GridPermissions.Write) is { } denied
                         ? new TopicResult(0, denied)
                         : new TopicResult(await bus.PublishAsync(request.Name, request.Payload, !request.OmitsPatterns));
                 case TopicRequestKind.Subscribe or TopicRequestKind.SubscribePattern:
@@ -101,7 +101,7 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
 
     private async Task SubscribeAsync(long id, TopicFilter filter)
     {
-        if (Check(filter, GridRights.Read) is { } denied)
+        if (Check(filter, GridPermissions.Read) is { } denied)
             throw denied;
         if (!_subscriptions.TryGetValue(id, out Subscription? subscription))
             _subscriptions.Add(id, subscription = new Subscription(this, id, filter));
@@ -119,11 +119,11 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
     private Task UnsubscribeAsync(long id) =>
         _subscriptions.Remove(id, out Subscription? subscription) ? bus.UnsubscribeAsync(subscription.Filter, subscription) : Task.CompletedTask;
 
-    private GridAccessDeniedException? Check(TopicFilter filter, GridRights needed)
+    private GridAccessDeniedException? Check(TopicFilter filter, GridPermissions needed)
     {
         if (_user is null || _user.OnTopic(filter.Name, filter.IsPattern).HasFlag(needed))
             return null;
-        string action = $"{(needed == GridRights.Write ? "publish" : "subscribe")} to topic '{Encoding.UTF8.GetString(filter.Name)}'";
+        string action = $"{(needed == GridPermissions.Write ? "publish" : "subscribe")} to topic '{Encoding.UTF8.GetString(filter.Name)}'";
         onDenied(_user.Name, action);
         return new GridAccessDeniedException(
             $"User '{_user.Name}' does not have permission to {action}. An administrator can grant it with 'grid user grant'.");

@@ -115,7 +115,7 @@ internal readonly unsafe struct Node(byte* page)
             Sse.Prefetch0(this[index].Start);
     }
 
-    public bool HasRoomFor(Cell cell) => UsedBytes + SlotBytes + cell.Length <= Capacity;
+    public bool HasCapacityFor(Cell cell) => UsedBytes + SlotBytes + cell.Length <= Capacity;
 
     /// <summary>Inserts a copy of a cell, which must fit and must not be in this page.</summary>
     public void Insert(int index, Cell cell, long items)

@@ -121,7 +121,7 @@ internal sealed unsafe class TreeEditor(NodeHeap heap)
     private void InsertCell(ref Tree tree, int level, int index, Cell cell, long items)
     {
         Node left = _path[level].Node;
-        if (left.HasRoomFor(cell))
+        if (left.HasCapacityFor(cell))
         {
             left.Insert(index, cell, items);
             return;

@@ -29,11 +29,11 @@ internal sealed unsafe partial class HashIndex
         ulong slot = Segment.Slot(Segment.Tag(hash, depth), address);
         ulong* segment = PageAt(PageOf(entry));
         uint first = Segment.Overflow(segment);
-        bool hasRoom = first != 0 && Segment.Count(PageAt(first)) < Segment.Words - 1;
+        bool hasCapacity = first != 0 && Segment.Count(PageAt(first)) < Segment.Words - 1;
         // Rent before entering the stripe, so that a failed allocation cannot leave the stripe locked.
-        uint added = hasRoom ? 0 : RentPage();
+        uint added = hasCapacity ? 0 : RentPage();
         _stripes.Enter(PageOf(entry));
-        if (hasRoom)
+        if (hasCapacity)
         {
             ulong* page = PageAt(first);
             page[Segment.Count(page) + 1] = slot;

@@ -23,7 +23,7 @@ internal sealed class HeapGuard(long limitBytes, Func<bool, long> measure)
     });
 
     /// <summary>Returns whether data of this size would fit without a collection.</summary>
-    public bool HasRoomFor(long bytes) => Fits(bytes, collects: false);
+    public bool HasCapacityFor(long bytes) => Fits(bytes, collects: false);
 
     /// <summary>Checks an allocation.</summary>
     /// <exception cref="InsufficientMemoryException">It would leave too little for the rest of the process.</exception>

@@ -55,7 +55,7 @@ internal sealed class SlabPages
     public int ListIndex { get; set; } = -1;
 
     /// <summary>The number of pages at the bottom of the free stack whose physical memory was released.</summary>
-    public int Hollow { get; set; }
+    public int UnusedPages { get; set; }
 
     /// <summary>Whether huge pages are disabled because part of the slab was released.</summary>
     public bool IsThinned { get; set; }
@@ -70,7 +70,7 @@ internal sealed class SlabPages
     {
         int page = _free[--Free];
         _leastFree = Math.Min(_leastFree, Free);
-        Hollow = Math.Min(Hollow, Free);
+        UnusedPages = Math.Min(UnusedPages, Free);
         TouchedBytes = Math.Max(TouchedBytes, (page + 1) << PageLog2);
         return page;
     }

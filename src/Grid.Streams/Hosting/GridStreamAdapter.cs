@@ -14,7 +14,7 @@ internal sealed partial class GridStreamAdapter :
     private readonly StreamInstruments _instruments;
     private readonly ITimer _sweeper;
     private readonly TimeSpan _sweepPeriod;
-    private readonly Lock _sweeperGate = new();
+    private readonly Lock _sweeperLock = new();
     private bool _sweeps;
     private readonly ILogger _logger;
 
@@ -153,7 +153,7 @@ internal sealed partial class GridStreamAdapter :
     private void Sweep()
     {
         _streams.Sweep();
-        lock (_sweeperGate)
+        lock (_sweeperLock)
         {
             if (!_streams.IsEmpty)
                 return;
@@ -164,7 +164,7 @@ internal sealed partial class GridStreamAdapter :
 
     private void BeginToSweep()
     {
-        lock (_sweeperGate)
+        lock (_sweeperLock)
         {
             if (_sweeps)
                 return;

@@ -9,20 +9,20 @@ namespace Grid.Streams.Lanes;
 /// streams. A lane is reused after its stream closes.
 /// </summary>
 /// <remarks>
-/// The agent reads a <see cref="Bell"/> through <see cref="IQueueAdapterReceiver"/> and then gets the items from the cache cursor.
+/// The agent reads a <see cref="WakeSignal"/> through <see cref="IQueueAdapterReceiver"/> and then gets the items from the cache cursor.
 /// Thread-safe. Orleans calls it from the agent's scheduler.
 /// </remarks>
 internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAgentSignal
 {
     private readonly Channel<Signal> _signals = Channel.CreateUnbounded<Signal>(new() { SingleReader = true });
-    private readonly IBatchContainer[] _heard = new IBatchContainer[1];
+    private readonly IBatchContainer[] _received = new IBatchContainer[1];
     private volatile StreamQueue? _stream;
     private volatile bool _isStopped;
     private int _nudges;
 
     private enum Signal
     {
-        Bell,
+        WakeSignal,
         Nudge,
     }
 
@@ -36,7 +36,7 @@ internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAg
     public void Assign(StreamQueue? stream) => _stream = stream;
 
     /// <inheritdoc/>
-    public void Ring() => _signals.Writer.TryWrite(Signal.Bell);
+    public void Ring() => _signals.Writer.TryWrite(Signal.WakeSignal);
 
     /// <inheritdoc/>
     public void Nudge()
@@ -73,14 +73,14 @@ internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAg
         _stream?.OnAgentIdle();
         try
         {
-            while (await _signals.Reader.ReadAsync(cancellationToken) == Signal.Bell)
+            while (await _signals.Reader.ReadAsync(cancellationToken) == Signal.WakeSignal)
             {
                 if (_stream is not { } stream)
                     continue;
 
                 // The list can be reused, because the agent finishes with it before the next read.
-                _heard[0] = new Bell(stream);
-                return _heard;
+                _received[0] = new WakeSignal(stream);
+                return _received;
             }
 
             Volatile.Write(ref _nudges, 0);
@@ -108,7 +108,7 @@ internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAg
     public void AddToCache(IList<IBatchContainer> messages)
     {
         foreach (IBatchContainer message in messages)
-            ((Bell)message).Stream.OnBellHeard();
+            ((WakeSignal)message).Stream.OnWakeSignal();
     }
 
     /// <inheritdoc/>

@@ -6,7 +6,7 @@ namespace Grid.Streams.Lanes;
 /// <summary>Assigns all of this silo's lanes, and no others, to this silo. It asks Orleans to start an agent for each new lane.</summary>
 internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalancer
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<IStreamQueueBalanceListener> _listeners = [];
     private IStreamQueueMapper? _lanes;
 
@@ -26,7 +26,7 @@ internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalance
     /// <inheritdoc/>
     public bool SubscribeToQueueDistributionChangeEvents(IStreamQueueBalanceListener observer)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _listeners.Add(observer);
             return true;
@@ -36,7 +36,7 @@ internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalance
     /// <inheritdoc/>
     public bool UnSubscribeFromQueueDistributionChangeEvents(IStreamQueueBalanceListener observer)
     {
-        lock (_gate)
+        lock (_lock)
         {
             return _listeners.Remove(observer);
         }
@@ -46,7 +46,7 @@ internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalance
     public void OnLanesAdded()
     {
         IStreamQueueBalanceListener[] listeners;
-        lock (_gate)
+        lock (_lock)
         {
             listeners = [.. _listeners];
         }

@@ -15,7 +15,7 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
     private const int LanesAhead = 4;
 
     private readonly ConcurrentDictionary<StreamId, StreamQueue> _streams = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Stack<Lane> _free = new();
     private List<Lane> _lanes = [];
     private bool _isStopped;
@@ -70,14 +70,14 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
 
     /// <inheritdoc/>
     public QueueId GetQueueForStream(StreamId streamId) =>
-        Find(streamId)?.Bell is Lane lane
+        Find(streamId)?.WakeSignal is Lane lane
             ? lane.Id
             : throw new InvalidOperationException($"Stream {streamId} is not produced by this silo now.");
 
     /// <summary>Adds lanes so that at least a few are free.</summary>
     public void AddLanesAhead()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_free.Count > 0)
                 return;
@@ -108,7 +108,7 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
     /// <summary>Fails all current and future streams.</summary>
     public void Stop()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isStopped = true;
         }
@@ -131,7 +131,7 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
     private StreamQueue? Add<T>(StreamId id)
     {
         StreamQueue stream;
-        lock (_gate)
+        lock (_lock)
         {
             if (_streams.TryGetValue(id, out StreamQueue? other))
                 return other;
@@ -168,9 +168,9 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
     {
         if (!_streams.TryRemove(KeyValuePair.Create(stream.Id, stream)))
             return;
-        var lane = (Lane)stream.Bell;
+        var lane = (Lane)stream.WakeSignal;
         lane.Assign(null);
-        lock (_gate)
+        lock (_lock)
         {
             _free.Push(lane);
         }

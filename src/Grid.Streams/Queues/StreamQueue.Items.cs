@@ -4,7 +4,7 @@ namespace Grid.Streams.Queues;
 
 /// <summary>A stream's queue with its items.</summary>
 /// <inheritdoc/>
-internal sealed class StreamQueue<T>(StreamId id, StreamSetting setting, IAgentSignal bell) : StreamQueue(id, setting, bell)
+internal sealed class StreamQueue<T>(StreamId id, StreamSetting setting, IAgentSignal wakeSignal) : StreamQueue(id, setting, wakeSignal)
 {
     private readonly ItemKind<T> _kind = ItemKind<T>.Instance;
     private readonly ItemRing<T> _ring = new();

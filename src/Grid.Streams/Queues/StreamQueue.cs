@@ -11,12 +11,12 @@ namespace Grid.Streams.Queues;
 /// Items are numbered from 0 in enqueue order. The queue starts at <c>_base</c>, the oldest item that some cursor has not acknowledged.
 /// </para>
 /// <para>
-/// The queue signals the agent when there are items and the agent is idle, at most once until <see cref="OnBellHeard"/>. Nothing polls
+/// The queue signals the agent when there are items and the agent is idle, at most once until <see cref="OnWakeSignal"/>. Nothing polls
 /// between an empty <see cref="Take"/> and the next signal.
 /// </para>
 /// <para>Thread-safe. Each stream has one lock, and no code waits while holding it.</para>
 /// </remarks>
-internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSignal bell)
+internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSignal wakeSignal)
 {
     private readonly List<StreamCursor> _cursors = [];
     private long _base;
@@ -24,7 +24,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
     private long _usedAt = setting.Time.GetTimestamp();
     private bool _isRung;
     private bool _isClosed;
-    private bool _isFailureTold;
+    private bool _isFailureReported;
     private readonly List<(long Acknowledged, TaskCompletionSource Reached)> _draining = [];
     private TaskCompletionSource? _room;
     private GridStreamFailureReason? _failure;
@@ -36,7 +36,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
     public StreamId Id { get; } = id;
 
     /// <summary>The lane that carries the stream.</summary>
-    public IAgentSignal Bell => bell;
+    public IAgentSignal WakeSignal => wakeSignal;
 
     protected Lock Gate { get; } = new();
 
@@ -131,7 +131,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
     }
 
     /// <summary>Records that the agent received the signal and is about to read the stream.</summary>
-    public void OnBellHeard()
+    public void OnWakeSignal()
     {
         lock (Gate)
         {
@@ -168,7 +168,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
             int dropped = DropAll();
             EndWait(GridStreamException.For(Id, GridStreamFailureReason.Abandoned));
             _failure = null;
-            _isFailureTold = false;
+            _isFailureReported = false;
             return dropped;
         }
     }
@@ -182,7 +182,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
         {
             if (_failure is { } failure)
             {
-                _isFailureTold = true;
+                _isFailureReported = true;
                 return Task.FromException(GridStreamException.For(Id, failure));
             }
 
@@ -214,12 +214,12 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
                 return false;
             if (_cursors.Count > 0)
             {
-                bell.Nudge();
+                wakeSignal.Nudge();
                 return false;
             }
 
             // Keep a failure until a producer has seen it. Otherwise, items would be lost silently.
-            _isClosed = _failure is null || _isFailureTold;
+            _isClosed = _failure is null || _isFailureReported;
             return _isClosed;
         }
     }
@@ -232,7 +232,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
         {
             if (_failure is null || _cursors.Count > 0 || _isRung || setting.Time.GetElapsedTime(_usedAt) <= setting.Options.IdleTimeMax)
                 return false;
-            _isFailureTold = _isClosed = true;
+            _isFailureReported = _isClosed = true;
             return true;
         }
     }
@@ -261,7 +261,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
     {
         if (_failure is { } failure)
         {
-            _isFailureTold = true;
+            _isFailureReported = true;
             return failure;
         }
 
@@ -278,7 +278,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
         if (!_isRung && (_cursors.Count == 0 || _cursors.Exists(static c => c.IsIdle)))
         {
             _isRung = true;
-            bell.Ring();
+            wakeSignal.Ring();
         }
 
         if (HeldBytes < setting.Options.BytesPerStreamMax)
@@ -329,7 +329,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
             return;
         DropAll();
         _failure = reason;
-        _isFailureTold = EndWait(GridStreamException.For(Id, reason));
+        _isFailureReported = EndWait(GridStreamException.For(Id, reason));
         setting.OnFailed(Id, reason);
     }
 
@@ -356,11 +356,11 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
     /// <summary>Fails all waiting producers. Returns whether there were any.</summary>
     private bool EndWait(Exception exception)
     {
-        bool told = EndHold(exception) || _draining.Count > 0;
+        bool reported = EndHold(exception) || _draining.Count > 0;
         foreach ((_, TaskCompletionSource reached) in _draining)
             reached.TrySetException(exception);
         _draining.Clear();
-        return told;
+        return reported;
     }
 
     private bool EndHold(Exception? exception)

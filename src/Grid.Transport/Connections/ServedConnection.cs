@@ -96,13 +96,13 @@ internal abstract class ServedConnection
     private bool HandleAll(ReadOnlySequence<byte> input)
     {
         FrameReader reader = new(input, Frame.MaxRequestBytes);
-        bool hasRoom;
+        bool hasCapacity;
         using (FlushScope.Begin())
         {
             BeginRead(input);
             try
             {
-                while ((hasRoom = _writer.WaitingBytes < MaxWaitingBytes) && reader.TryRead(out Frame frame))
+                while ((hasCapacity = _writer.WaitingBytes < MaxWaitingBytes) && reader.TryRead(out Frame frame))
                 {
                     if (frame.Kind == FrameKind.Ping)
                         Schedule(_writer.Append(FrameKind.Pong, 0, []));
@@ -118,8 +118,8 @@ internal abstract class ServedConnection
         }
 
         SequencePosition consumed = input.GetPosition(reader.Consumed);
-        _input.AdvanceTo(consumed, hasRoom ? input.End : consumed);
-        return hasRoom;
+        _input.AdvanceTo(consumed, hasCapacity ? input.End : consumed);
+        return hasCapacity;
     }
 
     private void Schedule(bool flush)

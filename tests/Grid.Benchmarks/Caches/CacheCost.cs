@@ -99,11 +99,11 @@ internal static class CacheCost
             }
         }
 
-        CacheHosts.Say($"{what}, medians of {Turns} turns");
+        CacheHosts.Print($"{what}, medians of {Turns} turns");
         for (int i = 0; i < all.Length; i++)
         {
             double[] ratios = [.. rates[i].Zip(rates[0], static (own, first) => own / first).Order()];
-            CacheHosts.Say($"  {all[i].Name,-34} {rates[i].Order().ElementAt(Turns / 2),12:N0}/s   {ratios[Turns / 2]:0.00} times, quartiles {ratios[Turns / 4]:0.00} and {ratios[Turns * 3 / 4]:0.00}");
+            CacheHosts.Print($"  {all[i].Name,-34} {rates[i].Order().ElementAt(Turns / 2),12:N0}/s   {ratios[Turns / 2]:0.00} times, quartiles {ratios[Turns / 4]:0.00} and {ratios[Turns * 3 / 4]:0.00}");
         }
     }
 

@@ -22,5 +22,5 @@ internal static class CacheHosts
     /// <summary>Starts a silo on free ports.</summary>
     public static Task<IHost> StartSiloAsync(params string[] settings) => StartAsync(static builder => builder.AddGrid(), ["Silo:SiloPort=0", "Silo:GatewayPort=0", .. settings]);
 
-    public static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    public static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 }

@@ -34,7 +34,7 @@ internal static class HitRates
     public static async Task RunAsync()
     {
         int[] alone = Load(scans: false), scanned = Load(scans: true);
-        CacheHosts.Say($"{Keys:N0} keys with values of {LeastBytes} to {MostBytes} B, {MemoryMiB} MiB, {Requests:N0} requests by Zipf's law ({Skew}), the second half counts; and a scan of {ScanKeys:N0} keys after each {ScanEvery:N0}");
+        CacheHosts.Print($"{Keys:N0} keys with values of {LeastBytes} to {MostBytes} B, {MemoryMiB} MiB, {Requests:N0} requests by Zipf's law ({Skew}), the second half counts; and a scan of {ScanKeys:N0} keys after each {ScanEvery:N0}");
         foreach (string policy in (string[])["allkeys-lru", "allkeys-lfu"])
         {
             foreach (int[] load in (int[][])[alone, scanned])
@@ -63,7 +63,7 @@ internal static class HitRates
     }
 
     private static void Report(string name, bool hasScans, double rate, long bytes) =>
-        CacheHosts.Say($"  {name,-28} {(hasScans ? "with scans" : "alone"),-11} {100 * rate:0.0}% hits, {bytes / 1048576.0:0.0} MiB used");
+        CacheHosts.Print($"  {name,-28} {(hasScans ? "with scans" : "alone"),-11} {100 * rate:0.0}% hits, {bytes / 1048576.0:0.0} MiB used");
 
     /// <summary>Returns the hit rate of the Zipf-distributed requests in the second half of the load.</summary>
     private static async Task<double> RunAsync(int[] load, Get get, Set set)

@@ -41,7 +41,7 @@ public sealed class SpanBenchmarks : IDisposable
     }
 
     [Benchmark]
-    public object? NobodyListens() => GridSpans.StartCall(_keyspace, "get", 1);
+    public object? NoListener() => GridSpans.StartCall(_keyspace, "get", 1);
 
     [Benchmark]
     public object? CallerNotSampled()

@@ -70,8 +70,8 @@ internal static class JournalCost
 
         bytes = journal.Counts.Written - bytes;
         double journaled = taken / (double)Stopwatch.Frequency, plain = WritePlainly(folder, bytes);
-        Say($"written           {Rounds * Shards * RoundSets / journaled:N0} sets of 100 B a second, {bytes / journaled / 1e6:N0} MB/s, {Rounds / journaled:N0} flushes a second");
-        Say($"ratio of times    {journaled / plain:F2} to plain appends with as many flushes");
+        Print($"written           {Rounds * Shards * RoundSets / journaled:N0} sets of 100 B a second, {bytes / journaled / 1e6:N0} MB/s, {Rounds / journaled:N0} flushes a second");
+        Print($"ratio of times    {journaled / plain:F2} to plain appends with as many flushes");
         foreach (ShardCopy copy in copies)
             copy.Dispose();
     }
@@ -117,8 +117,8 @@ internal static class JournalCost
             Interlocked.Add(ref entries, copy.Store.Entries);
         });
         double restored = Stopwatch.GetElapsedTime(start).TotalSeconds;
-        Say($"restored          {bytes / 1e6:N0} MB with {entries:N0} entries in {restored:F2} s on {Environment.ProcessorCount} processors: {bytes / restored / 1e6:N0} MB/s; the journal was open after {opened:F2} s");
-        Say($"ratio of times    {restored / plain:F1} to plain reading of the same files, {bytes / plain / 1e6:N0} MB/s");
+        Print($"restored          {bytes / 1e6:N0} MB with {entries:N0} entries in {restored:F2} s on {Environment.ProcessorCount} processors: {bytes / restored / 1e6:N0} MB/s; the journal was open after {opened:F2} s");
+        Print($"ratio of times    {restored / plain:F1} to plain reading of the same files, {bytes / plain / 1e6:N0} MB/s");
     }
 
     private static void Round(CopyJournal journal, ShardCopy[] copies)
@@ -145,7 +145,7 @@ internal static class JournalCost
         }
     }
 
-    private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Generates sets of realistic 100-byte values to random 16-byte keys.</summary>
     private sealed class Sets

@@ -37,7 +37,7 @@ internal static class GrainCallCost
                 await MeasureAsync(setup.Grains(isFromSilo)[..callers], bytes, WarmUpTime);
         }
 
-        CacheHosts.Say($"{"caller, calls in flight, size",-30}{"Grid's sockets",34}{"Orleans' sockets",34}");
+        CacheHosts.Print($"{"caller, calls in flight, size",-30}{"Grid's sockets",34}{"Orleans' sockets",34}");
         foreach ((bool isFromSilo, int callers, int bytes) in Rows)
         {
             List<Round>[] rounds = [[], []];
@@ -48,7 +48,7 @@ internal static class GrainCallCost
                 rounds[index].Add(await MeasureAsync(setups[index].Grains(isFromSilo)[..callers], bytes, RoundTime));
             }
 
-            CacheHosts.Say($"{$"{(isFromSilo ? "silo" : "client")}, {callers}, {bytes} B",-30}{Median(rounds[0]),34}{Median(rounds[1]),34}");
+            CacheHosts.Print($"{$"{(isFromSilo ? "silo" : "client")}, {callers}, {bytes} B",-30}{Median(rounds[0]),34}{Median(rounds[1]),34}");
         }
 
         await Task.WhenAll(setups.Select(static setup => setup.StopAsync()));

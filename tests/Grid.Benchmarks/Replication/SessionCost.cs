@@ -37,10 +37,10 @@ internal static class SessionCost
             (withBytes, withoutBytes) = (Math.Min(withBytes, numbered.Bytes), Math.Min(withoutBytes, plain.Bytes));
         }
 
-        Say($"{Rounds} pairs of {Batches * ShardPair.BatchSets:N0} replicated sets of 100 B at primary and replica, batches of {ShardPair.BatchSets}");
-        Say($"with sessions     {At(withNs, 0.5):F0} ns a set, {withBytes:F2} B allocated, {with.LogBytesPerSet:F1} B of log");
-        Say($"without           {At(withoutNs, 0.5):F0} ns a set, {withoutBytes:F2} B allocated, {without.LogBytesPerSet:F1} B of log");
-        Say($"ratio of times    median {At(ratios, 0.5):F3}, quartiles {At(ratios, 0.25):F3} and {At(ratios, 0.75):F3}");
+        Print($"{Rounds} pairs of {Batches * ShardPair.BatchSets:N0} replicated sets of 100 B at primary and replica, batches of {ShardPair.BatchSets}");
+        Print($"with sessions     {At(withNs, 0.5):F0} ns a set, {withBytes:F2} B allocated, {with.LogBytesPerSet:F1} B of log");
+        Print($"without           {At(withoutNs, 0.5):F0} ns a set, {withoutBytes:F2} B allocated, {without.LogBytesPerSet:F1} B of log");
+        Print($"ratio of times    median {At(ratios, 0.5):F3}, quartiles {At(ratios, 0.25):F3} and {At(ratios, 0.75):F3}");
     }
 
     private static (double Ns, double Bytes) Measure(ShardPair pair)
@@ -53,5 +53,5 @@ internal static class SessionCost
 
     private static double At(List<double> values, double quantile) => values.Order().ElementAt((int)(quantile * (values.Count - 1)));
 
-    private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 }

@@ -17,7 +17,7 @@ public sealed class AdminApiTests(OneSilo shared)
 {
     private const string Token = OneSilo.Token;
     private const int Shards = OneSilo.Shards;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(2);
 
     [Fact]
     public async Task The_api_answers_in_the_shape_that_it_promises()
@@ -25,7 +25,7 @@ public sealed class AdminApiTests(OneSilo shared)
         GridProcesses cluster = await shared.StartedAsync();
         (await cluster.RunAsync("set", "user:1", "Ada", "-k", "users")).Expect(0);
         using HttpClient http = Http(cluster, 0);
-        JsonElement overview = await ToldAsync(http, "api/overview", static now => Has(now, "keyspaces") && now.GetProperty("shards").EnumerateArray().All(static shard => Has(shard, "copies")));
+        JsonElement overview = await ReportedAsync(http, "api/overview", static now => Has(now, "keyspaces") && now.GetProperty("shards").EnumerateArray().All(static shard => Has(shard, "copies")));
         Shape(overview, "cluster:String servedBy:String version:String time:String replicas:Number actions:True silos:Array shards:Array keyspaces:Array warnings:Array lost:Array");
         Shape(overview.GetProperty("silos")[0], "address:String name:String state:String zone:String primaries:Number replicas:Number dataBytes:Number draining:False");
         Shape(overview.GetProperty("shards")[0], "shard:Number epoch:Number primary:Number inSync:Number logEnd:Number copies:Array");
@@ -33,16 +33,16 @@ public sealed class AdminApiTests(OneSilo shared)
         Shape(overview.GetProperty("keyspaces")[0], "name:String entries:Number dataBytes:Number memoryBytes:Number reads:Number writes:Number hits:Number misses:Number");
         Assert.Equal(Shards, overview.GetProperty("shards").GetArrayLength());
 
-        Shape(await ToldAsync(http, "api/shards/3", static now => Has(now, "copies")), "shard:Number epoch:Number primary:String logEnd:Number committed:Number inSync:Array copies:Array links:Array laggards:Array pinned:False");
-        JsonElement keyspace = (await ToldAsync(http, "api/keyspaces/users", static now => Has(now, "keyspaces"))).GetProperty("keyspaces")[0];
+        Shape(await ReportedAsync(http, "api/shards/3", static now => Has(now, "copies")), "shard:Number epoch:Number primary:String logEnd:Number committed:Number inSync:Array copies:Array links:Array laggards:Array pinned:False");
+        JsonElement keyspace = (await ReportedAsync(http, "api/keyspaces/users", static now => Has(now, "keyspaces"))).GetProperty("keyspaces")[0];
         Assert.Equal(("users", 1), (keyspace.GetProperty("name").GetString(), keyspace.GetProperty("entries").GetInt32()));
         Shape(Assert.Single(keyspace.GetProperty("shares").EnumerateArray()), "shard:Number silo:String entries:Number memoryBytes:Number");
-        await ToldAsync(http, "api/keyspaces", static now => Has(now, "keyspaces"));
-        JsonElement events = await ToldAsync(http, "api/events", static now => Has(now, "events"));
+        await ReportedAsync(http, "api/keyspaces", static now => Has(now, "keyspaces"));
+        JsonElement events = await ReportedAsync(http, "api/events", static now => Has(now, "events"));
         Shape(events, "events:Array silent:Array");
         Shape(events.GetProperty("events")[0], "time:String silo:String number:Number kind:String severity:String text:String");
         Assert.Empty((await GetAsync(http, "api/events?after=2999-01-01", HttpStatusCode.OK)).GetProperty("events").EnumerateArray());
-        Shape((await ToldAsync(http, "api/samples", static now => Has(now[0], "samples")))[0].GetProperty("samples")[0], "time:String reads:Number writes:Number failed:Number p50Us:Number p99Us:Number dataBytes:Number processBytes:Number processors:Number");
+        Shape((await ReportedAsync(http, "api/samples", static now => Has(now[0], "samples")))[0].GetProperty("samples")[0], "time:String reads:Number writes:Number failed:Number p50Us:Number p99Us:Number dataBytes:Number processBytes:Number processors:Number");
 
         foreach ((string path, string expected) in ((string, string)[])[("api/shards/4", "the shards are 0 to 3"), ("api/events?shard=x", "expected a number"), ("api/events?after=soon", "expected Unix milliseconds"), ("api/samples?after=soon", "expected Unix milliseconds")])
             Assert.Contains(expected, (await GetAsync(http, path, HttpStatusCode.BadRequest)).GetProperty("error").GetString());
@@ -50,15 +50,15 @@ public sealed class AdminApiTests(OneSilo shared)
     }
 
     [Fact]
-    public async Task Draining_and_accepting_a_loss_need_the_token_and_do_what_they_say()
+    public async Task Draining_and_accepting_a_loss_need_the_token_and_take_effect()
     {
         using TemporaryDirectory home = new();
 
         // Without replicas, a silo's data is lost when it dies.
         await using GridProcesses cluster = await GridProcesses.StartAsync(
-            home.Sub("grid"), 2, $"--Grid:ShardCount={Shards}", $"--Admin:Token={Token}", "--Grid:RebalanceDelayMs=0", "--Grid:Replicas=0", "--Grid:BootstrapSilos=2", GridProcesses.NobodyFreezes);
+            home.Sub("grid"), 2, $"--Grid:ShardCount={Shards}", $"--Admin:Token={Token}", "--Grid:RebalanceDelayMs=0", "--Grid:Replicas=0", "--Grid:BootstrapSilos=2", GridProcesses.NoFreezes);
         using HttpClient http = Http(cluster, 0);
-        ClusterStatus status = await cluster.UntilAsync("both silos have shards", Patience, now => now.Silos.Count == 2 && now.Silos.All(silo => now.Shards.Any(shard => shard.Primary == silo.Address)));
+        ClusterStatus status = await cluster.UntilAsync("both silos have shards", WaitLimit, now => now.Silos.Count == 2 && now.Silos.All(silo => now.Shards.Any(shard => shard.Primary == silo.Address)));
         string first = status.Silos.Single(silo => silo.Name == "silo-0").Address;
         string second = status.Silos.Single(silo => silo.Name == "silo-1").Address;
         object drain = new { silo = second, draining = true };
@@ -66,9 +66,9 @@ public sealed class AdminApiTests(OneSilo shared)
         Assert.DoesNotContain((await cluster.StatusAsync()).Silos, static silo => silo.Draining);
         (HttpStatusCode done, JsonElement answer) = await PostAsync(http, "drain", drain, Token);
         Assert.True(done == HttpStatusCode.OK && !answer.TryGetProperty("problem", out _), answer.ToString());
-        await cluster.UntilAsync("the silo is empty", Patience, now => now.Silos.Single(silo => silo.Address == second).Draining && now.Shards.All(shard => shard.Primary == first));
+        await cluster.UntilAsync("the silo is empty", WaitLimit, now => now.Silos.Single(silo => silo.Address == second).Draining && now.Shards.All(shard => shard.Primary == first));
         Assert.Equal(HttpStatusCode.OK, (await PostAsync(http, "drain", new { silo = second, draining = false }, Token)).Status);
-        status = await cluster.UntilAsync("it takes part again, and nothing moves any more", Patience, now =>
+        status = await cluster.UntilAsync("it takes part again, and nothing moves any more", WaitLimit, now =>
             now.Rebalance is { State: "Settled", Left: 0 } && now.Silos.All(silo => !silo.Draining && now.Shards.Any(shard => shard.Primary == silo.Address)) && now.Shards.All(shard => shard.InSync.Count == 1 && shard.Copies.Count == 1));
 
         int lost = status.Shards.First(shard => shard.Primary == second).Shard;
@@ -80,7 +80,7 @@ public sealed class AdminApiTests(OneSilo shared)
         Assert.Null((await cluster.StatusAsync()).Shards[lost].Primary);
         (HttpStatusCode accepted, JsonElement report) = await PostAsync(http, "accept-loss", new { shard = lost }, Token);
         Assert.True(accepted == HttpStatusCode.OK && report.GetProperty("empty").GetBoolean(), report.ToString());
-        await cluster.UntilAsync("the shard is served again", Patience, now => now.Shards[lost].Primary == first);
+        await cluster.UntilAsync("the shard is served again", WaitLimit, now => now.Shards[lost].Primary == first);
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class AdminApiTests(OneSilo shared)
     })
     {
         BaseAddress = new Uri($"http://127.0.0.1:{cluster.HttpPort(silo)}/"),
-        Timeout = Patience,
+        Timeout = WaitLimit,
     };
 
     /// <summary>Asserts that each NAME:KIND property is present.</summary>
@@ -137,10 +137,10 @@ public sealed class AdminApiTests(OneSilo shared)
     /// <summary>
     /// Polls until the response includes the silo's own report. A silo that takes a second to report, as on a starved machine, is omitted.
     /// </summary>
-    private static async Task<JsonElement> ToldAsync(HttpClient http, string path, Func<JsonElement, bool> isTold)
+    private static async Task<JsonElement> ReportedAsync(HttpClient http, string path, Func<JsonElement, bool> isExpected)
     {
         JsonElement answer = default;
-        await Until.AnswersAsync($"the silo's part is in {path}", async () => isTold(answer = await GetAsync(http, path, HttpStatusCode.OK)), () => answer.ToString());
+        await Until.AnswersAsync($"the silo's part is in {path}", async () => isExpected(answer = await GetAsync(http, path, HttpStatusCode.OK)), () => answer.ToString());
         return answer;
     }
 

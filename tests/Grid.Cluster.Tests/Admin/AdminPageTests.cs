@@ -24,14 +24,14 @@ public sealed class AdminPageTests
     private const int SyncBytesPerSecond = 1 << 20;
     private const int ValueBytes = 1 << 16;
     private const int Values = 40 * SyncBytesPerSecond / ValueBytes;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(2);
 
     /// <summary>
     /// Uses one cluster to test the page's actions and then its display of data, a sync and a silo failure, which the terminal must also
     /// show.
     /// </summary>
     [Fact]
-    public async Task Actions_need_the_token_and_the_page_shows_a_cluster_its_syncs_and_a_dead_silo_and_the_terminal_tells_the_same()
+    public async Task Actions_need_the_token_and_the_page_and_the_terminal_show_the_same_cluster_syncs_and_dead_silo()
     {
         Assert.True(Browser.IsInstalled, "This test needs Chromium: apt-get install chromium chromium-driver");
         using TemporaryDirectory home = new();
@@ -95,7 +95,7 @@ public sealed class AdminPageTests
         string target = (await browser.RunAsync("return document.querySelector('#dialog-field').value")).GetString()!;
         await browser.PictureAsync("move");
         await browser.ClickAsync("#dialog-confirm");
-        await cluster.UntilAsync("the primary has moved", Patience, now => now.Shards[3].Primary == target);
+        await cluster.UntilAsync("the primary has moved", WaitLimit, now => now.Shards[3].Primary == target);
         Assert.NotEqual(before, target);
         Assert.DoesNotContain(Token, cluster.Silo(0).Output + cluster.Silo(0).Errors, StringComparison.Ordinal);
         await Until.TrueAsync("the log tells of the wrong tokens", () => cluster.Silo(0).Output.Contains("refused, the admin token is missing or wrong", StringComparison.Ordinal));
@@ -104,7 +104,7 @@ public sealed class AdminPageTests
     }
 
     private static Task<ClusterStatus> UntilSettledAsync(GridProcesses cluster) =>
-        cluster.UntilAsync("nothing moves by itself any more", Patience, static now => now.Rebalance is { State: "Settled", Left: 0 } && GridProcesses.IsWhole(now, copies: 2));
+        cluster.UntilAsync("nothing moves by itself any more", WaitLimit, static now => now.Rebalance is { State: "Settled", Left: 0 } && GridProcesses.IsWhole(now, copies: 2));
 
     /// <summary>Writes some data to every shard and a lot to the first.</summary>
     private static async Task FillAsync(GridProcesses cluster)
@@ -197,11 +197,11 @@ public sealed class AdminPageTests
         await Until.TrueAsync("the picture does without the silo", () => !Rows(live.Output).Contains("silo-2"));
         Interrupt(live);
         follower.Interrupt();
-        Assert.Equal(0, await follower.ExitAsync(Patience));
-        Assert.Equal(0, await live.ExitAsync(Patience));
+        Assert.Equal(0, await follower.ExitAsync(WaitLimit));
+        Assert.Equal(0, await live.ExitAsync(WaitLimit));
         string[] followed = [.. follower.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonDocument.Parse(line).RootElement).Select(static line => $"{line.GetProperty("silo")} {line.GetProperty("number")}")];
         Assert.Equal(followed.Length, followed.Distinct().Count());
-        await cluster.UntilAsync("the silo is dead", Patience, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
+        await cluster.UntilAsync("the silo is dead", WaitLimit, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
         string[] kinds = [];
         await Until.AnswersAsync("the tool tells of the death, failovers and syncs", async () =>
         {
@@ -243,9 +243,9 @@ public sealed class AdminPageTests
     {
         JsonObject settings = ConfigurationPagesTests.Parse(Path.Combine(ConfigurationPagesTests.Root(), "silo.json"));
         settings["Grid"]!["SyncBytesPerSecondMax"] = bytesPerSecond;
-        string beside = Path.Combine(home.Sub("settings"), "silo.json");
-        File.WriteAllText(beside, settings.ToJsonString());
-        File.Move(beside, Path.Combine(home.Sub("grid"), "silo.json"), overwrite: true);
+        string sibling = Path.Combine(home.Sub("settings"), "silo.json");
+        File.WriteAllText(sibling, settings.ToJsonString());
+        File.Move(sibling, Path.Combine(home.Sub("grid"), "silo.json"), overwrite: true);
     }
 
     /// <summary>Starts three silos in two zones, each with primaries.</summary>
@@ -254,12 +254,12 @@ public sealed class AdminPageTests
         2,
         [
             $"--Grid:ShardCount={Shards}", "--Grid:BootstrapSilos=3", "--Grid:RebalanceDelayMs=200", "--Silo:Zone=north", $"--Admin:Token={Token}", "--Admin:DataAccess=Write",
-            "--Grid:Compression=None", "--Grid:SnapshotChunkBytes=131072", GridProcesses.NobodyFreezes,
+            "--Grid:Compression=None", "--Grid:SnapshotChunkBytes=131072", GridProcesses.NoFreezes,
         ],
         async cluster =>
         {
             cluster.StartSilo(null, "--Silo:Zone=south");
-            await cluster.UntilAsync("three silos have all shards", Patience, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 2) && status.Silos.All(silo => silo.State == "Active" && status.Shards.Any(shard => shard.Primary == silo.Address)));
+            await cluster.UntilAsync("three silos have all shards", WaitLimit, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 2) && status.Silos.All(silo => silo.State == "Active" && status.Shards.Any(shard => shard.Primary == silo.Address)));
         });
 
     private static string Page(GridProcesses cluster, int silo, string path = "") => $"http://127.0.0.1:{cluster.HttpPort(silo)}/{path}";

@@ -93,7 +93,7 @@ public sealed class AspireTests
     }
 
     [Fact]
-    public async Task Who_refers_to_it_gets_one_string_for_clients_and_silos()
+    public async Task A_reference_gives_one_connection_string_for_clients_and_silos()
     {
         IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder([]);
         IResourceBuilder<GridResource> grid = builder.AddGrid("grid", silos: 2);
@@ -175,7 +175,7 @@ public sealed class AspireTests
     }
 
     [Fact]
-    public async Task A_client_of_a_string_that_is_not_there_does_not_start()
+    public async Task A_client_with_a_missing_connection_string_does_not_start()
     {
         using IHost client = EmbeddedHost.Build(static host => host.AddGridClient("cache"));
         OptionsValidationException missing = await Assert.ThrowsAsync<OptionsValidationException>(() => client.StartAsync(Token));

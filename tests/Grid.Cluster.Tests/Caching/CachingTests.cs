@@ -16,7 +16,7 @@ namespace Grid.Cluster.Tests.Caching;
 
 /// <summary>Tests the .NET caching contracts in two applications on separate silos. Each must see the other's entries.</summary>
 [Collection(SharedSilos.Name)]
-public sealed class CachingTests(LivingSilos living)
+public sealed class CachingTests(StableSilos live)
 {
     private static readonly DistributedCacheEntryOptions FiveMinutes = new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromMinutes(5) };
 
@@ -27,7 +27,7 @@ public sealed class CachingTests(LivingSilos living)
     [InlineData(0)]
     [InlineData(1024)]
     [InlineData(200_000)]
-    public async Task The_synchronous_members_may_block_the_only_thread_that_there_is(int size)
+    public async Task The_synchronous_members_may_block_the_only_thread(int size)
     {
         await using ServiceProvider one = await ApplicationAsync(0, static services => services.AddGridDistributedCache());
         await using ServiceProvider other = await ApplicationAsync(1, static services => services.AddGridDistributedCache());
@@ -96,7 +96,7 @@ public sealed class CachingTests(LivingSilos living)
 
     /// <summary>This must hold regardless of earlier registrations, and with or without logging.</summary>
     [Fact]
-    public async Task Each_contract_is_a_singleton_and_takes_the_place_of_another_one()
+    public async Task Each_contract_is_a_singleton_and_replaces_an_earlier_one()
     {
         await using ServiceProvider services = await ApplicationAsync(0, static services =>
         {
@@ -135,7 +135,7 @@ public sealed class CachingTests(LivingSilos living)
     /// <summary>Builds the services of an application on a silo.</summary>
     private async Task<ServiceProvider> ApplicationAsync(int silo, Action<IServiceCollection> add)
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         ServiceCollection services = new();
         services.AddLogging();
         services.AddSingleton(cluster.ServicesOf(cluster.Silos[silo]).GetRequiredService<IGrid>());

@@ -87,7 +87,7 @@ public sealed class FusionCacheTests(EmbeddedSilo silo) : IClassFixture<Embedded
     }
 
     [Fact]
-    public async Task Caches_of_other_names_hear_nothing_of_each_other()
+    public async Task Caches_with_different_names_do_not_notify_each_other()
     {
         IFusionCache one = await NodeAsync("first", hasSecondLevel: false), other = await NodeAsync("second", hasSecondLevel: false), same = await NodeAsync("first", hasSecondLevel: false);
         await other.SetAsync("k", "other", token: Token);
@@ -124,20 +124,20 @@ public sealed class FusionCacheTests(EmbeddedSilo silo) : IClassFixture<Embedded
 
     /// <summary>The node processes no messages until more have been sent than the silo retains.</summary>
     [Fact]
-    public async Task A_node_that_falls_behind_hears_of_every_key_in_the_end()
+    public async Task A_node_that_falls_behind_is_eventually_notified_of_every_key()
     {
         const int Keys = 5000;
         IHost host = await EmbeddedHost.StartSiloAsync("Grid:ShardCount=2", "Grid:BacklogBytesMax=65536");
         _nodes.Add(host);
         IKeyspace messages = EmbeddedHost.GridOf(host).GetKeyspace("messages");
-        ConcurrentDictionary<string, bool> heard = new();
+        ConcurrentDictionary<string, bool> received = new();
         TaskCompletionSource caughtUp = new(), go = new();
         GridBackplane one = New(), two = New();
         await one.SubscribeAsync(OptionsOf("one", static _ => ValueTask.CompletedTask));
         await two.SubscribeAsync(OptionsOf("two", async message =>
         {
             await go.Task;
-            if (heard.TryAdd(message.CacheKey!, true) && heard.Count == Keys)
+            if (received.TryAdd(message.CacheKey!, true) && received.Count == Keys)
                 caughtUp.SetResult();
         }));
 
@@ -159,7 +159,7 @@ public sealed class FusionCacheTests(EmbeddedSilo silo) : IClassFixture<Embedded
 
     /// <summary>FusionCache subscribes in the background, so a cache may be disposed of during the subscription.</summary>
     [Fact]
-    public async Task A_subscription_that_is_ended_before_it_has_begun_is_over()
+    public async Task A_subscription_that_is_ended_before_it_starts_stays_ended()
     {
         GridBackplane backplane = new(EmbeddedHost.GridOf(silo.Host).GetKeyspace("ended"), silo.Host.Services.GetRequiredService<ILogger<GridBackplane>>());
         TaskCompletionSource connected = new(), go = new();
@@ -215,7 +215,7 @@ public sealed class FusionCacheTests(EmbeddedSilo silo) : IClassFixture<Embedded
     }
 
     [Fact]
-    public async Task One_node_at_a_time_makes_a_value()
+    public async Task One_node_at_a_time_creates_a_value()
     {
         IFusionCache[] nodes = [await NodeAsync("locks"), await NodeAsync("locks"), await NodeAsync("locks")];
         int made = 0;

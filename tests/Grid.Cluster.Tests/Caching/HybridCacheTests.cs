@@ -12,7 +12,7 @@ namespace Grid.Cluster.Tests.Caching;
 /// Checks that when one application changes a HybridCache entry, an application on another silo stops serving it from memory.
 /// </summary>
 [Collection(SharedSilos.Name)]
-public sealed class HybridCacheTests(LivingSilos living)
+public sealed class HybridCacheTests(StableSilos live)
 {
     /// <summary>Options that read only the node's local cache.</summary>
     private static readonly HybridCacheEntryOptions OnlyMemory = new() { Flags = HybridCacheEntryFlags.DisableDistributedCache | HybridCacheEntryFlags.DisableUnderlyingData };
@@ -123,7 +123,7 @@ public sealed class HybridCacheTests(LivingSilos living)
 
     private async Task<ServiceProvider> ApplicationAsync(int silo, string keyspace)
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         ServiceCollection services = new();
         services.AddSingleton(cluster.ServicesOf(cluster.Silos[silo]).GetRequiredService<IGrid>());
         services.AddGridHybridCache(options => options.Keyspace = keyspace);

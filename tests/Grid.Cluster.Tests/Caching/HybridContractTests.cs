@@ -27,7 +27,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_value_is_made_once_and_anew_after_a_removal_or_when_a_new_one_is_asked_for()
+    public async Task A_value_is_created_once_and_again_after_a_removal_or_on_request()
     {
         using ServiceProvider services = Application("levels");
         HybridCache cache = services.GetRequiredService<HybridCache>();
@@ -49,7 +49,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
     }
 
     [Fact]
-    public async Task What_lives_shorter_in_memory_than_in_the_grid_is_read_from_there_and_then_made_anew()
+    public async Task An_entry_that_expires_locally_first_is_read_from_the_grid_and_then_recreated()
     {
         using ServiceProvider services = Application("lifetimes");
         HybridCache cache = services.GetRequiredService<HybridCache>();
@@ -65,7 +65,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
     /// a pending read.
     /// </summary>
     [Fact]
-    public async Task Callers_who_come_together_share_one_factory_until_the_last_one_leaves()
+    public async Task Concurrent_callers_share_one_factory_until_the_last_one_leaves()
     {
         using ServiceProvider services = Application("together");
         HybridCache cache = services.GetRequiredService<HybridCache>();
@@ -121,7 +121,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
     }
 
     [Fact]
-    public async Task What_cannot_be_kept_is_made_each_time_and_a_factorys_failure_is_its_callers()
+    public async Task A_value_that_cannot_be_cached_is_created_each_time_and_a_factory_failure_reaches_its_caller()
     {
         using ServiceProvider services = Application("impossible");
         HybridCache cache = services.GetRequiredService<HybridCache>();
@@ -169,7 +169,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
     /// One node runs the factory, and the others get the value as soon as it is in the grid. If that node fails, another takes over.
     /// </summary>
     [Fact]
-    public async Task One_factory_runs_in_the_whole_cluster_where_that_is_wanted()
+    public async Task One_factory_runs_in_the_whole_cluster_when_that_is_configured()
     {
         ServiceProvider[] nodes = [.. Enumerable.Range(0, 4).Select(_ => Application("turns", static options => options.OneFactoryPerCluster = true))];
         TaskCompletionSource began = new(), go = new();

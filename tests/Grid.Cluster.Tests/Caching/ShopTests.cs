@@ -23,7 +23,7 @@ public sealed class ShopTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_server_dies_and_nobody_is_logged_out_no_counter_goes_back_and_a_new_price_is_new_everywhere()
+    public async Task A_server_failure_logs_no_user_out_resets_no_counter_and_leaves_no_stale_price()
     {
         int[] ports = Ports.Free(3 * Servers);
         string silos = string.Join(',', Enumerable.Range(0, Servers).Select(server => $"127.0.0.1:{ports[3 * server]}"));
@@ -35,7 +35,7 @@ public sealed class ShopTests
         {
             for (int i = 0; i < Servers; i++)
                 servers.Add(Start(ports[(3 * i)..], silos, folder.Sub($"server-{i}")));
-            await UntilWholeAsync(ports[1], servers);
+            await UntilHealthyAsync(ports[1], servers);
             for (int i = 0; i < Servers; i++)
                 await UntilListensAsync(i);
 
@@ -127,16 +127,16 @@ public sealed class ShopTests
         }
 
         // Changes a price on each server in turn, and returns the milliseconds until all other servers have it.
-        async Task<List<double>> ChangeAsync(int[] living)
+        async Task<List<double>> ChangeAsync(int[] live)
         {
             List<double> times = [];
             for (int i = 0; i < Changes; i++)
             {
-                int writer = living[i % living.Length];
+                int writer = live[i % live.Length];
                 string price = (int.Parse(await GetAsync(writer, "prices/tea"), CultureInfo.InvariantCulture) + 1).ToString(CultureInfo.InvariantCulture);
                 await SendAsync(HttpMethod.Put, writer, $"prices/tea/{price}");
                 long changed = Stopwatch.GetTimestamp();
-                foreach (int reader in living)
+                foreach (int reader in live)
                 {
                     while (await GetAsync(reader, "prices/tea") != price)
                         Assert.True(Stopwatch.GetElapsedTime(changed) < Until.Limit, $"server {reader} still has the old price");
@@ -171,13 +171,13 @@ public sealed class ShopTests
         Path.Combine(AppContext.BaseDirectory, "shop"),
         [
             $"--Silo:SiloPort={ports[0]}", $"--Silo:GatewayPort={ports[1]}", $"--urls=http://127.0.0.1:{ports[2]}", $"--ConnectionStrings:grid={silos}",
-            "--Grid:BootstrapSilos=3", "--Grid:ShardCount=4", "--Grid:Replicas=2", "--Grid:MinInSync=1", $"--{EmbeddedHost.Patient}", "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
+            "--Grid:BootstrapSilos=3", "--Grid:ShardCount=4", "--Grid:Replicas=2", "--Grid:MinInSync=1", $"--{EmbeddedHost.LongTimeout}", "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
         ],
         folder,
         Runtime);
 
     /// <summary>Waits until each server has a copy of every shard and is a voter, so that any of them may fail.</summary>
-    private static async Task UntilWholeAsync(int gateway, List<ChildProcess> servers)
+    private static async Task UntilHealthyAsync(int gateway, List<ChildProcess> servers)
     {
         await using ClusterConnection connection = await ClusterConnection.OpenAsync(
             new ConnectPlan { ClusterId = "grid", ServiceId = "grid", Gateways = [new IPEndPoint(IPAddress.Loopback, gateway)], StoreConnection = "", Timeout = Until.Limit, Verbose = false },
@@ -189,7 +189,7 @@ public sealed class ShopTests
                 try
                 {
                     ClusterStatus status = await connection.Operator.GetStatusAsync();
-                    return GridProcesses.IsWhole(status, Servers) && status.Records?.Keepers.Count(static keeper => keeper.State == RecordKeepers.Votes) == Servers;
+                    return GridProcesses.IsWhole(status, Servers) && status.Records?.Keepers.Count(static voter => voter.State == VoterStatus.Votes) == Servers;
                 }
                 catch (Exception noAnswer) when (noAnswer is OrleansException or TimeoutException)
                 {

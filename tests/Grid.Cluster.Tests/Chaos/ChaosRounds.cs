@@ -16,7 +16,7 @@ namespace Grid.Cluster.Tests.Chaos;
 public sealed class ChaosRounds : IAsyncLifetime
 {
     public const int Split = 0;
-    public const int Mistake = 1;
+    public const int LostWrites = 1;
     public const int Overlap = 2;
 
     /// <summary>The first round with all kinds of faults. All later rounds have them too.</summary>
@@ -33,7 +33,7 @@ public sealed class ChaosRounds : IAsyncLifetime
     /// </summary>
     private const int Seed = 332_947;
 
-    private string? _obstacle;
+    private string? _problem;
     private CommandOutcome? _outcome;
 
     /// <summary>The number of planned rounds.</summary>
@@ -51,8 +51,8 @@ public sealed class ChaosRounds : IAsyncLifetime
             .. Enumerable.Range(0, many).Select(i => new { seconds, seed = seed + i }),
         ];
         Count = plan.Length;
-        _obstacle = await NetworkNamespace.FindObstacleAsync();
-        if (_obstacle is not null)
+        _problem = await NetworkNamespace.FindProblemAsync();
+        if (_problem is not null)
             return;
         Assert.True(RedisServer.IsInstalled, "This test needs redis-server: apt-get install redis-server lz4");
 
@@ -65,8 +65,8 @@ public sealed class ChaosRounds : IAsyncLifetime
     /// <summary>Returns a round's report. A failed round ends the run, which fails its own test and those of all later rounds.</summary>
     public JsonElement Of(int round)
     {
-        if (_obstacle is not null)
-            Assert.Skip($"This test needs network namespaces: {_obstacle}.");
+        if (_problem is not null)
+            Assert.Skip($"This test needs network namespaces: {_problem}.");
         JsonElement[] reports = [.. _outcome!.Expect(_outcome.ExitCode == ExitCode.No ? ExitCode.No : ExitCode.Done).Json.EnumerateArray()];
         Assert.True(round < reports.Length, $"The run ended before round {round}:\n{_outcome.Output}\n{_outcome.Errors}");
         return reports[round];

@@ -8,7 +8,7 @@ namespace Grid.Cluster.Tests.Chaos;
 /// <summary>
 /// Tests the consistency guarantee with short <c>grid chaos</c> rounds on one cluster of real processes in network namespaces.
 /// </summary>
-[Collection(Undisturbed.Name)]
+[Collection(Exclusive.Name)]
 public sealed class ChaosTests(ChaosRounds rounds) : IClassFixture<ChaosRounds>
 {
     /// <summary>
@@ -17,7 +17,7 @@ public sealed class ChaosTests(ChaosRounds rounds) : IClassFixture<ChaosRounds>
     /// if they reported a stall, which triples the timeout. One such death is enough; stalled silos declare no other silo dead.
     /// </summary>
     [Fact]
-    public void Writes_that_only_the_primary_has_are_lost_and_the_checker_finds_it() => Assert.True(rounds.Of(ChaosRounds.Mistake).GetProperty("violated").GetInt32() > 0);
+    public void Writes_that_only_the_primary_has_are_lost_and_the_checker_finds_it() => Assert.True(rounds.Of(ChaosRounds.LostWrites).GetProperty("violated").GetInt32() > 0);
 
     /// <summary>
     /// If two votes were enough, each side would declare the other dead. Only the majority may, and it holds the third copy of each shard.
@@ -26,7 +26,7 @@ public sealed class ChaosTests(ChaosRounds rounds) : IClassFixture<ChaosRounds>
     public void A_cluster_that_is_cut_in_two_loses_no_more_than_its_smaller_side() => Held(rounds.Of(ChaosRounds.Split));
 
     [Fact]
-    public void Overlapping_faults_cost_answers_but_give_no_wrong_ones() => Held(rounds.Of(ChaosRounds.Overlap));
+    public void Overlapping_faults_lose_responses_but_cause_no_wrong_ones() => Held(rounds.Of(ChaosRounds.Overlap));
 
     [Fact]
     public void Through_faults_of_every_kind_all_histories_are_linearizable_and_all_copies_end_equal()

@@ -15,15 +15,15 @@ namespace Grid.Cluster.Tests.Client;
 
 /// <summary>Tests clients that send their batches in bundles through the silos' fronts.</summary>
 [Collection(SharedSilos.Name)]
-public sealed class BundleTests(LivingSilos living)
+public sealed class BundleTests(StableSilos live)
 {
-    private const int Shards = LivingSilos.Shards;
+    private const int Shards = StableSilos.Shards;
     private const int Keys = 200;
 
     [Fact]
     public async Task Batches_of_many_shards_share_calls_from_outside_and_between_silos()
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         await using GridClient outside = Connect(cluster);
         await UntilSharedAsync(cluster, "from outside", () => WriteAndReadAsync(outside, "outside"));
         await Until.TrueAsync(
@@ -37,10 +37,10 @@ public sealed class BundleTests(LivingSilos living)
     }
 
     [Fact]
-    public async Task A_front_tells_where_the_primaries_are()
+    public async Task A_front_reports_the_locations_of_the_primaries()
     {
-        GridCluster cluster = await living.WholeAsync();
-        string[] primaries = [.. Enumerable.Range(0, Shards).Select(shard => cluster.PrimaryOf(shard).SiloAddress.ToParsableString())], told = [];
+        GridCluster cluster = await live.HealthyAsync();
+        string[] primaries = [.. Enumerable.Range(0, Shards).Select(shard => cluster.PrimaryOf(shard).SiloAddress.ToParsableString())], reported = [];
 
         // The client learns of a moved primary after a short delay.
         await Until.AnswersAsync(
@@ -48,17 +48,17 @@ public sealed class BundleTests(LivingSilos living)
             async () =>
             {
                 FrontInfo info = await cluster.Client.GetGrain<IFrontGrain>(0).DescribeAsync();
-                told = [.. info.SiloOfShard.Select(silo => silo < 0 ? "nowhere" : info.Silos[silo])];
-                return told.SequenceEqual(primaries);
+                reported = [.. info.SiloOfShard.Select(silo => silo < 0 ? "nowhere" : info.Silos[silo])];
+                return reported.SequenceEqual(primaries);
             },
-            () => $"They are at {string.Join(", ", primaries)}, and it tells of {string.Join(", ", told)}.");
+            () => $"They are at {string.Join(", ", primaries)}, and it tells of {string.Join(", ", reported)}.");
     }
 
     [Fact]
-    public async Task Acknowledged_writes_of_bundles_survive_the_death_of_a_silo_and_the_client_goes_on()
+    public async Task Acknowledged_writes_of_bundles_survive_the_loss_of_a_silo_and_the_client_continues()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(Shards), probeMs: 2 * GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await using GridClient outside = Connect(cluster);
         IGrid inside = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>();
         using CancellationTokenSource stop = new();
@@ -69,7 +69,7 @@ public sealed class BundleTests(LivingSilos living)
             await UntilAllWrittenAsync(writers, acknowledged);
 
             // A replica that was silent for a second is out of sync, so killing its primary would lose the shard.
-            await cluster.UntilWholeAsync(copies: 2);
+            await cluster.UntilHealthyAsync(copies: 2);
             await cluster.KillAsync(cluster.Silos[2]);
             await UntilAllWrittenAsync(writers, acknowledged);
         }

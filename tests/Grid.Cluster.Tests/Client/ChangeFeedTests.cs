@@ -23,7 +23,7 @@ public sealed class ChangeFeedTests
     public async Task A_silo_dies_while_readers_watch_and_no_committed_change_is_missing_or_out_of_order()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(Shards), probeMs: 2 * GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         InProcessSiloHandle victim = cluster.PrimaryOf(0);
         IGrid inside = cluster.ServicesOf(cluster.Silos.First(silo => silo != victim)).GetRequiredService<IGrid>();
         await using GridClient outside = Connect(cluster);
@@ -33,7 +33,7 @@ public sealed class ChangeFeedTests
         await WriteAsync(inside, readers, first: 1);
 
         // A replica that was silent for a second is out of sync, so killing its primary would lose the shard.
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         Task kill = cluster.KillAsync(victim);
         await WriteAsync(inside, readers, first: 1001);
         await kill;
@@ -46,10 +46,10 @@ public sealed class ChangeFeedTests
     }
 
     [Fact]
-    public async Task A_stored_position_goes_on_where_it_was()
+    public async Task A_stored_position_resumes_where_it_was()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(2, GridCluster.Small(Shards));
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         IKeyspace<string, int> keyspace = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>().GetKeyspace<string, int>(Name);
         ChangePosition position = await keyspace.GetPositionAsync(cancellationToken: Token);
         for (int i = 1; i <= 5; i++)
@@ -108,7 +108,7 @@ public sealed class ChangeFeedTests
     /// <summary>A watcher that checks all changes against the acknowledged writes.</summary>
     private sealed class Reader
     {
-        private readonly ConcurrentDictionary<(int Key, ulong Version), bool> _told = new();
+        private readonly ConcurrentDictionary<(int Key, ulong Version), bool> _reported = new();
         private readonly ConcurrentQueue<(int Key, ulong Version)> _expected = new();
         private Task? _loop;
 
@@ -124,13 +124,13 @@ public sealed class ChangeFeedTests
         public void Expect(int key, ulong version) => _expected.Enqueue((key, version));
 
         public Task UntilAllAsync() => Until.TrueAsync(
-            () => _loop!.IsCompleted || _expected.All(_told.ContainsKey),
-            () => $"{_expected.Count(change => !_told.ContainsKey(change))} of {_expected.Count} changes are not told, the first: {_expected.First(change => !_told.ContainsKey(change))}");
+            () => _loop!.IsCompleted || _expected.All(_reported.ContainsKey),
+            () => $"{_expected.Count(change => !_reported.ContainsKey(change))} of {_expected.Count} changes are not told, the first: {_expected.First(change => !_reported.ContainsKey(change))}");
 
         public async Task EndAsync()
         {
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _loop!);
-            Assert.All(_expected, change => Assert.True(_told.ContainsKey(change)));
+            Assert.All(_expected, change => Assert.True(_reported.ContainsKey(change)));
         }
 
         private async Task RunAsync(IKeyspace<int, int> keyspace, ChangePosition position, CancellationToken stop)
@@ -142,7 +142,7 @@ public sealed class ChangeFeedTests
                 (ulong version, int number) = newest.GetValueOrDefault(change.Key);
                 Assert.True(change.Version > version && change.Value >= number, $"key {change.Key}: {change.Value} ({change.Version}) is told behind {number} ({version})");
                 newest[change.Key] = (change.Version, change.Value);
-                Assert.True(_told.TryAdd((change.Key, change.Version), true));
+                Assert.True(_reported.TryAdd((change.Key, change.Version), true));
             }
         }
     }

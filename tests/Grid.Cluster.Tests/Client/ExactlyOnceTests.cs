@@ -27,13 +27,13 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
     private const int Kills = 2;
     private const int OneAnswerLostIn = 20;
 
-    private static readonly CallOptions Patient = new() { Timeout = Until.Limit };
+    private static readonly CallOptions LongTimeout = new() { Timeout = Until.Limit };
 
     [Fact]
     public async Task Every_increment_that_was_answered_counts_once_though_silos_are_killed_under_them()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(Shards, replicas: 2), probeMs: 2 * GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
         LosesAnswers transport = new(cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGridTransport>());
         OperationDispatcher dispatcher = new(
             new GridClientOptions(), transport.Router, transport, TimeProvider.System, ThreadPoolWorkQueue.Instance, new Random(1));
@@ -59,7 +59,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
             before = [.. answers.Select(answered => answered.Count)];
             await Until.TrueAsync(() => Moved(before, answers), () => $"some counter does not move since {victim.SiloAddress} was killed\n{cluster.Counters}");
             await cluster.StartSiloAsync();
-            await cluster.UntilWholeAsync(copies: 3);
+            await cluster.UntilHealthyAsync(copies: 3);
         }
 
         await stop.CancelAsync();
@@ -73,10 +73,10 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         Assert.All(refused, error => Assert.True(error is GridNotEnoughReplicasException or GridUnavailableException, error.ToString()));
         for (int counter = 0; counter < Counters; counter++)
         {
-            long[] told = [.. answers[counter].Order()];
-            long value = await keyspace.IncrementAsync(Key(counter), 0, options: Patient, cancellationToken: TestContext.Current.CancellationToken);
-            Assert.Equal(told.LongLength, value);
-            Assert.Equal(Enumerable.Range(1, told.Length).Select(number => (long)number), told);
+            long[] reported = [.. answers[counter].Order()];
+            long value = await keyspace.IncrementAsync(Key(counter), 0, options: LongTimeout, cancellationToken: TestContext.Current.CancellationToken);
+            Assert.Equal(reported.LongLength, value);
+            Assert.Equal(Enumerable.Range(1, reported.Length).Select(number => (long)number), reported);
         }
 
         await cluster.UntilDigestsAreEqualAsync(copies: 3);
@@ -89,7 +89,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         {
             try
             {
-                answers.Enqueue(await keyspace.IncrementAsync(key, 1, options: Patient, cancellationToken: CancellationToken.None));
+                answers.Enqueue(await keyspace.IncrementAsync(key, 1, options: LongTimeout, cancellationToken: CancellationToken.None));
             }
             catch (GridException error)
             {

@@ -42,7 +42,7 @@ public sealed class InProcessGridTests : IDisposable
     public void Dispose() => _services.Dispose();
 
     [Fact]
-    public async Task A_small_limit_evicts_in_the_order_of_use_while_the_clock_stands_still()
+    public async Task A_small_limit_evicts_in_order_of_use_while_the_clock_is_stopped()
     {
         await Grid.ConfigureKeyspaceAsync("keys", new() { EntriesMax = 3, Eviction = KeyspaceEviction.LeastRecentlyUsed }, Token);
         await Keys.SetAsync("used", "v", cancellationToken: Token);
@@ -57,7 +57,7 @@ public sealed class InProcessGridTests : IDisposable
     }
 
     [Fact]
-    public async Task Entries_that_expire_in_any_shard_make_room_at_once()
+    public async Task Entries_that_expire_in_any_shard_free_capacity_at_once()
     {
         await Grid.ConfigureKeyspaceAsync("keys", new() { EntriesMax = 1, TimeToLive = Hour }, Token);
         for (int i = 0; i < 10; i++)

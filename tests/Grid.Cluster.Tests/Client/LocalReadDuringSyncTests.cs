@@ -26,7 +26,7 @@ public sealed class LocalReadDuringSyncTests
     [Theory]
     [InlineData(LoadMode.Swap)]
     [InlineData(LoadMode.Discard)]
-    public async Task While_a_snapshot_comes_in_old_data_are_served_inside_the_bound_only_and_never_what_is_to_be_discarded(LoadMode mode)
+    public async Task During_a_load_old_data_is_served_only_within_the_staleness_limit_and_never_if_it_will_be_discarded(LoadMode mode)
     {
         StreamFaults faults = new(seed: 1);
         await using GridCluster cluster = await GridCluster.StartAsync(
@@ -40,7 +40,7 @@ public sealed class LocalReadDuringSyncTests
                 options.LoadMode = mode;
             },
             faults);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         InProcessSiloHandle silo = Assert.Single(cluster.ReplicasOf(0));
         HostedCopy replica = cluster.ServicesOf(silo).GetRequiredService<CopyHost>().Find(0)!;
         IKeyspace keyspace = cluster.ServicesOf(silo).GetRequiredService<IGrid>().GetKeyspace("k");

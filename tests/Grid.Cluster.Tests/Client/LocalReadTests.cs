@@ -12,15 +12,15 @@ namespace Grid.Cluster.Tests.Client;
 
 /// <summary>Tests local reads in a running cluster, while a replica is and is not in contact with its primary.</summary>
 [Collection(SharedSilos.Name)]
-public sealed class LocalReadTests(LivingSilos living)
+public sealed class LocalReadTests(StableSilos live)
 {
-    private const int Shards = LivingSilos.Shards;
+    private const int Shards = StableSilos.Shards;
 
     private static readonly CallOptions Fresh = new() { ReadMode = ReadMode.Local, MaxStaleness = TimeSpan.FromMilliseconds(500) };
     private static readonly CallOptions HoweverOld = new() { ReadMode = ReadMode.Local, MaxStaleness = TimeSpan.FromHours(1) };
 
     [Fact]
-    public async Task A_replica_answers_inside_the_bound_without_its_primary_and_not_beyond_it()
+    public async Task A_replica_answers_without_its_primary_only_within_the_staleness_limit()
     {
         StreamWire wire = new();
         await using GridCluster cluster = await GridCluster.StartAsync(
@@ -32,7 +32,7 @@ public sealed class LocalReadTests(LivingSilos living)
                 options.ReplicaTimeoutMs = 1000;
             },
             wire);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         (InProcessSiloHandle silo, byte[] key, HostedCopy replica) = AnyReplica(cluster);
         IServiceProvider services = cluster.ServicesOf(silo);
         IKeyspace keyspace = services.GetRequiredService<IGrid>().GetKeyspace("k");
@@ -67,7 +67,7 @@ public sealed class LocalReadTests(LivingSilos living)
     [Fact]
     public async Task On_the_primarys_silo_its_own_copy_answers()
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         foreach (InProcessSiloHandle silo in cluster.Silos)
         {
             IServiceProvider services = cluster.ServicesOf(silo);

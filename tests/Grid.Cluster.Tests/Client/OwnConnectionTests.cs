@@ -62,7 +62,7 @@ public sealed class OwnConnectionTests
     }
 
     [Fact]
-    public async Task A_silo_that_stops_answers_what_it_has_and_the_client_goes_on_elsewhere()
+    public async Task A_stopping_silo_answers_pending_calls_and_the_client_continues_elsewhere()
     {
         IHost first = await EmbeddedHost.StartSiloAsync("Grid:Replicas=1", "Grid:RebalanceDelayMs=500");
         IHost second = await EmbeddedHost.StartSiloAsync("Grid:Replicas=1", "Grid:RebalanceDelayMs=500", $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}");
@@ -106,7 +106,7 @@ public sealed class OwnConnectionTests
     }
 
     [Fact]
-    public async Task Users_have_there_the_rights_that_they_have_everywhere()
+    public async Task Users_have_the_same_permissions_there_as_everywhere()
     {
         using TemporaryDirectory home = new();
         TestAuthority authority = new(home.Sub("authority"));

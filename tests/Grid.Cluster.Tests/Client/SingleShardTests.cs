@@ -32,7 +32,7 @@ public sealed class SingleShardTests
     public async Task Clients_follow_the_format_level_and_the_routing()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(2, GridCluster.Small(Shards));
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         IGrid inside = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>();
         await TheFirstCommandRaisesTheLevelInOrderAsync(cluster);
         await AnOutdatedClientReroutesInOrderAsync(cluster, inside);

@@ -21,7 +21,7 @@ namespace Grid.Cluster.Tests.Collections;
 /// <summary>Tests pops and waits on a real shard, from a client with a short call timeout whose requests meet a fault.</summary>
 public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
 {
-    private static readonly CallOptions Patient = new() { Timeout = Until.Limit };
+    private static readonly CallOptions LongTimeout = new() { Timeout = Until.Limit };
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     private readonly FakeTimeProvider _waitTime = new();
@@ -67,7 +67,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     private GridList<int> Actual => _healthy.GetKeyspace("k").GetList<int>("queue");
 
     /// <summary>A request in an unknown epoch is never applied, so the client first learns the epoch.</summary>
-    public async ValueTask InitializeAsync() => await Queue.CountAsync(Patient);
+    public async ValueTask InitializeAsync() => await Queue.CountAsync(LongTimeout);
 
     public async ValueTask DisposeAsync()
     {
@@ -97,11 +97,11 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     public async Task A_canceled_wait_is_not_run_by_the_next_primary()
     {
         await Actual.PushAsync(1);
-        Task pop = await StartAsync(Fault.NoPrimary, () => Queue.WaitAndPopAsync(Hour, options: Patient, cancellationToken: _cancel.Token));
+        Task pop = await StartAsync(Fault.NoPrimary, () => Queue.WaitAndPopAsync(Hour, options: LongTimeout, cancellationToken: _cancel.Token));
         await _cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pop.WaitAsync(Until.Limit / 2));
         _fault = Fault.None;
-        Assert.Equal(1, await Queue.CountAsync(Patient));
+        Assert.Equal(1, await Queue.CountAsync(LongTimeout));
     }
 
     [Theory]
@@ -112,7 +112,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
         await Actual.PushAsync(1);
         GridList<int> active = _worker.GetKeyspace("k").GetList<int>("active");
         Task<GridValue<int>> move = await StartAsync(
-            fault, () => Queue.WaitAndMoveAsync(active, Hour, options: Patient, cancellationToken: _cancel.Token));
+            fault, () => Queue.WaitAndMoveAsync(active, Hour, options: LongTimeout, cancellationToken: _cancel.Token));
         await _cancel.CancelAsync();
         await Until.TrueAsync("the move is looked up", () => _failedLookups > 0);
         _fault = Fault.None;
@@ -120,7 +120,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
             Assert.Equal(1, (await move).Value);
         else
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => move);
-        Assert.Equal(hasRun ? 1 : 0, await active.CountAsync(Patient));
+        Assert.Equal(hasRun ? 1 : 0, await active.CountAsync(LongTimeout));
     }
 
     [Fact]
@@ -136,7 +136,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_move_that_times_out_with_an_unknown_outcome_says_so()
+    public async Task A_move_that_times_out_reports_its_unknown_outcome()
     {
         await Actual.PushAsync(1);
         Task move = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndMoveAsync(_worker.GetKeyspace("k").GetList<int>("active"), Hour));
@@ -145,7 +145,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_element_goes_back_when_a_full_store_has_room_again()
+    public async Task An_element_is_put_back_when_a_full_store_has_capacity_again()
     {
         await Actual.PushManyAsync([1, 2]);
         Task pop = await StartAsync(Fault.ReplyLost, () => Queue.WaitAndPopAsync(Hour, cancellationToken: _cancel.Token));
@@ -204,8 +204,8 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
         await Until.AnswersAsync("a pop is sent", async () =>
             await Record.ExceptionAsync(async () => await Queue.PopManyAsync(2)) is GridIndeterminateException);
         await Until.TrueAsync("the pop is looked up", () => _failedLookups > 0);
-        Assert.Equal(1, await Queue.CountAsync(Patient));
-        await _worker.GetKeyspace("k").SetAsync("other"u8, "x"u8, default, Patient);
+        Assert.Equal(1, await Queue.CountAsync(LongTimeout));
+        await _worker.GetKeyspace("k").SetAsync("other"u8, "x"u8, default, LongTimeout);
         _fault = Fault.None;
         await ExpectAsync(1, 2, 3);
         Assert.Empty(_losses);
@@ -244,10 +244,10 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     {
         // The wait of another worker keeps the key watched, as the previous wait of a loop does.
         _answeredReads = 0;
-        _ = Queue.WaitAndPopAsync(Timeout.InfiniteTimeSpan, ListEnd.Last, Patient).AsTask();
+        _ = Queue.WaitAndPopAsync(Timeout.InfiniteTimeSpan, ListEnd.Last, LongTimeout).AsTask();
         await Until.AnswersAsync("a new wait starts with a read", async () =>
         {
-            Task wait = Queue.WaitAndPopAsync(Hour, options: Patient).AsTask();
+            Task wait = Queue.WaitAndPopAsync(Hour, options: LongTimeout).AsTask();
             _waitTime.Advance(Hour);
             await wait;
             return _answeredReads > 0;
@@ -324,7 +324,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
         using CommandBuilder command = CommandBuilder.Start("LPOP"u8).Add(Queue.Key.Span);
         Operation pop = new() { Kind = OperationKind.WriteCommand, Value = command.Written };
         return ClusterChannel.Of(_worker.GetKeyspace("k")).Calls
-            .Command(Queue.Key.Span, pop, static (_, in _) => true, null, Patient, default, recipient: caller);
+            .Command(Queue.Key.Span, pop, static (_, in _) => true, null, LongTimeout, default, recipient: caller);
     }
 
     private Task ExpectAsync(params int[] elements) => Until.AnswersAsync(

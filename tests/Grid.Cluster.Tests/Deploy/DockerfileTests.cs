@@ -40,7 +40,7 @@ public sealed class DockerfileTests
     }
 
     [Fact]
-    public void What_a_restore_depends_on_is_there_before_it()
+    public void The_dependencies_of_a_restore_arecreated_before_it()
     {
         string root = ConfigurationPagesTests.Root();
         HashSet<string> copied = [.. All.TakeWhile(instruction => instruction.Name != "RUN").Where(instruction => instruction.Name == "COPY").SelectMany(instruction => instruction.Words[..^1])];
@@ -72,7 +72,7 @@ public sealed class DockerfileTests
     public void The_context_has_what_is_built_from_and_nothing_else(string path, bool ignored) => Assert.Equal(ignored, Dockerfile.IsIgnored(path));
 
     [Fact]
-    public async Task The_same_commands_without_an_engine_make_a_silo_that_runs_as_nobody_and_writes_nothing()
+    public async Task The_same_commands_without_an_engine_give_an_unprivileged_silo_that_writes_nothing()
     {
         string app = await ImageApp.FolderAsync();
         Assert.True(File.Exists(Path.Combine(app, "Grid.Silo.xml")), "'grid config' describes settings from the documentation files.");

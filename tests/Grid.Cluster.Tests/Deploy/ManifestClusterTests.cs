@@ -16,12 +16,12 @@ namespace Grid.Cluster.Tests.Deploy;
 public sealed class ManifestClusterTests
 {
     private const int Keys = 100;
-    private static readonly TimeSpan Patience = Until.Limit;
+    private static readonly TimeSpan WaitLimit = Until.Limit;
     private static readonly Dictionary<string, string> InZoneB = new() { ["topology.kubernetes.io/zone"] = "zone-b" };
 
     /// <summary>The cluster starts in memory and gets its disks while running, as the Kubernetes page describes.</summary>
     [Fact]
-    public async Task Pods_are_added_taken_away_given_disks_one_by_one_and_lose_their_nodes_and_the_data_are_there()
+    public async Task Data_survives_adding_and_removing_pods_adding_disks_and_losing_nodes()
     {
         using TemporaryDirectory home = new();
         string folder = home.Sub("pods");
@@ -35,7 +35,7 @@ public sealed class ManifestClusterTests
         {
             await StartAsync(0, 1, 2);
             await using ClusterConnection cluster = await ClusterConnection.OpenAsync(ManifestSilo.Plan(0, 1, 2), TestContext.Current.CancellationToken);
-            ClusterStatus started = await UntilWholeAsync(cluster, 3);
+            ClusterStatus started = await UntilHealthyAsync(cluster, 3);
             Assert.Equal(["", "zone-b", ""], started.Silos.OrderBy(static silo => silo.Name).Select(static silo => silo.Zone));
             await ProbesAnswerAsync(built, pods, running);
             await DoctorFindsOnlyWhatIsSoAsync(built, pods);
@@ -45,10 +45,10 @@ public sealed class ManifestClusterTests
 
             // kubectl scale --replicas=5, and back. The last pods are removed first.
             await StartAsync(3, 4);
-            await UntilWholeAsync(cluster, 5);
+            await UntilHealthyAsync(cluster, 5);
             await StopAsync(4);
             await StopAsync(3);
-            await UntilWholeAsync(cluster, 3);
+            await UntilHealthyAsync(cluster, 3);
             await LoseNodeAsync(cluster, keys, isDurable: false);
 
             // kubectl rollout restart with components/disk. Each pod restarts when the previous one is ready. No write may fail while the
@@ -72,7 +72,7 @@ public sealed class ManifestClusterTests
                 await StartAsync(pod);
             }
 
-            await UntilWholeAsync(cluster, 3);
+            await UntilHealthyAsync(cluster, 3);
             await LoseNodeAsync(cluster, keys, isDurable: true);
         }
         finally
@@ -107,8 +107,8 @@ public sealed class ManifestClusterTests
             if (isDurable)
                 Directory.Delete(pods.Claim(1), recursive: true);
             await StartAsync(1);
-            ClusterStatus status = await UntilWholeAsync(cluster, 3);
-            Assert.All(status.Records!.Keepers, keeper => Assert.Equal(isDurable, keeper.Durable));
+            ClusterStatus status = await UntilHealthyAsync(cluster, 3);
+            Assert.All(status.Records!.Keepers, voter => Assert.Equal(isDurable, voter.Durable));
             for (int key = 0; key < Keys; key++)
                 Assert.Equal(key, BitConverter.ToInt32(await keys.GetAsync(BitConverter.GetBytes(key), cancellationToken: TestContext.Current.CancellationToken)));
         }
@@ -154,16 +154,16 @@ public sealed class ManifestClusterTests
     /// Waits until all copies are in sync, three silos are active voters, and every silo has reported. A silo that takes a second to
     /// respond has no weight or zone in the status.
     /// </summary>
-    private static async Task<ClusterStatus> UntilWholeAsync(ClusterConnection cluster, int silos)
+    private static async Task<ClusterStatus> UntilHealthyAsync(ClusterConnection cluster, int silos)
     {
         for (long began = Stopwatch.GetTimestamp(); ;)
         {
             ClusterStatus status = await cluster.Operator.AskStatusAsync(TestContext.Current.CancellationToken);
             if (status.Silos.Count(static silo => silo.State == "Active") == silos && !status.Silos.Any(static silo => silo is { State: "Active", Weight: 0 }) && GridProcesses.IsWhole(status, 2)
-                && status.Records is { Keepers.Count: 3 } records && records.Keepers.All(static keeper => keeper.State == RecordKeepers.Votes))
+                && status.Records is { Keepers.Count: 3 } records && records.Keepers.All(static voter => voter.State == VoterStatus.Votes))
                 return status;
-            if (Stopwatch.GetElapsedTime(began) > Patience)
-                Assert.Fail($"After {Patience.TotalSeconds} s {silos} silos are still not whole:\n{string.Join('\n', status.Warnings)}");
+            if (Stopwatch.GetElapsedTime(began) > WaitLimit)
+                Assert.Fail($"After {WaitLimit.TotalSeconds} s {silos} silos are still not whole:\n{string.Join('\n', status.Warnings)}");
             await Task.Delay(50, TestContext.Current.CancellationToken);
         }
     }

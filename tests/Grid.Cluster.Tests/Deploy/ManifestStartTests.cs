@@ -14,7 +14,7 @@ public sealed class ManifestStartTests
     [InlineData("overlays/production", null)]
     [InlineData("overlays/production", "redis.example.com:6380,ssl=true,password=secret")]
     [InlineData("base", "Host=postgres;Database=grid;Username=grid;Password=secret")]
-    public async Task What_a_pod_is_given_is_in_order_and_a_cluster_that_has_a_store_stays_with_it(string overlay, string? connection)
+    public async Task The_settings_of_a_pod_are_valid_and_a_cluster_keeps_its_metadata_store(string overlay, string? connection)
     {
         using TemporaryDirectory home = new();
         Kustomized built = await Kustomized.BuildAsync(overlay);

@@ -147,7 +147,7 @@ public sealed class ManifestTests
 
     [Theory]
     [MemberData(nameof(Builds))]
-    public async Task No_pod_has_more_rights_than_it_needs(string folder, string components)
+    public async Task No_pod_has_more_permissions_than_it_needs(string folder, string components)
     {
         Kustomized built = await BuildAsync(folder, components);
         Assert.False(Assert.Single(built.All<V1ServiceAccount>()).AutomountServiceAccountToken);
@@ -173,7 +173,7 @@ public sealed class ManifestTests
 
     [Theory]
     [MemberData(nameof(Builds))]
-    public async Task What_a_pod_refers_to_is_there(string folder, string components)
+    public async Task Every_resource_that_a_pod_references_exists(string folder, string components)
     {
         Kustomized built = await BuildAsync(folder, components);
         Assert.Contains(built.All<V1ServiceAccount>(), account => account.Metadata.Name == built.Pod.Spec.ServiceAccountName);

@@ -11,7 +11,7 @@ public sealed partial class RunbookTests
     private static readonly string Page = Path.Combine(Deploy, "README.md");
 
     [Fact]
-    public void Each_alert_has_a_place_on_the_page_that_its_link_leads_to()
+    public void Each_alert_links_to_a_section_of_the_page()
     {
         string rules = Path.Combine(Deploy, "observability", "rules", "grid.alerts.yml");
         string text = File.ReadAllText(rules);

@@ -18,13 +18,13 @@ public sealed class DataDirectoryTests
         using TemporaryDirectory home = new();
         await using GridProcesses cluster = await DiskCluster.StartAsync(home, 1, "--Grid:Replicas=0");
         string folder = Path.Combine(home.Sub("data"), $"silo-{cluster.SiloPort(0)}"), snapshot = home.Sub("snapshot");
-        await DiskCluster.UntilWholeAsync(cluster, 1, copies: 1);
+        await DiskCluster.UntilHealthyAsync(cluster, 1, copies: 1);
         await WriteAsync(cluster, "monday");
         await StopAsync(cluster, 0);
         Copy(folder, snapshot);
 
         ChildProcess otherPort = cluster.Silo(cluster.StartSilo(null, "--join", $"127.0.0.1:{cluster.SiloPort(1)}"));
-        Assert.Equal(ConfigurationError, await otherPort.ExitAsync(DiskCluster.Patience));
+        Assert.Equal(ConfigurationError, await otherPort.ExitAsync(DiskCluster.WaitLimit));
         Assert.Contains(folder, otherPort.Errors);
 
         int running = await RestartAsync(cluster);
@@ -44,7 +44,7 @@ public sealed class DataDirectoryTests
         Copy(Path.Combine(snapshot, "copies"), Path.Combine(home.Sub("data"), $"silo-{cluster.SiloPort(1)}", "copies"));
         Directory.Delete(Path.Combine(home.Sub("data"), $"silo-{cluster.SiloPort(1)}", "records"), recursive: true);
         ChildProcess copy = cluster.Silo(cluster.StartSilo(sameAs: 1));
-        Assert.Equal(ConfigurationError, await copy.ExitAsync(DiskCluster.Patience));
+        Assert.Equal(ConfigurationError, await copy.ExitAsync(DiskCluster.WaitLimit));
         Assert.Contains($"127.0.0.1:{cluster.SiloPort(0)}", copy.Errors);
     }
 
@@ -58,14 +58,14 @@ public sealed class DataDirectoryTests
     private static async Task StopAsync(GridProcesses cluster, int process)
     {
         cluster.Silo(process).Terminate();
-        await cluster.Silo(process).ExitAsync(DiskCluster.Patience);
+        await cluster.Silo(process).ExitAsync(DiskCluster.WaitLimit);
     }
 
     private static async Task<int> RestartAsync(GridProcesses cluster)
     {
         int process = cluster.StartSilo(sameAs: 0);
         await cluster.ConnectAsync(0);
-        await DiskCluster.UntilWholeAsync(cluster, 1, copies: 1);
+        await DiskCluster.UntilHealthyAsync(cluster, 1, copies: 1);
         return process;
     }
 

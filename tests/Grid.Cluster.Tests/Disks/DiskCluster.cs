@@ -13,7 +13,7 @@ internal static class DiskCluster
 {
     public const int FlushMs = 200;
 
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(90);
 
     /// <summary>
     /// Starts silos that wait for a slow restart instead of rebuilding its copies elsewhere. A silo that stalls for a few seconds is not
@@ -25,9 +25,9 @@ internal static class DiskCluster
         ["--Clustering:Provider=Embedded", "--Grid:ShardCount=4", "--Grid:Rebalance=false", $"--Grid:BootstrapSilos={silos}", $"--Grid:FlushMs={FlushMs}", "--Grid:NodeLeftDelayMs=600000", "--Grid:ProbesMissedMax=10", $"--Grid:DataDirectory={home.Sub("data")}", .. more]);
 
     /// <summary>Waits until every shard has a primary and the desired number of copies, all on disk.</summary>
-    public static Task<ClusterStatus> UntilWholeAsync(GridProcesses cluster, int silos, int copies = 2) => cluster.UntilAsync(
+    public static Task<ClusterStatus> UntilHealthyAsync(GridProcesses cluster, int silos, int copies = 2) => cluster.UntilAsync(
         $"{silos} silos have all shards, also on disk",
-        Patience,
+        WaitLimit,
         status => status.Silos.Count(static silo => silo.State == "Active") == silos && GridProcesses.IsWhole(status, copies) && status.Silos.Where(static silo => silo.State == "Active").All(static silo => silo.Disk is { CopiesMissing: 0, Trouble: null }));
 
     /// <summary>Waits until all silos have flushed everything that has been acknowledged so far, without forcing a flush.</summary>
@@ -35,7 +35,7 @@ internal static class DiskCluster
     public static async Task<long> UntilOnDiskAsync(GridProcesses cluster)
     {
         long momentMs = Environment.TickCount64, moment = Stopwatch.GetTimestamp(), askedAt = moment;
-        await cluster.UntilAsync("what has been acknowledged is on disk", Patience, status =>
+        await cluster.UntilAsync("what has been acknowledged is on disk", WaitLimit, status =>
         {
             // Data that was on disk when a silo was polled is still there. The reported value is rounded down.
             double passedMs = Stopwatch.GetElapsedTime(moment, askedAt).TotalMilliseconds;

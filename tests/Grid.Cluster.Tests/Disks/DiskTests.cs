@@ -23,7 +23,7 @@ public sealed class DiskTests
 
         // A copy that is silent for the replica timeout while its silo still counts as active is replaced, by design.
         await using GridProcesses cluster = await DiskCluster.StartAsync(home, Silos, "--Grid:ReplicaTimeoutMs=12000");
-        await DiskCluster.UntilWholeAsync(cluster, Silos);
+        await DiskCluster.UntilHealthyAsync(cluster, Silos);
         await using NumberWriter persisted = new(cluster.Grid, "persisted", Durability.Persisted), replicated = new(cluster.Grid, "replicated", Durability.Replicated);
         await Until.TrueAsync(() => persisted.Count > 100 && replicated.Count > 100, () => $"{persisted.Count} and {replicated.Count} writes were acknowledged; {persisted.Failure}; {replicated.Failure}");
 
@@ -34,12 +34,12 @@ public sealed class DiskTests
 
         // Until a process has exited, it holds its ports and its folder, and its output may be incomplete.
         for (int silo = 0; silo < Silos; silo++)
-            await cluster.Silo(silo).ExitAsync(DiskCluster.Patience);
+            await cluster.Silo(silo).ExitAsync(DiskCluster.WaitLimit);
         string[] before = DiskCluster.FullSyncs(cluster, Silos);
         for (int silo = 0; silo < Silos; silo++)
             cluster.StartSilo(sameAs: silo);
         await cluster.ConnectAsync(0);
-        await DiskCluster.UntilWholeAsync(cluster, Silos);
+        await DiskCluster.UntilHealthyAsync(cluster, Silos);
 
         await persisted.ExpectAsync(cluster.Grid);
         await replicated.ExpectAsync(cluster.Grid, beforeMs: onDiskMs);
@@ -62,11 +62,11 @@ public sealed class DiskTests
                 process.Kill();
             else
                 process.Terminate();
-            await process.ExitAsync(DiskCluster.Patience);
+            await process.ExitAsync(DiskCluster.WaitLimit);
             int count = writer.Count;
             await Until.TrueAsync(() => writer.Count > count + 50, () => $"{writer.Count - count} writes were acknowledged while a silo was away; {writer.Failure}");
             processes[silo] = cluster.StartSilo(sameAs: silo);
-            await DiskCluster.UntilWholeAsync(cluster, Silos);
+            await DiskCluster.UntilHealthyAsync(cluster, Silos);
             await writer.StopAsync();
             await writer.ExpectAsync(cluster.Grid);
             DiskCluster.ExpectNoFullSync(cluster, processes.Max() + 1, before);
@@ -84,10 +84,10 @@ public sealed class DiskTests
             await cluster.Grid.GetKeyspace("default").SetAsync(key, key, cancellationToken: TestContext.Current.CancellationToken);
 
         cluster.Silo(0).Terminate();
-        await cluster.Silo(0).ExitAsync(DiskCluster.Patience);
+        await cluster.Silo(0).ExitAsync(DiskCluster.WaitLimit);
         cluster.StartSilo(sameAs: 0);
         await cluster.ConnectAsync(0);
-        await cluster.UntilAsync("all shards are back from disk", DiskCluster.Patience, static status => GridProcesses.IsWhole(status, 1));
+        await cluster.UntilAsync("all shards are back from disk", DiskCluster.WaitLimit, static status => GridProcesses.IsWhole(status, 1));
         foreach (byte[] key in keys)
             Assert.Equal(key, await cluster.Grid.GetKeyspace("default").GetAsync(key, cancellationToken: TestContext.Current.CancellationToken));
     }
@@ -99,16 +99,16 @@ public sealed class DiskTests
         Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "This test gives a process a clock of its own, which takes root.");
         using TemporaryDirectory home = new();
         await using GridProcesses cluster = await DiskCluster.StartAsync(home, 1, "--Grid:Replicas=0");
-        await DiskCluster.UntilWholeAsync(cluster, 1, copies: 1);
+        await DiskCluster.UntilHealthyAsync(cluster, 1, copies: 1);
         await SetAsync("short", hours: 5);
         await SetAsync("long", hours: 15);
 
         cluster.Silo(0).Kill();
-        await cluster.Silo(0).ExitAsync(DiskCluster.Patience);
+        await cluster.Silo(0).ExitAsync(DiskCluster.WaitLimit);
         cluster.Within = ["unshare", "--time", "--boottime", "36000"];
         cluster.StartSilo(sameAs: 0);
         await cluster.ConnectAsync(0);
-        await DiskCluster.UntilWholeAsync(cluster, 1, copies: 1);
+        await DiskCluster.UntilHealthyAsync(cluster, 1, copies: 1);
         Assert.False(await HasAsync("short"));
         Assert.True(await HasAsync("long"));
 
@@ -122,20 +122,20 @@ public sealed class DiskTests
     /// A flush may take as long as the replica timeout, so that a write that is only slow on a busy machine is not rejected.
     /// </summary>
     [Fact]
-    public async Task A_full_disk_refuses_what_is_to_be_on_it_and_nothing_else_until_there_is_room()
+    public async Task A_full_disk_rejects_only_persisted_writes_until_there_is_space()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "This test mounts a small disk of its own, which takes root.");
         using TemporaryDirectory home = new();
         using SmallDisk disk = new(home.Sub("small"), megabytes: 16);
         await using GridProcesses cluster = await DiskCluster.StartAsync(home, 1, "--Grid:Replicas=0", "--Grid:ReplicaTimeoutMs=20000", $"--Grid:DataDirectory={disk.Folder}");
-        await DiskCluster.UntilWholeAsync(cluster, 1, copies: 1);
+        await DiskCluster.UntilHealthyAsync(cluster, 1, copies: 1);
         IKeyspace keyspace = cluster.Grid.GetKeyspace("default");
         await SetAsync(Durability.Persisted);
 
         // The first write to a shard updates its record, which the only voter cannot do once its disk is full.
         await SetAsync(Durability.Replicated);
         disk.Fill();
-        await cluster.UntilAsync("the silo says that its disk takes nothing", DiskCluster.Patience, status =>
+        await cluster.UntilAsync("the silo says that its disk takes nothing", DiskCluster.WaitLimit, status =>
         {
             SetAsync(Durability.Replicated).Wait(TestContext.Current.CancellationToken);
             return status.Silos[0].Disk?.Trouble is not null;
@@ -145,7 +145,7 @@ public sealed class DiskTests
         await SetAsync(Durability.Replicated);
 
         disk.Empty();
-        await cluster.UntilAsync("the silo's data are on its disk again", DiskCluster.Patience, static status => status.Silos[0].Disk is { Trouble: null, CopiesMissing: 0 });
+        await cluster.UntilAsync("the silo's data are on its disk again", DiskCluster.WaitLimit, static status => status.Silos[0].Disk is { Trouble: null, CopiesMissing: 0 });
         await SetAsync(Durability.Persisted);
 
         async Task SetAsync(Durability durability) =>

@@ -9,15 +9,15 @@ namespace Grid.Cluster.Tests.Elastic;
 public sealed class LastSiloTests
 {
     [Fact]
-    public async Task It_says_how_its_data_are_kept_the_next_time()
+    public async Task It_reports_how_its_data_is_stored_for_the_next_start()
     {
         ConcurrentQueue<string> log = new();
         IHost host = EmbeddedHost.BuildSilo(log, "Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=4");
         await host.StartAsync(TestContext.Current.CancellationToken);
         await EmbeddedHost.GridOf(host).GetKeyspace<string, int>("a").SetAsync("key", 1, cancellationToken: TestContext.Current.CancellationToken);
         await EmbeddedHost.StopAsync(host);
-        string said = Assert.Single(log, static line => line.StartsWith("No other silo remains", StringComparison.Ordinal));
-        Assert.Contains("'grid backup DIRECTORY'", said, StringComparison.Ordinal);
-        Assert.Contains("Grid:DataDirectory", said, StringComparison.Ordinal);
+        string printed = Assert.Single(log, static line => line.StartsWith("No other silo remains", StringComparison.Ordinal));
+        Assert.Contains("'grid backup DIRECTORY'", printed, StringComparison.Ordinal);
+        Assert.Contains("Grid:DataDirectory", printed, StringComparison.Ordinal);
     }
 }

@@ -26,7 +26,7 @@ public sealed class LossTests
     private const string Tag = "{kept}:";
     private static readonly string Old = new('o', KeptBytes);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(2);
 
     /// <summary>
     /// With these settings, a replica that fell out of the set and the backlog reloads the shard alongside its old copy, and a briefly
@@ -40,7 +40,7 @@ public sealed class LossTests
     ];
 
     [Fact]
-    public async Task A_shard_goes_on_with_the_whole_copy_that_is_left_and_empty_where_none_is()
+    public async Task A_shard_continues_with_the_remaining_complete_copy_or_empty_if_there_is_none()
     {
         Assert.True(RedisServer.IsInstalled, "This test needs redis-server: apt-get install redis-server lz4");
         using TemporaryDirectory home = new();
@@ -51,7 +51,7 @@ public sealed class LossTests
 
         // Kill them one at a time, because a lone silo may not declare two recently active silos dead.
         cluster.Silo(1).Kill();
-        await cluster.UntilAsync("the first silo has the shard", Patience, status => status.Silos.Count == 2 && status.Shards[shard].Primary is not null && status.Shards[shard].InSync.Count == 1);
+        await cluster.UntilAsync("the first silo has the shard", WaitLimit, status => status.Silos.Count == 2 && status.Shards[shard].Primary is not null && status.Shards[shard].InSync.Count == 1);
         cluster.Silo(0).Kill();
         await cluster.ConnectAsync(Survivor);
         await UntilLostAsync(cluster, Survivor, shard);
@@ -60,17 +60,17 @@ public sealed class LossTests
 
         // The survivor may have some of the writes made while it was frozen: those already in flight, and those that arrived before its
         // link broke again.
-        string[] told = accepted.Split($"is on silo-{Survivor}: ");
-        Assert.True(told.Length == 2, accepted);
-        Assert.InRange(int.Parse(told[1].Split(' ')[0], CultureInfo.InvariantCulture), Kept, Kept + Missed);
+        string[] reported = accepted.Split($"is on silo-{Survivor}: ");
+        Assert.True(reported.Length == 2, accepted);
+        Assert.InRange(int.Parse(reported[1].Split(' ')[0], CultureInfo.InvariantCulture), Kept, Kept + Missed);
         Assert.Contains("resumed from that copy", accepted);
         for (int i = 0; i < Kept; i++)
             Assert.Equal(Old, await ReadAsync(cluster, $"{Tag}{i}"));
-        await cluster.UntilAsync("the copy that is left is the whole in-sync set", Patience, status => status.Shards[shard].InSync.SequenceEqual([AddressOf(status, Survivor)]));
+        await cluster.UntilAsync("the copy that is left is the whole in-sync set", WaitLimit, status => status.Shards[shard].InSync.SequenceEqual([AddressOf(status, Survivor)]));
 
         // A silo without a complete copy does not help when the survivor dies too.
         cluster.StartSilo();
-        await cluster.UntilAsync("the new silo loads a copy", Patience, status => status.Shards[shard].Links.Any(link => link.Phase == "Syncing"));
+        await cluster.UntilAsync("the new silo loads a copy", WaitLimit, status => status.Shards[shard].Links.Any(link => link.Phase == "Syncing"));
         cluster.Silo(Survivor).Kill();
         await cluster.ConnectAsync(Newcomer);
         await UntilLostAsync(cluster, Newcomer, shard);
@@ -120,7 +120,7 @@ public sealed class LossTests
     /// <returns>The shard, or null if the silo was declared dead or repeatedly caught up too soon.</returns>
     private static async Task<int?> LeaveBehindAsync(GridProcesses cluster, Action slowDown)
     {
-        ClusterStatus whole = await cluster.UntilAsync("every shard has three copies", Patience, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 3));
+        ClusterStatus whole = await cluster.UntilAsync("every shard has three copies", WaitLimit, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 3));
         string survivor = AddressOf(whole, Survivor);
         int shard = await FillAsync(cluster);
         await UntilAppliedAsync();
@@ -143,7 +143,7 @@ public sealed class LossTests
 
         return null;
 
-        Task UntilAppliedAsync() => cluster.UntilAsync("the first silo has the primary, and all copies are whole and have what is kept", Patience, status =>
+        Task UntilAppliedAsync() => cluster.UntilAsync("the first silo has the primary, and all copies are whole and have what is kept", WaitLimit, status =>
             status.Shards[shard].Primary == AddressOf(whole, 0) && GridProcesses.IsWhole(status, copies: 3) && status.Shards[shard].Copies.All(copy => copy.Entries == Kept));
     }
 
@@ -164,7 +164,7 @@ public sealed class LossTests
         cluster.Silo(Survivor).Thaw();
         return await cluster.UntilAsync(
             "the frozen silo loads a snapshot, or is in the set again, or dead",
-            Patience,
+            WaitLimit,
             status => status.Silos.Count < 3 || status.Shards[shard].InSync.Contains(silo) || status.Shards[shard].Links.Any(link => link.Silo == silo && link.Phase == "Syncing"));
     }
 
@@ -181,7 +181,7 @@ public sealed class LossTests
         return shard;
 
         // A silo that does not respond within a second is omitted from the status, along with its logs.
-        Task<ClusterStatus> WithPrimariesAsync() => cluster.UntilAsync("all primaries are told of", Patience, static status => status.Shards.All(static shard => shard.Primary is not null));
+        Task<ClusterStatus> WithPrimariesAsync() => cluster.UntilAsync("all primaries are told of", WaitLimit, static status => status.Shards.All(static shard => shard.Primary is not null));
     }
 
     /// <summary>Writes the configuration file that a silo reads at startup and on change.</summary>
@@ -205,7 +205,7 @@ public sealed class LossTests
     /// </summary>
     private static async Task UntilLostAsync(GridProcesses cluster, int silo, int shard)
     {
-        ClusterStatus status = await cluster.UntilAsync("one silo is left, and the shard is lost", Patience, status => status.Silos.Count == 1 && status.Shards[shard].Lost);
+        ClusterStatus status = await cluster.UntilAsync("one silo is left, and the shard is lost", WaitLimit, status => status.Silos.Count == 1 && status.Shards[shard].Lost);
         Assert.NotNull(status.Shards[shard].Problem);
 
         // Any number of shards may have had their only complete copies on the dead silos.

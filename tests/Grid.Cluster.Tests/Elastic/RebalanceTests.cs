@@ -31,7 +31,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             EvenSilos.Configure(options);
             options.MinInSync = 0;
         });
-        await cluster.UntilWholeAsync(copies: 1);
+        await cluster.UntilHealthyAsync(copies: 1);
         await using NumberWriters writers = new(cluster, Keys, padding: 500);
         await cluster.StartSiloAsync();
         await cluster.StartSiloAsync();
@@ -46,31 +46,31 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
     public async Task A_silo_that_drains_is_emptied_and_takes_part_again_when_that_is_taken_back()
     {
         GridCluster cluster = even.Cluster;
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await using NumberWriters writers = new(cluster, Keys, padding: 500);
         await UntilEvenAsync(cluster, cluster.Silos, copies: 8, primaries: 4);
         InProcessSiloHandle drained = cluster.Silos[1];
         IGridOperatorGrain grid = OperatorOf(cluster);
-        await UntilHinderedByAsync();
+        await UntilBlockedByAsync();
 
         Assert.Null(await grid.SetDrainingAsync(drained.SiloAddress.ToParsableString(), draining: true));
         await Until.TrueAsync(() => Held(cluster, drained) == 0 && cluster.IsWhole(2, out _), () => $"{Held(cluster, drained)} copies are left");
-        await UntilHinderedByAsync("is draining");
+        await UntilBlockedByAsync("is draining");
         await Until.AnswersAsync("the status says so too", async () => (await grid.GetStatusAsync()).Silos.Single(silo => silo.Address == drained.SiloAddress.ToParsableString()).Draining);
 
         Assert.Null(await grid.SetDrainingAsync(drained.SiloAddress.ToParsableString(), draining: false));
         await UntilEvenAsync(cluster, cluster.Silos, copies: 8, primaries: 4);
-        await UntilHinderedByAsync();
+        await UntilBlockedByAsync();
         await writers.StopAndFindAllAsync();
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
 
         // A shard that could not be polled while it moved counts as an obstacle until the next poll, a second later.
-        Task UntilHinderedByAsync(params string[] reasons)
+        Task UntilBlockedByAsync(params string[] reasons)
         {
-            IReadOnlyList<string> obstacles = [];
+            IReadOnlyList<string> problems = [];
             return Until.TrueAsync(
-                () => (obstacles = cluster.ServicesOf(drained).GetRequiredService<GridHealth>().Obstacles()).Count == reasons.Length && obstacles.Zip(reasons).All(static pair => pair.First.Contains(pair.Second, StringComparison.Ordinal)),
-                () => $"what keeps the silo from being ready is: {string.Join("; ", obstacles)}");
+                () => (problems = cluster.ServicesOf(drained).GetRequiredService<GridHealth>().Obstacles()).Count == reasons.Length && problems.Zip(reasons).All(static pair => pair.First.Contains(pair.Second, StringComparison.Ordinal)),
+                () => $"what keeps the silo from being ready is: {string.Join("; ", problems)}");
         }
     }
 
@@ -82,7 +82,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             EvenSilos.Configure(options);
             options.DrainMs = DrainMs;
         });
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await UntilEvenAsync(cluster, cluster.Silos, copies: 8, primaries: 4);
         await using NumberWriters writers = new(cluster, Keys, padding: 500);
         InProcessSiloHandle leaver = cluster.Silos[2];
@@ -108,7 +108,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             // With this limit, one move that never completes would block all others.
             options.MovesMax = 1;
         });
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
 
         // With three copies on four silos, the silo with the fewest copies always lacks some shards that it has yet to receive.
         InProcessSiloHandle last = cluster.Silos.MinBy(silo => Held(cluster, silo))!;
@@ -131,7 +131,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             // If the other replica timed out on a busy machine before the move, the old primary's copy would be kept instead.
             options.ReplicaTimeoutMs = 5000;
         });
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await using NumberWriters writers = new(cluster, Keys);
         IGridOperatorGrain grid = OperatorOf(cluster);
         string before = "", target = "";
@@ -154,7 +154,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             }
             while (!progress.Done);
 
-            await cluster.UntilWholeAsync(copies: 2);
+            await cluster.UntilHealthyAsync(copies: 2);
             Assert.Equal(target, cluster.PrimaryOf(0).SiloAddress.ToParsableString());
             await Until.TrueAsync(() => cluster.CopiesOf(0).Count() == 2, () => cluster.Describe(0));
         }
@@ -168,10 +168,10 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
     }
 
     [Fact]
-    public async Task Shards_moved_by_hand_stay_and_the_others_make_room_until_they_are_released()
+    public async Task Manually_moved_shards_stay_and_others_move_around_them_until_they_are_released()
     {
         GridCluster cluster = even.Cluster;
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await UntilEvenAsync(cluster, cluster.Silos, copies: 8, primaries: 4);
         await using NumberWriters writers = new(cluster, Keys);
         IGridOperatorGrain grid = OperatorOf(cluster);
@@ -210,16 +210,16 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
                 "all primaries are told of, and these alone are to stay",
                 async () =>
                 {
-                    IReadOnlyList<ShardStatus> told = (await grid.GetStatusAsync()).Shards;
-                    pinned = [.. told.Where(static shard => shard.Pinned).Select(static shard => shard.Shard)];
-                    return told.All(static shard => shard.Primary is not null) && pinned.SequenceEqual(shards);
+                    IReadOnlyList<ShardStatus> reported = (await grid.GetStatusAsync()).Shards;
+                    pinned = [.. reported.Where(static shard => shard.Pinned).Select(static shard => shard.Shard)];
+                    return reported.All(static shard => shard.Primary is not null) && pinned.SequenceEqual(shards);
                 },
                 () => $"Shards {string.Join(", ", pinned)} are to stay instead of {string.Join(", ", shards)}.");
         }
     }
 
     [Fact]
-    public async Task A_shard_whose_only_copy_died_goes_on_empty_on_an_operators_word_and_not_without_it()
+    public async Task A_shard_whose_only_copy_died_restarts_empty_only_at_an_operators_request()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, options =>
         {
@@ -227,7 +227,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             options.Replicas = options.MinInSync = 0;
             options.Rebalance = false;
         }, probeMs: GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 1);
+        await cluster.UntilHealthyAsync(copies: 1);
         RawClient client = new(cluster.Client, Shards);
         for (int key = 0; key < Shards; key++)
             await Until.AnswersAsync($"key {key} is written", async () => await client.SetAsync(key, "kept") == (BatchStatus.Ok, OperationStatus.Ok));
@@ -243,10 +243,10 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             return refusal.Contains("can take over", StringComparison.Ordinal);
         });
         await cluster.KillAsync(cluster.PrimaryOf(lost));
-        await UntilToldAsync("the loss can be accepted", async () => (await grid.PlanLossAsync(lost)).Obstacle);
+        await UntilReportedAsync("the loss can be accepted", async () => (await grid.PlanLossAsync(lost)).Obstacle);
 
         // Warnings list at most eight shards, and this is the first of the dead silo's shards.
-        await UntilToldAsync("a warning names the shard", async () =>
+        await UntilReportedAsync("a warning names the shard", async () =>
         {
             IReadOnlyList<string> warnings = (await grid.GetStatusAsync()).Warnings;
             return warnings.Any(warning => warning.StartsWith($"Shard {lost} has no primary", StringComparison.Ordinal)) ? null : string.Join("; ", warnings);
@@ -254,12 +254,12 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
 
         // A failing store must not suppress the rest of the status.
         cluster.Records.RefusesReads = true;
-        await UntilToldAsync("the status says why the shard has none", async () =>
+        await UntilReportedAsync("the status says why the shard has none", async () =>
             (await grid.GetStatusAsync()).Shards[lost].Problem is { } problem && problem.Contains("its record cannot be read", StringComparison.Ordinal) ? null : "another reason, or none");
         cluster.Records.RefusesReads = false;
 
         LossReport? report = null;
-        await UntilToldAsync("the loss is accepted", async () => (report = await grid.AcceptLossAsync(lost)).Obstacle);
+        await UntilReportedAsync("the loss is accepted", async () => (report = await grid.AcceptLossAsync(lost)).Obstacle);
         Assert.True(report!.Empty);
         await Until.TrueAsync("the shard has a primary again", () => cluster.CopiesOf(lost).Any(copy => copy.Primary is { IsDown: false }));
         ShardCopy copy = cluster.CopyOn(lost, cluster.PrimaryOf(lost));
@@ -273,7 +273,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
     }
 
     /// <summary>Retries until there is no obstacle. The request may be routed through a silo that has just died.</summary>
-    private static async Task UntilToldAsync(string what, Func<Task<string?>> ask)
+    private static async Task UntilReportedAsync(string what, Func<Task<string?>> ask)
     {
         string? obstacle = null;
         await Until.AnswersAsync(

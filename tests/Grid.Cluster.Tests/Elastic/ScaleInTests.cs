@@ -20,7 +20,7 @@ public sealed class ScaleInTests
         await using GridProcesses cluster = await GridProcesses.StartAsync(
             home.Sub("grid"), Removed.Length, "--Grid:ShardCount=4", "--Grid:Replicas=2", "--Grid:MinInSync=1", "--Grid:BootstrapSilos=3",
             "--Grid:Rebalance=false", "--Grid:DrainMs=3600000", "--Grid:NodeLeftDelayMs=500", $"--Grid:DataDirectory={home.Sub("data")}",
-            GridProcesses.NobodyFreezes);
+            GridProcesses.NoFreezes);
         await UntilAsync(cluster, silos: 3, holders: Removed);
         foreach (int _ in Remaining)
             cluster.StartSilo();
@@ -59,6 +59,6 @@ public sealed class ScaleInTests
             && GridProcesses.IsWhole(status, copies: 3)
             && status.Shards.Count > 0
             && status.Shards.All(shard => shard.InSync.All(IsHolder))
-            && status.Records?.Keepers.Count(voter => voter.State == RecordKeepers.Votes && IsHolder(voter.Address)) == holders.Length);
+            && status.Records?.Keepers.Count(voter => voter.State == VoterStatus.Votes && IsHolder(voter.Address)) == holders.Length);
     }
 }

@@ -62,7 +62,7 @@ public sealed class ClientStartTests(EmbeddedSilo silo) : IClassFixture<Embedded
     }
 
     [Fact]
-    public async Task Where_no_silo_listens_the_start_fails_with_the_address()
+    public async Task If_no_silo_listens_the_start_fails_with_the_address()
     {
         using Socket refused = EmbeddedHost.BindRefused();
         int port = ((IPEndPoint)refused.LocalEndPoint!).Port;

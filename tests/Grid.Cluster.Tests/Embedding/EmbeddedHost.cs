@@ -20,13 +20,13 @@ internal static class EmbeddedHost
     /// <summary>
     /// Extends the drain time. A stopping silo loses any data that it has not moved, and the default 25 s may pass on a stalled machine.
     /// </summary>
-    private const string LeavesInPeace = "Grid:DrainMs=90000";
+    private const string GracefulShutdown = "Grid:DrainMs=90000";
 
     /// <summary>Builds a host from the given settings only, ignoring configuration files and environment variables.</summary>
     public static IHost Build(Action<HostApplicationBuilder> add, params string[] settings)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddInMemoryCollection(settings.Prepend(LeavesInPeace).Select(static setting => setting.Split('=', 2)).GroupBy(static pair => pair[0]).ToDictionary(static key => key.Key, static key => (string?)key.Last()[1]));
+        builder.Configuration.AddInMemoryCollection(settings.Prepend(GracefulShutdown).Select(static setting => setting.Split('=', 2)).GroupBy(static pair => pair[0]).ToDictionary(static key => key.Key, static key => (string?)key.Last()[1]));
 
         // By default, clients use the same timeout as the tests.
         builder.Services.Configure<GridClientOptions>(static client => client.Timeout = client.ConnectTimeout = Until.Limit);
@@ -39,12 +39,12 @@ internal static class EmbeddedHost
     }
 
     /// <summary>Tolerates silos that stall for up to ten seconds. A process exit is still detected immediately.</summary>
-    public const string Patient = "Grid:ProbeTimeoutMs=5000";
+    public const string LongTimeout = "Grid:ProbeTimeoutMs=5000";
 
     /// <summary>Starts a silo on free ports.</summary>
     public static async Task<IHost> StartSiloAsync(params string[] settings)
     {
-        IHost host = Build(static builder => builder.AddGrid(), ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=8", Patient, .. settings]);
+        IHost host = Build(static builder => builder.AddGrid(), ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=8", LongTimeout, .. settings]);
         await host.StartAsync(TestContext.Current.CancellationToken);
         return host;
     }

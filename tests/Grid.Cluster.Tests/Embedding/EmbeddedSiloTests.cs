@@ -76,8 +76,8 @@ public sealed class EmbeddedSiloTests
     public void A_silo_remembers_others_only_by_a_port_that_it_keeps(string port, bool remembers)
     {
         using IHost host = EmbeddedHost.Build(static builder => builder.AddGrid(), $"Silo:SiloPort={port}");
-        RememberedSilos neighbours = new(host.Services.GetRequiredService<RegisterSettings>(), NullLogger.Instance);
-        Assert.Equal(remembers, neighbours.Place is not null);
+        RememberedSilos remembered = new(host.Services.GetRequiredService<RegisterSettings>(), NullLogger.Instance);
+        Assert.Equal(remembers, remembered.Place is not null);
     }
 
     /// <summary>None of the silos listens yet, so with this many the operating system would assign some ports twice.</summary>
@@ -131,7 +131,7 @@ public sealed class EmbeddedSiloTests
 
     /// <summary>Configures a client and then sets up a silo manually, as programs did before hosts could embed a grid.</summary>
     [Fact]
-    public async Task A_silo_set_up_by_hand_after_the_client_is_taken_and_code_counts_more_than_configuration()
+    public async Task A_manually_configured_silo_is_accepted_after_the_client_and_code_overrides_configuration()
     {
         using IHost host = EmbeddedHost.Build(
             static builder =>

@@ -141,10 +141,10 @@ public sealed class OrleansClientTests(OrleansClientTests.Silos silos) : IClassF
                 builder =>
                 {
                     builder.AddGrid();
-                    builder.Services.AddGridProcedure<Greeting>();
+                    builder.Services.AddGridProcedure<VoterHandshake>();
                     builder.Services.Configure<GridTransportOptions>(options => options.KeepOrleansTransport = keepsTransport);
                 },
-                ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=4", "Grid:DrainMs=0", EmbeddedHost.Patient, .. settings]);
+                ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=4", "Grid:DrainMs=0", EmbeddedHost.LongTimeout, .. settings]);
             await host.StartAsync(Token);
             return host;
         }

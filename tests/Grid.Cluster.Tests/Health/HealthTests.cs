@@ -23,7 +23,7 @@ namespace Grid.Cluster.Tests.Health;
 public sealed class HealthTests
 {
     [Fact]
-    public async Task A_silo_that_drains_or_hangs_says_so_to_health_checks_and_probes()
+    public async Task Health_checks_and_probes_report_a_draining_or_hung_silo()
     {
         AdjustedTime time = new(TimeProvider.System);
         Muting calls = new();
@@ -44,7 +44,7 @@ public sealed class HealthTests
         silo.Services.GetRequiredService<SiloRole>().DrainsByHand = true;
         HealthReportEntry draining = await CheckAsync(checks);
         Assert.Equal(HealthStatus.Degraded, draining.Status);
-        Assert.Contains(Assert.IsType<IReadOnlyList<string>>(draining.Data["obstacles"], exactMatch: false), static obstacle => obstacle.Contains("the silo is draining", StringComparison.Ordinal));
+        Assert.Contains(Assert.IsType<IReadOnlyList<string>>(draining.Data["obstacles"], exactMatch: false), static problem => problem.Contains("the silo is draining", StringComparison.Ordinal));
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable), (await ProbeAsync(http, HealthPages.Live), await ProbeAsync(http, HealthPages.Ready)));
         silo.Services.GetRequiredService<SiloRole>().DrainsByHand = false;
         await Until.AnswersAsync("the silo is ready again", async () => (await CheckAsync(checks)).Status == HealthStatus.Healthy);
@@ -53,7 +53,7 @@ public sealed class HealthTests
         Task silent = calls.Mute();
         await Until.OverAsync("the silo asks itself in vain", silent);
         Assert.Equal(HttpStatusCode.OK, await ProbeAsync(http, HealthPages.Live));
-        time.Skip(SiloPulse.StallMax);
+        time.Skip(SiloLiveness.StallMax);
         HealthReportEntry hung = await CheckAsync(checks);
         Assert.Equal(HealthStatus.Unhealthy, hung.Status);
         Assert.Contains("has not responded to its own liveness check", hung.Description);
@@ -80,12 +80,12 @@ public sealed class HealthTests
                 options.Replicas = 0;
                 options.DrainMs = 0;
             });
-            silo.Services.AddSingleton(sp => new SiloPulse(
+            silo.Services.AddSingleton(sp => new SiloLiveness(
                 calls.Around(sp.GetRequiredService<IGridSiloServiceClient>()),
                 sp.GetRequiredService<CopyHost>(),
                 sp.GetRequiredService<InitialCopiesReadiness>(),
                 time,
-                sp.GetRequiredService<ILogger<SiloPulse>>()));
+                sp.GetRequiredService<ILogger<SiloLiveness>>()));
         });
         builder.Services.AddHealthChecks().AddGrid(notReady: HealthStatus.Degraded);
         return builder.Build();
@@ -115,14 +115,14 @@ public sealed class HealthTests
     /// <summary>Intercepts the silo's calls to itself and leaves them unanswered while muted.</summary>
     private sealed class Muting
     {
-        private readonly Lock _gate = new();
+        private readonly Lock _lock = new();
         private TaskCompletionSource? _ended;
         private TaskCompletionSource? _asked;
 
         /// <returns>A task that completes when a call goes unanswered.</returns>
         public Task Mute()
         {
-            lock (_gate)
+            lock (_lock)
             {
                 _ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 _asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -132,7 +132,7 @@ public sealed class HealthTests
 
         public void Unmute()
         {
-            lock (_gate)
+            lock (_lock)
             {
                 _ended?.TrySetResult();
                 _ended = null;
@@ -144,7 +144,7 @@ public sealed class HealthTests
         private IGridSiloService Around(IGridSiloService silo) => Proxy<IGridSiloService>.Of(silo, (_, call) =>
         {
             TaskCompletionSource? ended;
-            lock (_gate)
+            lock (_lock)
             {
                 ended = _ended;
                 if (ended is not null)

@@ -45,7 +45,7 @@ public sealed class LibraryCluster : IAsyncLifetime
             GridCluster.Small(Shards)(options);
             options.RespPort = Ports.Free(1)[0];
         });
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         InProcessSiloHandle victim = cluster.PrimaryOf(0);
         InProcessSiloHandle[] survivors = [.. cluster.Silos.Where(silo => silo != victim)];
         string tag = Enumerable.Range(0, 1000).Select(n => $"{{{n}}}").First(tag => ShardHash.Shard(Encoding.UTF8.GetBytes(tag), Shards) == 0);
@@ -62,7 +62,7 @@ public sealed class LibraryCluster : IAsyncLifetime
         await Until.OverAsync("the scenarios are ready for the kill", Task.WhenAll(ready));
 
         // Killing the primary of a replica that is out of sync would lose the shard.
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await cluster.KillAsync(victim);
         killed.SetResult();
     }

@@ -32,7 +32,7 @@ public sealed class ObservedCluster : IAsyncLifetime
     /// <summary>The export timeout in milliseconds. It is long because a timed-out export is not retried and its spans are lost.</summary>
     private const int ExportTimeMs = 60_000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(2);
 
     /// <summary>A command may take a minute to connect and another minute for its call.</summary>
     private static readonly TimeSpan CommandTime = TimeSpan.FromMinutes(5);
@@ -74,7 +74,7 @@ public sealed class ObservedCluster : IAsyncLifetime
         for (int i = 0; i < Silos; i++)
             _processes.Add(StartSilo(i));
         await StartClientAsync();
-        await UntilWholeAsync();
+        await UntilHealthyAsync();
         Prometheus = await PrometheusServer.StartAsync(_home.Sub("prometheus"), new Dictionary<string, string[]>
         {
             ["grid"] = [.. Enumerable.Range(0, Silos).Select(i => $"127.0.0.1:{HttpPort(i)}")],
@@ -108,7 +108,7 @@ public sealed class ObservedCluster : IAsyncLifetime
         GridBinary.Path,
         [
             "serve", "--silo-port", Text(_ports[3 * i]), "--gateway-port", Text(_ports[(3 * i) + 1]), $"--Silo:HttpPort={HttpPort(i)}", "--name", $"silo-{i}",
-            "--Clustering:Provider=Embedded", "--first", $"127.0.0.1:{_ports[0]}", $"--Grid:ShardCount={Shards}", $"--Grid:BootstrapSilos={Silos}", "--Grid:Rebalance=false", "--Grid:MemoryMax=1GiB", GridProcesses.NobodyFreezes,
+            "--Clustering:Provider=Embedded", "--first", $"127.0.0.1:{_ports[0]}", $"--Grid:ShardCount={Shards}", $"--Grid:BootstrapSilos={Silos}", "--Grid:Rebalance=false", "--Grid:MemoryMax=1GiB", GridProcesses.NoFreezes,
 
             // Rebuild a dead silo's copies immediately.
             $"--Grid:DataDirectory={_home.Sub("data")}", "--Grid:NodeLeftDelayMs=0",
@@ -153,7 +153,7 @@ public sealed class ObservedCluster : IAsyncLifetime
                 ServiceId = "grid",
                 Gateways = [new IPEndPoint(IPAddress.Loopback, _ports[1])],
                 StoreConnection = "",
-                Timeout = Patience,
+                Timeout = WaitLimit,
                 Verbose = false,
             },
             TestContext.Current.CancellationToken);
@@ -182,7 +182,7 @@ public sealed class ObservedCluster : IAsyncLifetime
 
         // The client sends plain calls until it has found the silos' fronts.
         await Prometheus.UntilAsync("the client sends bundles", "sum(grid_front_bundles_total{job=\"grid\"})", static value => value > 100);
-        await UntilWholeAsync();
+        await UntilHealthyAsync();
 
         // A primary may have asked both other silos for its one replica. Until it drops one, both acknowledge a write, each with a span.
         await UntilAsync("every primary has one replica", static status => status.Shards.All(static shard => shard.Links is [{ Phase: "Online" }]));
@@ -190,18 +190,18 @@ public sealed class ObservedCluster : IAsyncLifetime
         await SecondsAsync(3);
         for (int i = 0; i < Shards; i++)
             await DropReplicaAsync(i);
-        ClusterStatus status = await UntilWholeAsync();
+        ClusterStatus status = await UntilHealthyAsync();
 
         // Kill the last silo, because the first holds the metadata. Make sure that it has a primary, so that its loss causes a failover.
         string victim = status.Silos.Single(silo => silo.Name == $"silo-{Silos - 1}").Address;
         ShardStatus moved = status.Shards.FirstOrDefault(shard => shard.Primary != victim) ?? status.Shards[0];
         await UntilMovedAsync(moved.Shard, moved.Primary != victim ? victim : moved.InSync.First(silo => silo != victim));
-        await UntilWholeAsync();
+        await UntilHealthyAsync();
         _processes[Silos - 1].Kill();
         await UntilAsync("its shards are taken over", now => now.Silos.Count == Silos - 1 && GridProcesses.IsWhole(now, copies: 2) && now.Shards.All(shard => shard.Primary != victim));
         await Prometheus.UntilAsync("the loss of the silo is noticed", $"count({SiloDownAlert})", static value => value == 1);
         _processes.Add(StartSilo(Silos - 1));
-        await UntilWholeAsync();
+        await UntilHealthyAsync();
         await Prometheus.UntilAsync("the silo that came back is noticed", $"count({SiloDownAlert}) or vector(0)", static value => value == 0);
         await SecondsAsync(3);
         await over.CancelAsync();
@@ -290,7 +290,7 @@ public sealed class ObservedCluster : IAsyncLifetime
         await Prometheus.UntilAsync("the hand-over is told of", "sum(grid_hand_over_duration_seconds_count)", static value => value >= 1);
     }
 
-    private Task<ClusterStatus> UntilWholeAsync() => UntilAsync("every shard has a primary and a replica", static status => status.Silos.Count == Silos && GridProcesses.IsWhole(status, copies: 2));
+    private Task<ClusterStatus> UntilHealthyAsync() => UntilAsync("every shard has a primary and a replica", static status => status.Silos.Count == Silos && GridProcesses.IsWhole(status, copies: 2));
 
     private async Task<ClusterStatus> UntilAsync(string what, Func<ClusterStatus, bool> condition)
     {
@@ -298,7 +298,7 @@ public sealed class ObservedCluster : IAsyncLifetime
         ClusterStatus status;
         while (!condition(status = await _connection!.Operator.AskStatusAsync(TestContext.Current.CancellationToken)))
         {
-            Assert.True(Stopwatch.GetElapsedTime(start) < Patience, $"After {Patience.TotalSeconds} s it is still not so that {what}.\n{string.Join("\n", _processes.Select(static process => process.Output))}");
+            Assert.True(Stopwatch.GetElapsedTime(start) < WaitLimit, $"After {WaitLimit.TotalSeconds} s it is still not so that {what}.\n{string.Join("\n", _processes.Select(static process => process.Output))}");
             await Task.Delay(50, TestContext.Current.CancellationToken);
         }
 

@@ -55,7 +55,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
 
     [Theory]
     [MemberData(nameof(RuledMetrics))]
-    public async Task Every_metric_that_the_rules_ask_for_is_there(string metric)
+    public async Task Every_metric_that_the_rules_use_exists(string metric)
     {
         List<(string Labels, double[] Values)> series = await cluster.Prometheus.RangeAsync($"count({metric})", cluster.Began, cluster.Ended);
         Assert.True(series.Count == 1, $"No silo has {metric}.");
@@ -98,7 +98,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
     }
 
     [Fact]
-    public async Task A_write_by_hand_is_a_trace_too()
+    public async Task A_manual_write_is_a_trace_too()
     {
         await cluster.RunTracedAsync("set", "by-hand", "hello", "--keyspace", "traced");
         ReceivedSpan? Found() => cluster.Receiver.Spans.FirstOrDefault(static span => span.Name == "set traced");

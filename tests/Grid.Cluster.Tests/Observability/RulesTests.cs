@@ -18,7 +18,7 @@ public sealed partial class RulesTests
     }
 
     [Fact]
-    public void Every_alert_has_a_unit_test_and_says_what_is_wrong_and_where_to_read_on()
+    public void Every_alert_has_a_unit_test_a_description_and_a_runbook()
     {
         string tests = File.ReadAllText(Path.Combine(Deployed.Observability, "rules", "tests", "grid.alerts.test.yml"));
         string[] alerts = File.ReadAllText(Path.Combine(Deployed.Observability, "rules", "grid.alerts.yml")).Split("      - alert: ")[1..];

@@ -60,13 +60,13 @@ public sealed class GrainDirectoryTests(GrainSilo silo)
     }
 
     [Fact]
-    public async Task Of_many_who_register_at_a_time_one_wins_and_all_are_told_which()
+    public async Task One_concurrent_registration_wins_and_all_callers_get_the_winner()
     {
         GrainAddress previous = New();
         await Directory.Register(previous, Token);
-        GrainAddress?[] told = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => Directory.Register(New(), previous, Token)));
-        Assert.NotEqual(previous, Assert.Single(told.Distinct()));
-        Assert.Equal(told[0], await Directory.Lookup(_grain, Token));
+        GrainAddress?[] reported = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => Directory.Register(New(), previous, Token)));
+        Assert.NotEqual(previous, Assert.Single(reported.Distinct()));
+        Assert.Equal(reported[0], await Directory.Lookup(_grain, Token));
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class GrainDirectoryTests(GrainSilo silo)
 
     private static async Task<IHost> StartAsync(params string[] settings)
     {
-        IHost host = EmbeddedHost.Build(Add, ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=8", EmbeddedHost.Patient, .. settings]);
+        IHost host = EmbeddedHost.Build(Add, ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=8", EmbeddedHost.LongTimeout, .. settings]);
         await host.StartAsync(Token);
         return host;
     }

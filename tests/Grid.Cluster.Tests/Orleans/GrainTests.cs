@@ -55,7 +55,7 @@ public sealed class GrainTests(GrainSilo silo)
     }
 
     [Fact]
-    public async Task A_reminder_comes_until_it_is_taken_back()
+    public async Task A_reminder_fires_until_it_is_unregistered()
     {
         IAccountGrain bob = silo.Grains.GetGrain<IAccountGrain>("bob");
         IReminderTable table = silo.Host.Services.GetRequiredService<IReminderTable>();

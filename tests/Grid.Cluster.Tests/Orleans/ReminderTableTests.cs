@@ -35,7 +35,7 @@ public sealed class ReminderTableTests(GrainSilo silo)
     }
 
     [Fact]
-    public async Task Of_reminders_written_at_a_time_each_has_an_ETag_of_its_own()
+    public async Task Concurrently_written_reminders_each_have_their_own_ETag()
     {
         string?[] tags = await Task.WhenAll(Enumerable.Range(0, 25).Select(_ => Table.UpsertRow(New(0, "same"))));
         Assert.Equal(25, tags.Distinct().Count());

@@ -33,7 +33,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         """;
 
     [Fact]
-    public void What_is_published_is_the_libraries_and_the_tool_and_each_says_what_it_is()
+    public void The_libraries_and_the_tool_are_published_each_with_a_description()
     {
         string[] packages = [.. Directory.GetFiles(workshop.Packages, "*.nupkg").Order(StringComparer.Ordinal)];
         string[] projects = [.. Directory.GetFiles(Path.Combine(ConfigurationPagesTests.Root(), "src"), "Grid.*.csproj", SearchOption.AllDirectories)

@@ -9,7 +9,7 @@ namespace Grid.Cluster.Tests.Queries;
 
 /// <summary>Tests queries that ask each silo once, instead of each shard.</summary>
 [Collection(SharedSilos.Name)]
-public sealed class DirectQueryTests(LivingSilos silos)
+public sealed class DirectQueryTests(StableSilos silos)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -61,7 +61,7 @@ public sealed class DirectQueryTests(LivingSilos silos)
     /// <summary>Returns a keyspace of one silo's client, as soon as a query on it is one request for each silo.</summary>
     private async Task<IKeyspace<string, Score>> ConnectAsync(string name)
     {
-        GridCluster cluster = await silos.WholeAsync();
+        GridCluster cluster = await silos.HealthyAsync();
         IKeyspace<string, Score> scores = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>().GetKeyspace<string, Score>(name);
         OperationTally[] tallies =
             [.. cluster.Silos.Select(silo => cluster.ServicesOf(silo).GetRequiredService<OperationMeter>().TallyOf(name))];

@@ -17,7 +17,7 @@ public sealed class QueryFailoverTests
     public async Task A_query_returns_each_entry_once_through_a_failover_and_the_new_primaries_use_the_index()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(4), probeMs: 2 * GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         InProcessSiloHandle victim = cluster.PrimaryOf(0);
         IGrid grid = cluster.ServicesOf(cluster.Silos.First(silo => silo != victim)).GetRequiredService<IGrid>();
         IKeyspace<int, Address> addresses = grid.GetKeyspace<int, Address>("addresses", new KeyspaceOptions { Timeout = TimeSpan.FromMinutes(1) });
@@ -31,7 +31,7 @@ public sealed class QueryFailoverTests
             zips.Add(zip);
             if (zips.Count > 1)
                 continue;
-            await cluster.UntilWholeAsync(copies: 2);
+            await cluster.UntilHealthyAsync(copies: 2);
             await cluster.KillAsync(victim);
         }
 

@@ -23,7 +23,7 @@ public sealed class BlockedProcedureTests
             GridCluster.Small(Shards)(options);
             options.ReplicaTimeoutMs = 20_000;
         });
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         using Blocker blocker = new();
         foreach (IServiceProvider silo in cluster.Silos.Select(cluster.ServicesOf))
             silo.GetRequiredService<ProcedureCommands>().Add(new InstalledProcedure(blocker, new OrleansGridSerializer(static () => throw new NotSupportedException())));

@@ -15,10 +15,10 @@ public sealed class ChurnTests
     private static int Rounds => int.Parse(Environment.GetEnvironmentVariable("GRID_CHURN_ROUNDS") ?? "2", CultureInfo.InvariantCulture);
 
     [Fact]
-    public async Task Acknowledged_writes_survive_the_death_of_any_silo_once_the_in_sync_sets_are_whole()
+    public async Task Acknowledged_writes_survive_the_loss_of_any_silo_once_the_in_sync_sets_are_complete()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(Shards), probeMs: GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         using CancellationTokenSource stop = new();
         long[] acknowledged = new long[Keys];
         Task[] writers = [.. Enumerable.Range(0, Keys).Select(key => WriteAsync(cluster, key, acknowledged, stop.Token))];
@@ -34,7 +34,7 @@ public sealed class ChurnTests
             InProcessSiloHandle victim = cluster.Silos[random.Next(cluster.Silos.Count)];
             await cluster.KillAsync(victim);
             await cluster.StartSiloAsync();
-            await cluster.UntilWholeAsync(copies: 2);
+            await cluster.UntilHealthyAsync(copies: 2);
         }
 
         await stop.CancelAsync();
@@ -53,7 +53,7 @@ public sealed class ChurnTests
     /// <summary>Writes increasing numbers to one key and records the acknowledged ones.</summary>
     private static async Task WriteAsync(GridCluster cluster, int key, long[] acknowledged, CancellationToken stop)
     {
-        RawClient client = new(cluster.Client, Shards, RawClient.ShortPatience);
+        RawClient client = new(cluster.Client, Shards, RawClient.ShortWait);
         using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(20));
         for (long number = 1; !stop.IsCancellationRequested; number++)
         {

@@ -20,7 +20,7 @@ public sealed class CorruptionTests
     {
         StreamFaults faults = new(seed: 1);
         await using GridCluster cluster = await GridCluster.StartAsync(2, options => Configure(options, replicas: 1), faults);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await LoadAsync(cluster);
 
         await ExpectAsync(cluster, faults, GridConstants.CommandStreams, LinkItemKind.Mutations, GridStreamFaultKind.Drop, error: "gap", full: 0, partial: 1);
@@ -40,13 +40,13 @@ public sealed class CorruptionTests
         await ExpectAsync(cluster, faults, GridConstants.SnapshotStreams, LinkItemKind.SnapshotEnd, GridStreamFaultKind.Drop, error: "stalled", full: 1, partial: 0);
         Assert.Empty(settings.Change(static options => options.ReplicaTimeoutMs = 20_000));
 
-        await ExpectSpoiltAsync(cluster, faults, "a flipped bit of a frame", GridConstants.CommandStreams, LinkItemKind.PackedMutations, Flip, error: "corrupt", full: 0, partial: 1);
+        await ExpectCorruptAsync(cluster, faults, "a flipped bit of a frame", GridConstants.CommandStreams, LinkItemKind.PackedMutations, Flip, error: "corrupt", full: 0, partial: 1);
 
         // A frame starts with its link, so the replica reattaches before the frame arrives.
-        await ExpectSpoiltAsync(cluster, faults, "a frame of another version", GridConstants.CommandStreams, LinkItemKind.PackedMutations, ChangeVersion, error: "incompatible", full: 0, partial: 2);
-        await ExpectSpoiltAsync(cluster, faults, "half of a frame's item", GridConstants.CommandStreams, LinkItemKind.PackedMutations, static body => body.Length / 2, error: "truncated", full: 0, partial: 1);
-        await ExpectSpoiltAsync(cluster, faults, "a flipped bit of a snapshot", GridConstants.SnapshotStreams, LinkItemKind.SnapshotChunk, Flip, error: "corrupt", full: 1, partial: 0);
-        await ExpectSpoiltAsync(cluster, faults, "a snapshot of another version", GridConstants.SnapshotStreams, LinkItemKind.SnapshotChunk, ChangeVersion, error: "incompatible", full: 1, partial: 0);
+        await ExpectCorruptAsync(cluster, faults, "a frame of another version", GridConstants.CommandStreams, LinkItemKind.PackedMutations, ChangeVersion, error: "incompatible", full: 0, partial: 2);
+        await ExpectCorruptAsync(cluster, faults, "half of a frame's item", GridConstants.CommandStreams, LinkItemKind.PackedMutations, static body => body.Length / 2, error: "truncated", full: 0, partial: 1);
+        await ExpectCorruptAsync(cluster, faults, "a flipped bit of a snapshot", GridConstants.SnapshotStreams, LinkItemKind.SnapshotChunk, Flip, error: "corrupt", full: 1, partial: 0);
+        await ExpectCorruptAsync(cluster, faults, "a snapshot of another version", GridConstants.SnapshotStreams, LinkItemKind.SnapshotChunk, ChangeVersion, error: "incompatible", full: 1, partial: 0);
     }
 
     /// <summary>With two channels, each has its own faults. With one, snapshot pieces are subject to the command stream's faults.</summary>
@@ -66,7 +66,7 @@ public sealed class CorruptionTests
                 options.SavedSnapshotMs = 0;
             },
             faults);
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
         await LoadAsync(cluster);
 
         // The timeout must restart a replica that lost a snapshot's end soon, but not one that merely stalls, which would count more errors
@@ -93,11 +93,11 @@ public sealed class CorruptionTests
                 dropped++;
             }
 
-            await cluster.UntilWholeAsync(copies: 3);
+            await cluster.UntilHealthyAsync(copies: 3);
         }
 
         faults.Stop();
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
         await writers.StopAndFindAllAsync();
         await cluster.UntilDigestsAreEqualAsync(copies: 3);
         AssertCountersFit(cluster.Counters, faults, dropped, dualChannel);
@@ -106,9 +106,9 @@ public sealed class CorruptionTests
     /// <summary>Asserts that every counted error had a matching fault, and that no fault went undetected.</summary>
     private static void AssertCountersFit(Counters counters, StreamFaults faults, long dropped, bool dualChannel)
     {
-        long damaged = Injected(GridStreamFaultKind.FlipBit) + Injected(GridStreamFaultKind.Cut);
+        long corrupt = Injected(GridStreamFaultKind.FlipBit) + Injected(GridStreamFaultKind.Cut);
         long lost = Injected(GridStreamFaultKind.Drop) + Injected(GridStreamFaultKind.Swap);
-        Assert.InRange(counters.Errors("checksum"), 1, damaged);
+        Assert.InRange(counters.Errors("checksum"), 1, corrupt);
         Assert.InRange(counters.Errors("gap"), 1, lost);
         Assert.InRange(counters.Errors("truncated") + counters.Errors("stalled"), 0, lost);
         Assert.Equal(0, counters.Errors("corrupt") + counters.Errors("incompatible"));
@@ -139,14 +139,14 @@ public sealed class CorruptionTests
         ExpectAsync(cluster, $"{fault} of {item}", streams, item, replica => Task.FromResult(faults.Trap(streams, item, fault, key: $"0/{replica.SiloAddress.ToParsableString()}")), error, full, partial);
 
     /// <summary>Changes the body of one item under a valid checksum, and checks the counted error and convergence.</summary>
-    private static Task ExpectSpoiltAsync(GridCluster cluster, StreamFaults faults, string what, string streams, LinkItemKind kind, StreamFaults.ChangesBody change, string error, int full, int partial)
+    private static Task ExpectCorruptAsync(GridCluster cluster, StreamFaults faults, string what, string streams, LinkItemKind kind, StreamFaults.ChangesBody change, string error, int full, int partial)
     {
         bool isEnvelope = change == ChangeVersion;
         return ExpectAsync(cluster, what, streams, kind, Spring, error, full, partial);
 
         async Task<Task> Spring(InProcessSiloHandle replica)
         {
-            Task over = faults.Spoil(streams, (in LinkItem item, ReadOnlySpan<byte> body) => item.Kind == kind && (!isEnvelope || body.StartsWith("VCS"u8)), change, times: 1).Over.Task;
+            Task over = faults.InjectFault(streams, (in LinkItem item, ReadOnlySpan<byte> body) => item.Kind == kind && (!isEnvelope || body.StartsWith("VCS"u8)), change, times: 1).Over.Task;
             if (isEnvelope && streams == GridConstants.CommandStreams)
                 await cluster.DeactivateReplicaAsync(0, replica);
             return over;
@@ -174,7 +174,7 @@ public sealed class CorruptionTests
         await Until.TrueAsync(
             () => cluster.Counters.Syncs("full", "completed") - fullBefore == full && cluster.Counters.Syncs("partial", "completed") - partialBefore == partial,
             () => $"{what}: {full} full syncs and {partial} partial ones were expected\n{cluster.Counters}");
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
 
         if (error is not null)

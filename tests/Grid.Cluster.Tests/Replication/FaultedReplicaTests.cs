@@ -16,7 +16,7 @@ namespace Grid.Cluster.Tests.Replication;
 public sealed class FaultedReplicaTests
 {
     [Fact]
-    public async Task After_three_corrupt_snapshots_plaintext_is_asked_for_and_the_replica_shows_as_faulted_until_an_operator_has_it_try_anew()
+    public async Task After_three_corrupt_snapshots_the_replica_requests_plaintext_and_is_faulted_until_an_operator_retries()
     {
         StreamFaults faults = new(seed: 1);
         await using GridCluster cluster = await GridCluster.StartAsync(
@@ -29,18 +29,18 @@ public sealed class FaultedReplicaTests
                 options.ReplicaTimeoutMs = 20_000;
             },
             faults);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await LoadAsync(cluster);
         InProcessSiloHandle replica = Assert.Single(cluster.ReplicasOf(0));
         Counters counters = cluster.Counters;
         long packedRounds = counters["grid.replication.rounds", "lz4", "every_member_decodes"];
-        StreamFaults.Spoiling spoiling = faults.Spoil(GridConstants.SnapshotStreams, IsCompressedSnapshot, FlipInTheMiddle);
+        StreamFaults.InjectedFault injected = faults.InjectFault(GridConstants.SnapshotStreams, IsCompressedSnapshot, FlipInTheMiddle);
         Assert.Equal(0, await GaugeAsync(cluster, 0));
 
         await cluster.DropReplicaAsync(0, replica);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
-        Assert.True(spoiling.Count == 3, $"{spoiling.Count} payloads were damaged\n{counters}");
+        Assert.True(injected.Count == 3, $"{injected.Count} payloads were damaged\n{counters}");
         Assert.Equal(3, counters.Errors("corrupt"));
         Assert.Equal([new("corrupt", 3)], counters.ErrorsByType);
         Assert.Equal(1, counters["grid.replication.faulted"]);

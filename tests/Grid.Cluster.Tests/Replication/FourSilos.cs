@@ -16,9 +16,9 @@ public sealed class FourSilos() : StartedSilos(Copies, static options =>
     internal const int Copies = 4;
 
     /// <summary>Returns the cluster once every shard has all its copies.</summary>
-    internal async Task<GridCluster> WholeAsync()
+    internal async Task<GridCluster> HealthyAsync()
     {
-        await Cluster.UntilWholeAsync(Copies);
+        await Cluster.UntilHealthyAsync(Copies);
         return Cluster;
     }
 }

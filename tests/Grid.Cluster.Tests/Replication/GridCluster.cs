@@ -228,7 +228,7 @@ internal sealed class GridCluster : IAsyncDisposable
         return true;
     }
 
-    public async Task UntilWholeAsync(int copies)
+    public async Task UntilHealthyAsync(int copies)
     {
         string state = "";
         await Until.TrueAsync(() => IsWhole(copies, out state), () => state);

@@ -13,16 +13,16 @@ namespace Grid.Cluster.Tests.Replication;
 
 /// <summary>Checks that handing a primary over under writes causes no errors and loses no data.</summary>
 [Collection(SharedSilos.Name)]
-public sealed class HandOverTests(LivingSilos living, ITestOutputHelper output)
+public sealed class HandOverTests(StableSilos live, ITestOutputHelper output)
 {
-    private const int Shards = LivingSilos.Shards;
+    private const int Shards = StableSilos.Shards;
     private const int Writers = 32;
     private const int Moves = 20;
 
     [Fact]
     public async Task A_receiver_that_does_not_answer_is_found_out_before_the_shard_stops_serving()
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         InProcessSiloHandle primary = cluster.PrimaryOf(0);
         InProcessSiloHandle receiver = Assert.Single(cluster.ReplicasOf(0));
         IShardReplicationGrain shard = cluster.ServicesOf(primary).GetRequiredService<IGrainFactory>().GetGrain<IShardReplicationGrain>(0);
@@ -50,13 +50,13 @@ public sealed class HandOverTests(LivingSilos living, ITestOutputHelper output)
     [Fact]
     public async Task Clients_write_and_read_on_without_an_error_while_primaries_move_to_and_fro()
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         IGrid grid = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>();
         IKeyspace<string, string> keyspace = grid.GetKeyspace<string, string>("numbers");
         using CancellationTokenSource stop = new();
         ConcurrentBag<string> wrong = [];
         long[] written = new long[Writers];
-        CallOptions patient = new() { Timeout = Until.Limit };
+        CallOptions longTimeout = new() { Timeout = Until.Limit };
         long slowestMs = 0;
         int slow = 0;
         Task[] writers = [.. Enumerable.Range(0, Writers).Select(async writer =>
@@ -67,9 +67,9 @@ public sealed class HandOverTests(LivingSilos living, ITestOutputHelper output)
                 long start = Stopwatch.GetTimestamp();
                 try
                 {
-                    await keyspace.SetAsync($"key-{writer}", number.ToString(CultureInfo.InvariantCulture), options: patient);
+                    await keyspace.SetAsync($"key-{writer}", number.ToString(CultureInfo.InvariantCulture), options: longTimeout);
                     Volatile.Write(ref written[writer], number);
-                    var found = await keyspace.GetAsync($"key-{writer}", patient);
+                    var found = await keyspace.GetAsync($"key-{writer}", longTimeout);
                     if (found.Value != number.ToString(CultureInfo.InvariantCulture))
                         wrong.Add($"key-{writer}: {number} was written, {found.Value} was read");
                 }
@@ -125,7 +125,7 @@ public sealed class HandOverTests(LivingSilos living, ITestOutputHelper output)
                 options.ReplicaTimeoutMs = 20_000;
             },
             wire);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         InProcessSiloHandle stopping = cluster.PrimaryOf(shard: 0);
         string receiver = cluster.ReplicasOf(0).Single().SiloAddress.ToParsableString();
         IKeyspace<string, string> keyspace = cluster.ServicesOf(stopping).GetRequiredService<IGrid>().GetKeyspace<string, string>("unheard");

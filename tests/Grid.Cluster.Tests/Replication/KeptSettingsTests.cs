@@ -9,15 +9,15 @@ namespace Grid.Cluster.Tests.Replication;
 
 /// <summary>Tests keyspace settings that an application creates and an operator changes on three running silos.</summary>
 [Collection(SharedSilos.Name)]
-public sealed class KeptSettingsTests(LivingSilos living)
+public sealed class KeptSettingsTests(StableSilos live)
 {
     private const string Keyspace = "kept-settings";
     private const int MaxEntries = 40;
 
     [Fact]
-    public async Task They_hold_on_all_silos_and_nobody_overwrites_them_without_noticing()
+    public async Task They_apply_on_all_silos_and_concurrent_changes_are_detected()
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         IGrid application = GridOf(cluster.Silos[0]), other = GridOf(cluster.Silos[1]);
         KeyspaceSettings small = new() { EntriesMax = MaxEntries, Eviction = KeyspaceEviction.LeastRecentlyUsed, TimeToLive = TimeSpan.FromHours(1) };
         KeyspaceSettings made = await application.ConfigureKeyspaceAsync(Keyspace, small, Token);

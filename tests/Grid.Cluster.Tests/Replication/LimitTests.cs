@@ -16,7 +16,7 @@ public sealed class LimitTests
     private const string Data = "data";
 
     [Fact]
-    public async Task Limits_hold_on_every_copy_after_a_failover_too_and_what_a_full_silo_has_no_room_for_is_refused()
+    public async Task Limits_hold_on_every_copy_after_a_failover_and_a_full_silo_rejects_writes()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, static options =>
         {
@@ -27,11 +27,11 @@ public sealed class LimitTests
             options.Keyspaces[Cache] = new() { EntriesMax = MaxEntries, Eviction = EvictionPolicy.LeastRecentlyUsed };
             options.Keyspaces[Data] = new() { EntriesMax = MaxEntries };
         }, probeMs: GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await FillAsync(GridOf(cluster.Silos[0]).GetKeyspace(Cache), from: 0, "first"u8.ToArray());
         await CheckAsync(cluster);
         await cluster.KillAsync(cluster.PrimaryOf(0));
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         IGrid grid = GridOf(cluster.Silos[0]);
         await FillAsync(grid.GetKeyspace(Cache), from: 5000, "second"u8.ToArray());
         await CheckAsync(cluster);
@@ -70,12 +70,12 @@ public sealed class LimitTests
         MemoryBudget MemoryOf(InProcessSiloHandle silo) => cluster.ServicesOf(silo).GetRequiredService<PagePool>().Memory;
     }
 
-    private static async Task FillAsync(IKeyspace keyspace, int from, byte[] value, Action? look = null)
+    private static async Task FillAsync(IKeyspace keyspace, int from, byte[] value, Action? poll = null)
     {
         for (int i = from; i < from + 2000; i++)
         {
             await keyspace.SetAsync(BitConverter.GetBytes(i), value, cancellationToken: TestContext.Current.CancellationToken);
-            look?.Invoke();
+            poll?.Invoke();
         }
     }
 

@@ -20,7 +20,7 @@ public sealed class NewClusterTests
     private static readonly Action<GridOptions> Small = GridCluster.Small(Shards);
 
     [Fact]
-    public async Task A_new_cluster_says_how_many_silos_it_waits_for_and_that_nothing_is_wrong()
+    public async Task A_new_cluster_reports_how_many_silos_it_waits_for_and_no_error()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(1, static options =>
         {
@@ -36,7 +36,7 @@ public sealed class NewClusterTests
         Assert.Equal(BatchStatus.Unavailable, (await new RawClient(cluster.Client, Shards).TryGetAsync(1)).Batch);
 
         await cluster.StartSiloAsync();
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
 
         // A warning is also logged if a silo takes more than two seconds to report that it has no copies, or if the machine's clock is
         // adjusted.
@@ -57,12 +57,12 @@ public sealed class NewClusterTests
             options.BootstrapSilos = 2;
         });
         Assert.Empty(cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<GridSettings>().Change(static options => options.BootstrapSilos = 1));
-        await cluster.UntilWholeAsync(copies: 1);
+        await cluster.UntilHealthyAsync(copies: 1);
     }
 
     /// <summary>Silos with different configurations may wait for each other, and only one of them bootstraps the cluster.</summary>
     [Fact]
-    public async Task A_silo_that_waited_for_a_cluster_which_others_made_with_another_number_of_shards_says_so_and_stops()
+    public async Task A_silo_stops_with_an_error_if_others_bootstrap_the_cluster_with_another_shard_count()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(1, static options =>
         {
@@ -93,7 +93,7 @@ public sealed class NewClusterTests
         foreach (int shard in Enumerable.Range(0, Shards))
             await services.GetRequiredService<ShardRecordStore>().CreateAsync(ShardRecord.Fresh(shard, Guid.NewGuid(), Guid.NewGuid()));
         await store.WriteAsync(claim, new ClusterState { ShardCount = Shards, Bootstrapped = true, ServiceId = claim.State.ServiceId, ClusterId = claim.State.ClusterId, LostUnixMs = 1 });
-        await cluster.UntilWholeAsync(copies: 1);
+        await cluster.UntilHealthyAsync(copies: 1);
         Assert.Equal(1, (await store.ReadAsync()).State.LostUnixMs);
         Assert.DoesNotContain(services.GetRequiredService<EventRing>().Get(new EventQuery()), static one => one.Kind == EventKind.ClusterCreated);
     }
@@ -102,7 +102,7 @@ public sealed class NewClusterTests
     public async Task A_record_that_is_lost_makes_no_new_shard_out_of_one_that_has_data()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(2, Small, probeMs: GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         TestRecordStorage storage = cluster.Records;
         InProcessSiloHandle survivor = Assert.Single(cluster.ReplicasOf(0));
 
@@ -127,7 +127,7 @@ public sealed class NewClusterTests
     public async Task A_store_that_was_emptied_gets_everything_back_and_no_second_cluster_is_made()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(2, Small, probeMs: GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         IServiceProvider services = cluster.ServicesOf(cluster.Silos[0]);
         cluster.Records.LoseAllBut("nothing");
         ShardRecordStore records = services.GetRequiredService<ShardRecordStore>();

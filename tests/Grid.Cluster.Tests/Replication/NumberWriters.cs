@@ -62,7 +62,7 @@ internal sealed class NumberWriters : IAsyncDisposable
     private async Task WriteAsync(int key, int paceMs, CancellationToken stop)
     {
         using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(paceMs));
-        RawClient client = new(_cluster.Client, _cluster.Shards, RawClient.ShortPatience);
+        RawClient client = new(_cluster.Client, _cluster.Shards, RawClient.ShortWait);
         for (long number = 1; !stop.IsCancellationRequested; number++)
         {
             try

@@ -21,13 +21,13 @@ public sealed class PairSocketTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public async Task Replication_goes_there_and_as_grain_calls_where_none_comes_through(bool isEncrypted, bool isBlocked)
+    public async Task Replication_uses_it_and_falls_back_to_grain_calls(bool isEncrypted, bool isBlocked)
     {
         using TemporaryDirectory home = new();
         using Counters counters = new();
 
         // Silos remember their peers by cluster name, so use a unique name to avoid the peers of another run.
-        string[] settings = [$"Silo:ClusterId={Guid.NewGuid():N}", "Grid:ShardCount=8", "Grid:Replicas=1", "Grid:MinInSync=1", EmbeddedHost.Patient];
+        string[] settings = [$"Silo:ClusterId={Guid.NewGuid():N}", "Grid:ShardCount=8", "Grid:Replicas=1", "Grid:MinInSync=1", EmbeddedHost.LongTimeout];
         if (isEncrypted)
         {
             TestAuthority authority = new(home.Sub("authority"));
@@ -37,17 +37,17 @@ public sealed class PairSocketTests
         IHost first = await StartAsync(counters, isBlocked, settings);
         IHost second = await StartAsync(counters, isBlocked, [.. settings, $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}"]);
         IKeyspace<int, int> keyspace = EmbeddedHost.GridOf(first).GetKeyspace<int, int>("keys");
-        CallOptions patient = new() { Timeout = Until.Limit };
+        CallOptions longTimeout = new() { Timeout = Until.Limit };
         int key = 0;
         await Until.AnswersAsync("replication goes as it should", async () =>
         {
             for (int i = 0; i < 20; i++)
-                await keyspace.SetAsync(++key, key, options: patient, cancellationToken: Token);
+                await keyspace.SetAsync(++key, key, options: longTimeout, cancellationToken: Token);
             return counters["grid.replication.calls"] > 100 && (isBlocked || counters["grid.replication.direct"] > 100);
         });
         Assert.Equal(isBlocked, counters["grid.replication.direct"] == 0);
         await EmbeddedHost.StopAsync(second);
-        Assert.True((await keyspace.GetAsync(key, patient, Token)).Found);
+        Assert.True((await keyspace.GetAsync(key, longTimeout, Token)).Found);
         await EmbeddedHost.StopAsync(first);
     }
 

@@ -55,24 +55,24 @@ public sealed class PairTests
         // Give each silo a primary, so that each has outgoing links.
         for (int shard = 0; shard < cluster.Silos.Count; shard++)
             await cluster.HandOverAsync(shard, receiver: cluster.Silos[shard], asks: cluster.Silos[shard]);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await WriteAsync(cluster, "before");
         long full = cluster.Counters.Syncs("full", "completed");
         InProcessSiloHandle chosen = cluster.Silos[0];
         GridSettings settings = cluster.ServicesOf(chosen).GetRequiredService<GridSettings>();
         Assert.Empty(settings.Change(static options => options.ReplicateOverStreams = true));
-        await AttachAnewAsync(cluster, chosen);
+        await ReattachAsync(cluster, chosen);
         await WriteAsync(cluster, "beside");
         await Until.TrueAsync("the streams carry the mutations from and to that silo", () => cluster.Silos.All(silo => CommandStreamsOf(cluster, silo).Length > 0));
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
 
         Assert.Empty(settings.Change(static options => options.ReplicateOverStreams = false));
         long calls = Carried(cluster).Calls;
-        await AttachAnewAsync(cluster, chosen);
+        await ReattachAsync(cluster, chosen);
         await WriteAsync(cluster, "after");
         await Until.TrueAsync("calls carry them again", () => Carried(cluster).Calls > calls);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
         Assert.Equal(full, cluster.Counters.Syncs("full", "completed"));
     }
@@ -88,7 +88,7 @@ public sealed class PairTests
                 options.PollTimeoutMs = 10_000;
             },
             probeMs: 5000);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         return cluster;
     }
 
@@ -111,7 +111,7 @@ public sealed class PairTests
             .Where(static stream => stream.StreamId.GetNamespace() == GridConstants.CommandStreams)];
 
     /// <summary>Makes the replicas on a silo reattach, because each link chooses its transport when it attaches.</summary>
-    private static async Task AttachAnewAsync(GridCluster cluster, InProcessSiloHandle silo)
+    private static async Task ReattachAsync(GridCluster cluster, InProcessSiloHandle silo)
     {
         for (int shard = 0; shard < Shards; shard++)
         {

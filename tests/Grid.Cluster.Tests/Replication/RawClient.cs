@@ -7,14 +7,14 @@ using Grid.Formats.Operations;
 namespace Grid.Cluster.Tests.Replication;
 
 /// <summary>Calls shard grains as the client's pipelines do, with one unordered batch at a time.</summary>
-internal sealed class RawClient(IGrainFactory grains, int shards, TimeSpan? patience = null)
+internal sealed class RawClient(IGrainFactory grains, int shards, TimeSpan? timeout = null)
 {
     public const string Keyspace = "test";
 
     /// <summary>The timeout for writers that retry while silos are being killed.</summary>
-    public static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(2);
 
-    private readonly TimeSpan _patience = patience ?? Until.Limit;
+    private readonly TimeSpan _timeout = timeout ?? Until.Limit;
 
     public static int ShardOf(int key, int shards) => key % shards;
 
@@ -70,7 +70,7 @@ internal sealed class RawClient(IGrainFactory grains, int shards, TimeSpan? pati
 
         // A client is not notified when a silo behind its gateway dies, so without this limit it would wait for the Orleans timeout of 30
         // s.
-        PooledBuffer reply = await grains.GetGrain<IShardGrain>(shard).ExecuteAsync(request).AsTask().WaitAsync(_patience);
+        PooledBuffer reply = await grains.GetGrain<IShardGrain>(shard).ExecuteAsync(request).AsTask().WaitAsync(_timeout);
         request.Release();
         try
         {

@@ -11,9 +11,9 @@ namespace Grid.Cluster.Tests.Replication;
 
 /// <summary>Tests the runtime around the state machines on in-process silos.</summary>
 [Collection(SharedSilos.Name)]
-public sealed class ReplicationTests(LivingSilos living)
+public sealed class ReplicationTests(StableSilos live)
 {
-    private const int Shards = LivingSilos.Shards;
+    private const int Shards = StableSilos.Shards;
     private const int Keys = 2000;
 
     private static void Small(GridOptions options)
@@ -27,7 +27,7 @@ public sealed class ReplicationTests(LivingSilos living)
     [Fact]
     public async Task Every_shard_gets_a_primary_and_a_replica_on_another_silo_and_their_contents_are_equal()
     {
-        GridCluster cluster = await living.WholeAsync();
+        GridCluster cluster = await live.HealthyAsync();
         await WriteAsync(cluster, "first");
 
         for (int shard = 0; shard < Shards; shard++)
@@ -41,7 +41,7 @@ public sealed class ReplicationTests(LivingSilos living)
     /// record write until the follow request has arrived.
     /// </summary>
     [Fact]
-    public async Task A_reign_whose_copy_was_taken_while_it_waited_is_not_told_of()
+    public async Task A_term_whose_copy_was_taken_while_it_waited_is_not_reported()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, static options =>
         {
@@ -51,7 +51,7 @@ public sealed class ReplicationTests(LivingSilos living)
             options.ReplicaTimeoutMs = 1000;
             options.LeaseMs = 6000;
         }, probeMs: GridCluster.QuickProbeMs);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
 
         // A primary that learned of the third silo late may have asked both others for a copy. One of them is then dropped.
         await Until.TrueAsync("no silo has a copy too many", () => cluster.CopiesOf(0).Count() == 2);
@@ -65,11 +65,11 @@ public sealed class ReplicationTests(LivingSilos living)
         await cluster.FollowAsync(0, survivor, epoch);
         followed.SetResult();
 
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         Assert.Equal(survivor, cluster.PrimaryOf(0));
         long newest = cluster.ServicesOf(survivor).GetRequiredService<CopyHost>().Find(0)!.Use(copy => copy.History.EpochAt(copy.Log.EndOffset));
-        ClusterEvent told = Assert.Single(events.Get(new EventQuery { Shard = 0, Kinds = [EventKind.Failover] }));
-        Assert.Equal(newest, told.Epoch);
+        ClusterEvent reported = Assert.Single(events.Get(new EventQuery { Shard = 0, Kinds = [EventKind.Failover] }));
+        Assert.Equal(newest, reported.Epoch);
         Assert.Equal(epoch + 2, newest);
     }
 
@@ -81,7 +81,7 @@ public sealed class ReplicationTests(LivingSilos living)
             Small(options);
             options.Replicas = 2;
         });
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await WriteAsync(cluster, "early");
 
         Task<InProcessSiloHandle> joining = cluster.StartSiloAsync();
@@ -89,7 +89,7 @@ public sealed class ReplicationTests(LivingSilos living)
             await WriteAsync(cluster, $"round{round}");
         await joining;
 
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
         await cluster.UntilDigestsAreEqualAsync(copies: 3);
     }
 

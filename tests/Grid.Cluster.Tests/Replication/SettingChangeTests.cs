@@ -29,7 +29,7 @@ public sealed class SettingChangeTests(ChangedSilos silos)
 
         // Placement is random. If all primaries were on one silo, every link would start there.
         await cluster.HandOverAsync(shard: 1, receiver: other, asks: other);
-        await cluster.UntilWholeAsync(ChangedSilos.Copies);
+        await cluster.UntilHealthyAsync(ChangedSilos.Copies);
 
         // Once all copies have acknowledged a write, each of them is following.
         await WriteAsync(cluster, "first");
@@ -50,7 +50,7 @@ public sealed class SettingChangeTests(ChangedSilos silos)
         await WriteAsync(cluster, "third");
         AssertOnlyConcerned(off, Links(cluster), changed);
 
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
         await cluster.UntilDigestsAreEqualAsync(copies: 3);
         int concerned = before.Count(link => link.EndsAt(changed));
 

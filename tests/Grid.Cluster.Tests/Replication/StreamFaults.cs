@@ -6,11 +6,11 @@ namespace Grid.Cluster.Tests.Replication;
 /// <summary>Injects and counts faults in the replication traffic of a test's cluster, either at a rate or in specific items.</summary>
 internal sealed class StreamFaults(int seed) : IGridStreamFaults
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Random _random = new(seed);
     private readonly Dictionary<(string Streams, GridStreamFaultKind Kind), long> _injected = [];
     private readonly List<SetTrap> _traps = [];
-    private readonly List<Spoiling> _spoilings = [];
+    private readonly List<InjectedFault> _injectedFaults = [];
     private readonly Dictionary<string, double> _rates = [];
 
     public static IReadOnlyList<GridStreamFaultKind> Kinds { get; } =
@@ -19,14 +19,14 @@ internal sealed class StreamFaults(int seed) : IGridStreamFaults
     /// <summary>Injects faults into this fraction of the items on a kind of stream. All fault kinds are equally frequent.</summary>
     public void SetRate(string streams, double rate)
     {
-        lock (_gate)
+        lock (_lock)
             _rates[streams] = rate;
     }
 
     /// <summary>Returns the number of faults injected on a kind of stream.</summary>
     public long Injected(string streams, params GridStreamFaultKind[] kinds)
     {
-        lock (_gate)
+        lock (_lock)
             return kinds.Sum(kind => _injected.GetValueOrDefault((streams, kind)));
     }
 
@@ -41,7 +41,7 @@ internal sealed class StreamFaults(int seed) : IGridStreamFaults
     public Task Trap(string streams, LinkItemKind item, GridStreamFaultKind fault, string key = "", int times = 1)
     {
         SetTrap trap = new(streams, item, fault, key) { Left = times };
-        lock (_gate)
+        lock (_lock)
             _traps.Add(trap);
         return trap.Sprung.Task;
     }
@@ -53,21 +53,21 @@ internal sealed class StreamFaults(int seed) : IGridStreamFaults
     /// <param name="which">Selects items by header and body.</param>
     /// <param name="change">Changes the body in place and returns its remaining length.</param>
     /// <param name="times">The number of items to affect.</param>
-    public Spoiling Spoil(string streams, DescribesItem which, ChangesBody change, int times = int.MaxValue)
+    public InjectedFault InjectFault(string streams, DescribesItem which, ChangesBody change, int times = int.MaxValue)
     {
-        Spoiling spoiling = new(streams, which, change) { Left = times };
-        lock (_gate)
-            _spoilings.Add(spoiling);
-        return spoiling;
+        InjectedFault injected = new(streams, which, change) { Left = times };
+        lock (_lock)
+            _injectedFaults.Add(injected);
+        return injected;
     }
 
     /// <summary>Stops all fault injection.</summary>
     public void Stop()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _traps.Clear();
-            _spoilings.Clear();
+            _injectedFaults.Clear();
             _rates.Clear();
         }
     }
@@ -75,25 +75,25 @@ internal sealed class StreamFaults(int seed) : IGridStreamFaults
     /// <summary>Removes the traps on one kind of stream.</summary>
     public void EndTraps(string streams)
     {
-        lock (_gate)
+        lock (_lock)
             _traps.RemoveAll(trap => trap.Streams == streams);
     }
 
     public override string ToString()
     {
-        lock (_gate)
+        lock (_lock)
             return string.Join(", ", _injected.Select(pair => $"{pair.Key.Kind} on {pair.Key.Streams}: {pair.Value}"));
     }
 
     GridStreamFault IGridStreamFaults.OnItem(StreamId streamId, ReadOnlySpan<byte> bytes)
     {
-        lock (_gate)
+        lock (_lock)
         {
             string streams = streamId.GetNamespace() ?? "";
-            foreach (Spoiling spoiling in _spoilings)
+            foreach (InjectedFault injected in _injectedFaults)
             {
-                if (spoiling.Wants(streams, bytes))
-                    return spoiling.Fault();
+                if (injected.Wants(streams, bytes))
+                    return injected.Fault();
             }
 
             GridStreamFaultKind kind = Decide(streams, streamId, bytes);
@@ -132,7 +132,7 @@ internal sealed class StreamFaults(int seed) : IGridStreamFaults
     internal delegate int ChangesBody(Span<byte> body);
 
     /// <summary>A rule that corrupts item bodies under valid checksums.</summary>
-    internal sealed class Spoiling(string streams, DescribesItem which, ChangesBody change)
+    internal sealed class InjectedFault(string streams, DescribesItem which, ChangesBody change)
     {
         private int _count;
 

@@ -23,7 +23,7 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
         InProcessSiloHandle replica = Assert.Single(cluster.ReplicasOf(0));
         long before = WireBytes(cluster), start = Stopwatch.GetTimestamp();
         await cluster.DropReplicaAsync(0, replica);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         TimeSpan taken = Stopwatch.GetElapsedTime(start);
         long bytes = WireBytes(cluster) - before;
         Assert.True(bytes > 3_000_000, $"Only {bytes} bytes were sent.\n{cluster.Counters}");
@@ -33,10 +33,10 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
 
     /// <summary>All syncs are requested before the first gets a permit. The number in progress is checked for each item sent.</summary>
     [Fact]
-    public async Task No_more_syncs_than_places_are_under_way_and_all_come_to_their_turn()
+    public async Task No_more_syncs_than_slots_are_in_progress_and_all_get_a_slot()
     {
         const int Shards = 6;
-        Lookout lookout = new();
+        StreamMonitor monitor = new();
         await using GridCluster cluster = await GridCluster.StartAsync(
             2,
             static options =>
@@ -44,20 +44,20 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
                 TalliedSilos.Configure(options, Shards);
                 options.SnapshotsPerSiloMax = 1;
             },
-            lookout);
-        await cluster.UntilWholeAsync(copies: 2);
+            monitor);
+        await cluster.UntilHealthyAsync(copies: 2);
         await TalliedSilos.LoadAsync(cluster, entries: 6 * Shards, bytes: 60_000);
         foreach (InProcessSiloHandle silo in cluster.Silos)
             Assert.Empty(cluster.SettingsOf(silo).Change(static options => options.SyncBytesPerSecondMax = 1 << 20));
         int places = Enumerable.Range(0, Shards).Select(cluster.PrimaryOf).Distinct().Count();
-        long begunBefore, endedBefore, most = 0;
+        long startedBefore, endedBefore, most = 0;
         using (await HeldSyncs.TakeAsync(cluster))
         {
-            (begunBefore, endedBefore) = (cluster.Counters.Rounds, Ended(cluster));
-            lookout.OnSnapshotItem = () =>
+            (startedBefore, endedBefore) = (cluster.Counters.Rounds, Ended(cluster));
+            monitor.OnSnapshotItem = () =>
             {
                 // Read in this order, so that a sync that ends in between can only reduce the difference.
-                long begun = cluster.Counters.Rounds - begunBefore, ended = Ended(cluster) - endedBefore;
+                long begun = cluster.Counters.Rounds - startedBefore, ended = Ended(cluster) - endedBefore;
                 most = Math.Max(most, begun - ended);
             };
             await Task.WhenAll(Enumerable.Range(0, Shards).Select(shard => cluster.DropReplicaAsync(shard, cluster.ReplicasOf(shard)[0])));
@@ -65,11 +65,11 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
         }
 
         await Until.TrueAsync(
-            () => cluster.Counters.Rounds - begunBefore == Shards && Ended(cluster) - endedBefore == Shards,
-            () => $"{cluster.Counters.Rounds - begunBefore} began, {Ended(cluster) - endedBefore} ended\n{cluster.Counters}");
-        lookout.OnSnapshotItem = null;
+            () => cluster.Counters.Rounds - startedBefore == Shards && Ended(cluster) - endedBefore == Shards,
+            () => $"{cluster.Counters.Rounds - startedBefore} began, {Ended(cluster) - endedBefore} ended\n{cluster.Counters}");
+        monitor.OnSnapshotItem = null;
         Assert.InRange(most, 1, places);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
     }
 
@@ -84,7 +84,7 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
         InProcessSiloHandle replica = Assert.Single(cluster.ReplicasOf(0));
         long counted = WireBytes(cluster), travelled = tally.Bytes, payload = tally.PayloadBytes, pieces = tally.Pieces, ends = tally.Ends;
         await cluster.DropReplicaAsync(0, replica);
-        await cluster.UntilWholeAsync(copies: 2);
+        await cluster.UntilHealthyAsync(copies: 2);
         await Until.TrueAsync(() => WireBytes(cluster) - counted == tally.Bytes - travelled, () => $"{WireBytes(cluster) - counted} bytes are counted, {tally.Bytes - travelled} travelled");
         Assert.Equal(1, tally.Ends - ends);
         Assert.Equal(tally.EndsAtByte, tally.PayloadBytes - payload);
@@ -123,7 +123,7 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
             long completed = cluster.Counters.Syncs("full", "completed");
             await cluster.DropReplicaAsync(0, replica);
             await Until.TrueAsync(() => cluster.Counters.Syncs("full", "completed") == completed + 1, () => $"no sync is complete\n{cluster.Counters}");
-            await cluster.UntilWholeAsync(copies: 2);
+            await cluster.UntilHealthyAsync(copies: 2);
             return WireBytes(cluster);
         }
     }
@@ -133,16 +133,16 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
     private static long Ended(GridCluster cluster) => cluster.Counters["grid.sync.snapshots"];
 
     /// <summary>Observes every snapshot item in transit.</summary>
-    private sealed class Lookout : IGridStreamFaults
+    private sealed class StreamMonitor : IGridStreamFaults
     {
-        private readonly Lock _gate = new();
+        private readonly Lock _lock = new();
 
         public Action? OnSnapshotItem
         {
             get;
             set
             {
-                lock (_gate)
+                lock (_lock)
                     field = value;
             }
         }
@@ -151,7 +151,7 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
         {
             if (streamId.GetNamespace() == GridConstants.SnapshotStreams)
             {
-                lock (_gate)
+                lock (_lock)
                     OnSnapshotItem?.Invoke();
             }
 

@@ -11,7 +11,7 @@ namespace Grid.Cluster.Tests.Replication;
 public sealed class SyncDecisionTests
 {
     [Fact]
-    public async Task What_a_mixed_cohort_got_and_because_of_whom_is_told_of_after_the_sync()
+    public async Task The_codec_of_a_mixed_cohort_and_the_member_that_caused_it_are_reported_after_the_sync()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, static options =>
         {
@@ -20,7 +20,7 @@ public sealed class SyncDecisionTests
             options.SyncWindowMs = 20;
             options.ReplicaTimeoutMs = 20_000;
         });
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
         InProcessSiloHandle primary = cluster.PrimaryOf(0), plain = cluster.ReplicasOf(0)[0], capable = cluster.ReplicasOf(0)[1];
         string[] both = [plain.SiloAddress.ToParsableString(), capable.SiloAddress.ToParsableString()];
         Assert.Empty(cluster.ServicesOf(plain).GetRequiredService<GridSettings>().Change(static options => options.Compression = ReplicationCompression.None));
@@ -58,7 +58,7 @@ public sealed class SyncDecisionTests
         }
 
         await Until.TrueAsync(() => cluster.Counters.Rounds >= before + rounds, () => $"there were {cluster.Counters.Rounds - before} rounds of {rounds}\n{cluster.Counters}");
-        await cluster.UntilWholeAsync(copies: 3);
+        await cluster.UntilHealthyAsync(copies: 3);
         ClusterStatus status = await cluster.StatusAsync();
         Assert.DoesNotContain(status.Shards[0].Copies, static copy => copy.State == "Loading");
         Assert.NotEmpty(status.Shards[0].LastWindow);

@@ -35,7 +35,7 @@ public sealed class TransportTests(ChangedSilos silos)
 
     [Theory]
     [MemberData(nameof(Ways))]
-    public async Task Dropped_replicas_come_back_while_writes_go_on(SyncTransport transport, bool dual, LoadMode mode, ReplicationCompression compression)
+    public async Task Dropped_replicas_return_while_writes_continue(SyncTransport transport, bool dual, LoadMode mode, ReplicationCompression compression)
     {
         GridCluster cluster = silos.Cluster;
         await silos.ChangeAsync(options =>
@@ -66,25 +66,25 @@ public sealed class TransportTests(ChangedSilos silos)
     }
 
     [Fact]
-    public async Task A_replica_that_comes_late_joins_the_snapshot_that_was_saved()
+    public async Task A_late_replica_joins_the_saved_snapshot()
     {
         GridCluster cluster = silos.Cluster;
         await silos.ChangeAsync(static options => (options.SyncTransport, options.SavedSnapshotMs) = (SyncTransport.Disk, 600_000));
         await WriteAsync("saved");
         InProcessSiloHandle late = cluster.ReplicasOf(0)[0];
         await cluster.DropReplicaAsync(0, late);
-        await cluster.UntilWholeAsync(ChangedSilos.Copies);
+        await cluster.UntilHealthyAsync(ChangedSilos.Copies);
         await WriteAsync("behind it");
         (long begun, long joined) = (cluster.Counters.Rounds, cluster.Counters["grid.replication.rounds.joined"]);
         await cluster.DropReplicaAsync(0, late);
-        await cluster.UntilWholeAsync(ChangedSilos.Copies);
+        await cluster.UntilHealthyAsync(ChangedSilos.Copies);
         Assert.Equal(begun, cluster.Counters.Rounds);
         Assert.True(cluster.Counters["grid.replication.rounds.joined"] > joined, $"{cluster.Counters}");
         await cluster.UntilDigestsAreEqualAsync(ChangedSilos.Copies);
     }
 
     [Fact]
-    public async Task A_replica_whose_activation_ends_goes_on_from_its_copy_by_partial_resync()
+    public async Task A_replica_whose_activation_ends_resumes_from_its_copy_by_partial_resync()
     {
         GridCluster cluster = silos.Cluster;
         await silos.ChangeAsync(static _ => { });
@@ -95,7 +95,7 @@ public sealed class TransportTests(ChangedSilos silos)
         await cluster.DeactivateReplicaAsync(0, replica);
         await WriteAsync("without it");
         await Until.TrueAsync("it goes on by partial resync", () => cluster.Counters.Syncs("partial", "completed") > partial);
-        await cluster.UntilWholeAsync(ChangedSilos.Copies);
+        await cluster.UntilHealthyAsync(ChangedSilos.Copies);
         await cluster.UntilDigestsAreEqualAsync(ChangedSilos.Copies);
         Assert.Equal((full, before), (cluster.Counters.Syncs("full", "completed"), cluster.CopyOn(0, replica).Name));
     }

@@ -39,13 +39,13 @@ public sealed class RespSecurityTests
             await Until.TrueAsync("plaintext is rejected", () => log.Any(static line => line.Contains("it is not encrypted", StringComparison.Ordinal)));
         }
 
-        using RespClient stranger = await ConnectAsync("stranger");
-        Assert.Equal("NOAUTH Authentication required.;OK;OK", await stranger.CallAsync("GET key", "AUTH secret", "SET key 1"));
-        Assert.Equal("1;OK;g", await stranger.CallAsync("MSETNX a 1 b 2 c 3 d 4 e 5 f 6", "RENAME a g", "KEYS g"));
+        using RespClient foreign = await ConnectAsync("stranger");
+        Assert.Equal("NOAUTH Authentication required.;OK;OK", await foreign.CallAsync("GET key", "AUTH secret", "SET key 1"));
+        Assert.Equal("1;OK;g", await foreign.CallAsync("MSETNX a 1 b 2 c 3 d 4 e 5 f 6", "RENAME a g", "KEYS g"));
         using RespClient shop = await ConnectAsync("shop");
         Assert.StartsWith("1;NOPERM", await shop.CallAsync("GET key", "SET key 2"), StringComparison.Ordinal);
-        Assert.Equal("OK;OK", await stranger.CallAsync("SELECT 1", "SET secret 1"));
-        Assert.Contains("db1:keys=1", await stranger.CallAsync("INFO keyspace"), StringComparison.Ordinal);
+        Assert.Equal("OK;OK", await foreign.CallAsync("SELECT 1", "SET secret 1"));
+        Assert.Contains("db1:keys=1", await foreign.CallAsync("INFO keyspace"), StringComparison.Ordinal);
         Assert.Matches(@"^7;# Keyspace\s+db0:keys=7\S+\s*;OK;NOPERM", await shop.CallAsync("DBSIZE", "INFO keyspace", "SELECT 1", "DBSIZE"));
         using RespClient surplus = await ConnectAsync("shop");
         Assert.StartsWith("ERR max number of clients reached", await surplus.ReadAsync(), StringComparison.Ordinal);
@@ -55,7 +55,7 @@ public sealed class RespSecurityTests
         Assert.Null((await users.RemoveUserAsync("shop")).Problem);
         Assert.Null(await shop.ReadAsync());
         await EmbeddedHost.StopAsync(silo);
-        Assert.Null(await stranger.ReadAsync());
+        Assert.Null(await foreign.ReadAsync());
 
         Task<RespClient> ConnectAsync(string name)
         {

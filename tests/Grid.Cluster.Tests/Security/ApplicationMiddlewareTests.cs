@@ -142,7 +142,7 @@ public sealed class ApplicationMiddlewareTests : IDisposable
                 if (!isGridFirst)
                     builder.AddGrid();
             },
-            [$"Silo:SiloPort={ports[0]}", $"Silo:GatewayPort={ports[1]}", "Grid:ShardCount=2", EmbeddedHost.Patient, .. settings]);
+            [$"Silo:SiloPort={ports[0]}", $"Silo:GatewayPort={ports[1]}", "Grid:ShardCount=2", EmbeddedHost.LongTimeout, .. settings]);
         await silo.StartAsync(Token);
         return silo;
     }

@@ -65,7 +65,7 @@ public sealed class ClientLimitTests
 
     /// <summary>Silent connections must not crowd out clients that authenticate.</summary>
     [Fact]
-    public async Task Unauthenticated_connections_are_closed_to_make_room()
+    public async Task Unauthenticated_connections_are_closed_to_free_slots()
     {
         IHost silo = await EmbeddedHost.StartSiloAsync("Grid:PendingConnectionsMax=2");
         PendingConnections pending = silo.Services.GetRequiredService<PendingConnections>();

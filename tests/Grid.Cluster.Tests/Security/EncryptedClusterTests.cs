@@ -34,7 +34,7 @@ public sealed class EncryptedClusterTests : IDisposable
     public void Dispose() => _home.Dispose();
 
     [Fact]
-    public async Task Strangers_are_refused_and_named_and_certificates_are_renewed_while_others_write()
+    public async Task Untrusted_peers_are_rejected_and_named_and_certificates_are_renewed_during_writes()
     {
         string[] secure = Secure("silo");
         IHost first = await StartSiloAsync(secure);
@@ -91,14 +91,14 @@ public sealed class EncryptedClusterTests : IDisposable
         await connection.ConnectAsync(IPAddress.Loopback, EmbeddedHost.EndpointsOf(silo).SiloPort, Token);
 
         // The client may learn of the rejection only when it reads.
-        int heard = 0;
+        int received = 0;
         Exception? refused = await Record.ExceptionAsync(async () =>
         {
             await using Stream stream = await client.ConnectAsync(connection.GetStream(), "silo", Token);
             await stream.WriteAsync(opening, Token);
-            heard = await stream.ReadAsync(new byte[100], Token);
+            received = await stream.ReadAsync(new byte[100], Token);
         });
-        Assert.Equal((0, true), (heard, refused is null or IOException));
+        Assert.Equal((0, true), (received, refused is null or IOException));
         await Until.TrueAsync("the log names it", () => _log.Any(static line => line.StartsWith("Rejected a connection with 127.0.0.1: its certificate 'CN=shop' has the wrong extended key usage", StringComparison.Ordinal)));
         await EmbeddedHost.StopAsync(silo);
     }
@@ -127,8 +127,8 @@ public sealed class EncryptedClusterTests : IDisposable
 
     private static string Join(IHost silo) => $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(silo).SiloPort}";
 
-    private static IHost Client(IHost[] silos, string[] settings, TimeSpan? patience = null) => EmbeddedHost.Build(
-        builder => builder.AddGridClient(options => options.ConnectTimeout = patience ?? options.ConnectTimeout),
+    private static IHost Client(IHost[] silos, string[] settings, TimeSpan? timeout = null) => EmbeddedHost.Build(
+        builder => builder.AddGridClient(options => options.ConnectTimeout = timeout ?? options.ConnectTimeout),
         [$"ConnectionStrings:grid={string.Join(',', silos.Select(EmbeddedHost.GatewayOf))}", .. settings]);
 
     /// <summary>Writes sequentially until canceled. Any failed write fails the test.</summary>
@@ -158,7 +158,7 @@ public sealed class EncryptedClusterTests : IDisposable
     private IHost BuildSilo(string[] settings)
     {
         int[] ports = Ports.Free(2);
-        return EmbeddedHost.BuildSilo(_log, [$"Silo:SiloPort={ports[0]}", $"Silo:GatewayPort={ports[1]}", "Grid:ShardCount=4", EmbeddedHost.Patient, .. settings]);
+        return EmbeddedHost.BuildSilo(_log, [$"Silo:SiloPort={ports[0]}", $"Silo:GatewayPort={ports[1]}", "Grid:ShardCount=4", EmbeddedHost.LongTimeout, .. settings]);
     }
 
     private async Task<IHost> StartSiloAsync(params string[] settings)

@@ -37,11 +37,11 @@ public sealed class OrleansFormatTests(EmbeddedSilo silo) : IClassFixture<Embedd
     [InlineData("sys.client2", "0123456789abcdef0123456789abcdef", false)]
     public async Task A_client_id_that_orleans_would_read_as_another_id_is_refused(string type, string id, bool isValid)
     {
-        Serializer<ClientGreeting> serializer = Services.GetRequiredService<Serializer<ClientGreeting>>();
-        byte[] handshake = [0, 0, 0, 0, .. serializer.SerializeToArray(new ClientGreeting { Client = GrainId.Create(type, id) })];
+        Serializer<ClientPreamble> serializer = Services.GetRequiredService<Serializer<ClientPreamble>>();
+        byte[] handshake = [0, 0, 0, 0, .. serializer.SerializeToArray(new ClientPreamble { Client = GrainId.Create(type, id) })];
         BinaryPrimitives.WriteInt32LittleEndian(handshake, handshake.Length - sizeof(int));
         PipeReader input = PipeReader.Create(new ReadOnlySequence<byte>(handshake));
-        Assert.Equal(isValid ? id : "", (await ClientGreeting.PeekAsync(input, serializer, TestContext.Current.CancellationToken)).Client);
+        Assert.Equal(isValid ? id : "", (await ClientPreamble.PeekAsync(input, serializer, TestContext.Current.CancellationToken)).Client);
     }
 
     [Theory]

@@ -18,7 +18,7 @@ public sealed class ServiceTokenLoginTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_service_logs_in_by_its_token_and_has_its_rights()
+    public async Task A_service_authenticates_with_its_token_and_gets_its_permissions()
     {
         using TemporaryDirectory home = new();
         using TestIssuer issuer = new();

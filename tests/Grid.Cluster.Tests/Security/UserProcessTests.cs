@@ -14,7 +14,7 @@ namespace Grid.Cluster.Tests.Security;
 public sealed class UserProcessTests
 {
     /// <summary>The default command timeout of 10 s may expire on a starved machine.</summary>
-    private const string Patient = "--timeout 60";
+    private const string LongTimeout = "--timeout 60";
 
     /// <summary>A command may take a minute to connect and another minute for its call.</summary>
     private static readonly TimeSpan CommandTime = TimeSpan.FromMinutes(5);
@@ -30,15 +30,15 @@ public sealed class UserProcessTests
         string folder = home.Sub("grid");
         await using ChildProcess silo = ChildProcess.Start(GridBinary.Path, ["serve"], folder);
         await ManifestSilo.UntilAsync($"http://127.0.0.1:{ports[2]}/healthz/ready", HttpStatusCode.OK, silo);
-        await RunAsync(folder, "", $"set hello world {Patient}", 0);
+        await RunAsync(folder, "", $"set hello world {LongTimeout}", 0);
 
         // The first user must be an administrator. The password is never passed as an argument.
-        Assert.Contains("would have no administrator", (await RunAsync(folder, "", $"user add shop 'orders=read' {Patient}", 1, "printf 'x\\n' |")).Errors, StringComparison.Ordinal);
-        await RunAsync(folder, "", $"user add anna '*=all' {Patient}", 0, "printf 'secret\\n' |");
-        Assert.Contains("this client has no credentials", (await RunAsync(folder, "", $"get hello {Patient}", 3)).Errors, StringComparison.Ordinal);
-        Assert.Contains("rejected user 'anna'", (await RunAsync(folder, "wrong", $"get hello {Patient}", 3)).Errors, StringComparison.Ordinal);
-        Assert.Equal("world", (await RunAsync(folder, "secret", $"get hello {Patient}", 0)).Output.Trim());
-        Assert.Contains("*=all", (await RunAsync(folder, "secret", $"user list {Patient}", 0)).Output, StringComparison.Ordinal);
+        Assert.Contains("would have no administrator", (await RunAsync(folder, "", $"user add shop 'orders=read' {LongTimeout}", 1, "printf 'x\\n' |")).Errors, StringComparison.Ordinal);
+        await RunAsync(folder, "", $"user add anna '*=all' {LongTimeout}", 0, "printf 'secret\\n' |");
+        Assert.Contains("this client has no credentials", (await RunAsync(folder, "", $"get hello {LongTimeout}", 3)).Errors, StringComparison.Ordinal);
+        Assert.Contains("rejected user 'anna'", (await RunAsync(folder, "wrong", $"get hello {LongTimeout}", 3)).Errors, StringComparison.Ordinal);
+        Assert.Equal("world", (await RunAsync(folder, "secret", $"get hello {LongTimeout}", 0)).Output.Trim());
+        Assert.Contains("*=all", (await RunAsync(folder, "secret", $"user list {LongTimeout}", 0)).Output, StringComparison.Ordinal);
 
         Uri page = new($"http://127.0.0.1:{ports[2]}/api/overview");
         using HttpClient browser = new();
@@ -47,8 +47,8 @@ public sealed class UserProcessTests
         Assert.Equal(HttpStatusCode.OK, (await browser.GetAsync(page, Token)).StatusCode);
 
         Assert.True(PasswordHash.Fits("new", (await RunAsync(folder, "", "user hash", 0, "printf 'new\\n' |")).Output.Trim()));
-        await RunAsync(folder, "secret", $"user remove anna {Patient}", 0);
-        Assert.Equal("world", (await RunAsync(folder, "", $"get hello {Patient}", 0)).Output.Trim());
+        await RunAsync(folder, "secret", $"user remove anna {LongTimeout}", 0);
+        Assert.Equal("world", (await RunAsync(folder, "", $"get hello {LongTimeout}", 0)).Output.Trim());
         await Until.TrueAsync("the log tells who has removed the user", () => (silo.Output + silo.Errors).Contains("User 'anna' made an administrative call: RemoveUserAsync(anna)", StringComparison.Ordinal));
     }
 

@@ -124,7 +124,7 @@ public sealed class UserTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_reader_can_read_and_has_no_way_to_write()
+    public async Task A_reader_can_read_but_not_write()
     {
         using IHost early = await StartClientAsync();
         await AddAsync("boss", "*=all", "boss's");
@@ -166,10 +166,10 @@ public sealed class UserTests : IAsyncLifetime
         await DeniedAsync(() => EmbeddedHost.GridOf(host).GetKeyspace("logs").GetStatisticsAsync(cancellationToken: Token).AsTask());
         await DeniedAsync(() => grains.GetGrain<IKeyspaceGrain>("logs").GetStatisticsAsync(new CallRequest()).AsTask());
         IGrid plain = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IClusterClient>().GetGrid();
-        CallOptions patient = new() { Timeout = Until.Limit };
-        Assert.Equal(0, await plain.GetKeyspace(Keyspace).GetList<int>("list").CountAsync(patient, Token));
-        await DeniedAsync(() => plain.GetKeyspace(Keyspace).GetList<int>("list").PushAsync(1, options: patient, cancellationToken: Token).AsTask());
-        await DeniedAsync(() => plain.GetKeyspace("logs").GetList<int>("list").CountAsync(patient, Token).AsTask());
+        CallOptions longTimeout = new() { Timeout = Until.Limit };
+        Assert.Equal(0, await plain.GetKeyspace(Keyspace).GetList<int>("list").CountAsync(longTimeout, Token));
+        await DeniedAsync(() => plain.GetKeyspace(Keyspace).GetList<int>("list").PushAsync(1, options: longTimeout, cancellationToken: Token).AsTask());
+        await DeniedAsync(() => plain.GetKeyspace("logs").GetList<int>("list").CountAsync(longTimeout, Token).AsTask());
         IGridOperatorGrain grid = grains.GetGrain<IGridOperatorGrain>(0);
         await DeniedAsync(() => grid.GetStatusAsync());
         await DeniedAsync(() => grid.DropReplicaAsync(0, "silo"));
@@ -228,13 +228,13 @@ public sealed class UserTests : IAsyncLifetime
         TestAuthority others = new(_home.Sub("others"), "others");
         string both = Path.Combine(_home.Sub("both"), "ca.pem");
         await File.WriteAllTextAsync(both, await File.ReadAllTextAsync(others.Root, Token) + "\n" + await File.ReadAllTextAsync(_authority.Root, Token), Token);
-        IHost stranger = BuildSilo($"Security:Certificate={others.Issue("silo")}", $"Security:Authority={both}", $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(_first).SiloPort}");
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        Task<Exception> refusal = Assert.ThrowsAnyAsync<Exception>(() => stranger.StartAsync(patience.Token));
+        IHost foreign = BuildSilo($"Security:Certificate={others.Issue("silo")}", $"Security:Authority={both}", $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(_first).SiloPort}");
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        Task<Exception> refusal = Assert.ThrowsAnyAsync<Exception>(() => foreign.StartAsync(timeout.Token));
         await Until.TrueAsync("the stranger is named in the log", () => _log.Any(static line => line.Contains("Rejected a connection with 127.0.0.1: its certificate 'CN=silo' was issued by 'CN=others'", StringComparison.Ordinal)));
 
         // Give it a few more seconds to join.
-        patience.CancelAfter(TimeSpan.FromSeconds(5));
+        timeout.CancelAfter(TimeSpan.FromSeconds(5));
         await refusal;
         Assert.Equal(2, Silos().Length);
         await Task.WhenAll(boss.StopAsync(CancellationToken.None), shop.StopAsync(CancellationToken.None));
@@ -337,7 +337,7 @@ public sealed class UserTests : IAsyncLifetime
     private IHost BuildSilo(params string[] settings)
     {
         int[] ports = Ports.Free(2);
-        return EmbeddedHost.BuildSilo(_log, [$"Silo:SiloPort={ports[0]}", $"Silo:GatewayPort={ports[1]}", "Grid:ShardCount=4", EmbeddedHost.Patient, .. settings]);
+        return EmbeddedHost.BuildSilo(_log, [$"Silo:SiloPort={ports[0]}", $"Silo:GatewayPort={ports[1]}", "Grid:ShardCount=4", EmbeddedHost.LongTimeout, .. settings]);
     }
 
     private async Task<IHost> StartSiloAsync(params string[] settings)

@@ -12,7 +12,7 @@ public sealed class BackupTests(OneSilo shared)
     private const int Shards = 8;
     private const int Orders = 4000;
     private const int Pairs = 40;
-    private static readonly TimeSpan Patience = Until.Limit;
+    private static readonly TimeSpan WaitLimit = Until.Limit;
 
     [Fact]
     public async Task A_backup_under_writes_and_the_changes_behind_it_are_restored_into_another_number_of_shards()
@@ -21,8 +21,8 @@ public sealed class BackupTests(OneSilo shared)
 
         // Keep the replicas stable. A backup cannot read from a replica that has become the primary or has stalled out of the in-sync set.
         await using GridProcesses source = await GridProcesses.StartAsync(
-            home.Sub("source"), 2, $"--Grid:ShardCount={Shards}", "--Grid:BootstrapSilos=2", "--Grid:Rebalance=false", "--Grid:ReplicaTimeoutMs=20000", GridProcesses.NobodyFreezes);
-        await UntilWholeAsync(source);
+            home.Sub("source"), 2, $"--Grid:ShardCount={Shards}", "--Grid:BootstrapSilos=2", "--Grid:Rebalance=false", "--Grid:ReplicaTimeoutMs=20000", GridProcesses.NoFreezes);
+        await UntilHealthyAsync(source);
         IKeyspace<string, string> orders = source.Grid.GetKeyspace<string, string>("orders");
         await SetAsync(orders, Enumerable.Range(0, Orders), static i => $"order {i} {new string('x', i % 300)}", static i => i % 4 == 0 ? SetOptions.ExpireAfter(TimeSpan.FromHours(1 + (i % 10))) : default);
 
@@ -31,7 +31,7 @@ public sealed class BackupTests(OneSilo shared)
         IKeyspace<string, long> pairs = source.Grid.GetKeyspace<string, long>("pairs");
         Task[] writers = [.. Enumerable.Range(0, Pairs).Select(i => WritePairAsync(pairs, i, stop.Token))];
         await Until.AnswersAsync("a pair is written", async () => (await pairs.GetAsync("{0}b", cancellationToken: TestContext.Current.CancellationToken)).Found);
-        await UntilWholeAsync(source);
+        await UntilHealthyAsync(source);
         JsonElement first = (await source.RunAsync("backup", folder, "--json")).Expect(0).Json;
         await stop.CancelAsync();
         await Task.WhenAll(writers);
@@ -45,7 +45,7 @@ public sealed class BackupTests(OneSilo shared)
 
         // A replica learns that the last write is committed from the next item of its stream. Until then, a backup from it lacks that
         // write.
-        await source.UntilAsync("every replica has applied all writes", Patience, static status => GridProcesses.IsWhole(status, copies: 2)
+        await source.UntilAsync("every replica has applied all writes", WaitLimit, static status => GridProcesses.IsWhole(status, copies: 2)
             && status.Shards.All(static shard => shard.Copies.Count == 2 && shard.Copies.All(copy => copy.Applied == shard.LogEnd)));
         JsonElement second = (await source.RunAsync("backup", folder, "--json")).Expect(0).Json;
         Assert.Equal(Shards, second.GetProperty("changes").GetInt32());
@@ -64,7 +64,7 @@ public sealed class BackupTests(OneSilo shared)
     }
 
     /// <summary>Waits for in-sync replicas, from which a backup reads and continues where the last one ended.</summary>
-    private static Task<ClusterStatus> UntilWholeAsync(GridProcesses cluster) => cluster.UntilAsync("every shard has a primary and a replica", Patience, static status => GridProcesses.IsWhole(status, copies: 2));
+    private static Task<ClusterStatus> UntilHealthyAsync(GridProcesses cluster) => cluster.UntilAsync("every shard has a primary and a replica", WaitLimit, static status => GridProcesses.IsWhole(status, copies: 2));
 
     /// <summary>Writes increasing numbers to two keys of one shard, first one and then the other.</summary>
     private static async Task WritePairAsync(IKeyspace<string, long> pairs, int pair, CancellationToken stop)

@@ -14,7 +14,7 @@ namespace Grid.Cluster.Tests.Server;
 public sealed class BenchTests(OneSilo shared)
 {
     private const int SyncedShards = 16;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(4);
 
     /// <summary>The timed measurements of the storage benchmark, in order.</summary>
     private static readonly string[] StorageRates =
@@ -35,7 +35,7 @@ public sealed class BenchTests(OneSilo shared)
     ];
 
     [Fact]
-    public async Task Bench_restart_has_all_data_back_from_disk_and_says_how_long_that_took()
+    public async Task Bench_restart_recovers_all_data_from_disk_and_reports_the_time()
     {
         JsonElement report = await RunAsync(["bench", "restart", "--data", "S", "--scale", "0.001", "--rounds", "1", .. RedisServer.IsInstalled ? [] : (string[])["--no-redis"]]);
         Assert.Equal(8000, report.GetProperty("records").GetInt64());
@@ -49,7 +49,7 @@ public sealed class BenchTests(OneSilo shared)
     }
 
     [Fact]
-    public async Task Bench_restart_of_several_silos_tells_what_went_over_the_network()
+    public async Task Bench_restart_of_several_silos_reports_the_network_traffic()
     {
         JsonElement report = await RunAsync(["bench", "restart", "--data", "S", "--scale", "0.001", "--silos", "2", "--set", "Grid:ProbesMissedMax=10"]);
         Assert.Equal(2, report.GetProperty("silos").GetArrayLength());
@@ -64,7 +64,7 @@ public sealed class BenchTests(OneSilo shared)
         // PostgreSQL's user cannot enter a test's private directory.
         string[] arguments = ["bench", "queries", "--orders", "2000", "--silos", "1", "-c", "2", "--rounds", "1", "-t", "0.1", "--warm-up", "0"];
         await using ChildProcess bench = ChildProcess.Start(GridBinary.Path, [.. arguments, "--json"], Path.GetTempPath());
-        JsonElement report = new CommandOutcome(await bench.ExitAsync(Patience), bench.Output, bench.Errors).Expect(0).Json;
+        JsonElement report = new CommandOutcome(await bench.ExitAsync(WaitLimit), bench.Output, bench.Errors).Expect(0).Json;
         JsonElement[] rows = [.. report.GetProperty("rows").EnumerateArray()];
         Assert.Equal(["equality", "top", "aggregate"], rows.Select(static row => row.GetProperty("name").GetString()));
         Assert.All(rows, static row => Assert.InRange(row.GetProperty("ratio").GetDouble(), double.Epsilon, double.MaxValue));
@@ -73,14 +73,14 @@ public sealed class BenchTests(OneSilo shared)
     [Theory]
     [InlineData("Lz4", 0.3, 0.7)]
     [InlineData("None", 1.0, 1.1)]
-    public async Task Bench_sync_brings_a_replica_up_and_tells_what_travelled(string compression, double leastRatio, double mostRatio)
+    public async Task Bench_sync_starts_a_replica_and_reports_the_transferred_bytes(string compression, double leastRatio, double mostRatio)
     {
         bool redis = compression == "Lz4" && RedisServer.IsInstalled;
 
         // These times exceed a starved machine's stalls. Otherwise there may be no write before a sync, snapshots may be sent before the
         // benchmark counts them, and a silent replica may get a second one.
-        string[] patient = ["--before", "3", "--set", "Grid:SyncWindowMs=3000", "--set", "Grid:ProbesMissedMax=10", "--set", "Grid:ReplicaTimeoutMs=20000"];
-        JsonElement report = await RunAsync(["bench", "sync", "--data", "J", "--scale", "0.002", "--rounds", "1", "--foreground", "200", "--compression", compression, "--set", $"Grid:ShardCount={SyncedShards}", "--port", Ports.Row(6)[0].ToString(CultureInfo.InvariantCulture), .. patient, .. redis ? [] : (string[])["--no-redis"]]);
+        string[] longTimeout = ["--before", "3", "--set", "Grid:SyncWindowMs=3000", "--set", "Grid:ProbesMissedMax=10", "--set", "Grid:ReplicaTimeoutMs=20000"];
+        JsonElement report = await RunAsync(["bench", "sync", "--data", "J", "--scale", "0.002", "--rounds", "1", "--foreground", "200", "--compression", compression, "--set", $"Grid:ShardCount={SyncedShards}", "--port", Ports.Row(6)[0].ToString(CultureInfo.InvariantCulture), .. longTimeout, .. redis ? [] : (string[])["--no-redis"]]);
         Assert.Equal((2000, compression, true), (report.GetProperty("records").GetInt64(), report.GetProperty("compression").GetString(), report.GetProperty("copiesEqual").GetBoolean()));
         long dataBytes = report.GetProperty("dataBytes").GetInt64();
         Assert.InRange(dataBytes, 1_500_000, 3_000_000);
@@ -237,7 +237,7 @@ public sealed class BenchTests(OneSilo shared)
         using TemporaryDirectory home = new();
         string temporary = home.Sub("tmp");
         await using ChildProcess bench = ChildProcess.Start(GridBinary.Path, arguments, home.Sub("bench"), new Dictionary<string, string> { ["TMPDIR"] = temporary });
-        int exitCode = await bench.ExitAsync(Patience);
+        int exitCode = await bench.ExitAsync(WaitLimit);
         CommandOutcome outcome = new CommandOutcome(exitCode, bench.Output, bench.Errors).Expect(0);
         Assert.Empty(Directory.EnumerateDirectories(temporary, "grid-chaos-*"));
         return outcome.Json;

@@ -13,19 +13,19 @@ namespace Grid.Cluster.Tests.Server;
 public sealed class ConfigurationPagesTests
 {
     [Fact]
-    public void The_reference_is_what_the_code_says() =>
+    public void The_reference_matches_the_code() =>
         Assert.True(
             ConfigurationReference.Write(SettingTexts.Load()) == Committed("REFERENCE.md"),
             "src/Grid.Server/Configuration/REFERENCE.md is not what 'grid config reference' writes; write it anew.");
 
     [Fact]
-    public void The_schema_is_what_the_code_says() =>
+    public void The_schema_matches_the_code() =>
         Assert.True(
             ConfigurationSchema.Write(SettingTexts.Load()) == Committed("silo.schema.json"),
             "src/Grid.Server/Configuration/silo.schema.json is not what 'grid config schema' writes; write it anew.");
 
     [Fact]
-    public void Every_setting_says_what_it_may_be()
+    public void Every_setting_documents_its_allowed_values()
     {
         // The client library does not reference the attribute.
         string[] silent = [.. SettingsCatalog.All.Where(setting => setting.Property.DeclaringType != typeof(GridSecurityOptions) && !Attribute.IsDefined(setting.Property, typeof(SettingAttribute))).Select(setting => setting.Key)];
@@ -78,14 +78,14 @@ public sealed class ConfigurationPagesTests
     [Theory]
     [InlineData("Admin:Token")]
     [InlineData("Security:Password")]
-    public void Of_other_secrets_nothing_is_shown(string key)
+    public void Other_secrets_are_not_shown(string key)
     {
         using TemporaryDirectory home = new();
         Assert.Equal("***", EffectiveSettings.Of(Load(home, "{}", "Clustering:Provider=Auto", $"{key}=geheim-geheim-geheim")).Single(setting => setting.Key == key).Value);
     }
 
     [Fact]
-    public void Every_value_is_shown_with_where_it_comes_from()
+    public void Every_value_is_shown_with_its_source()
     {
         using TemporaryDirectory home = new();
         ServerConfiguration configuration = Load(home, """{ "Grid": { "ShardCount": 32, "Replicas": 2 } }""", "Grid:Replicas=3");
@@ -97,7 +97,7 @@ public sealed class ConfigurationPagesTests
     }
 
     [Fact]
-    public async Task Slips_in_the_environment_are_told_with_what_is_meant()
+    public async Task Typos_in_the_environment_are_reported_with_a_suggestion()
     {
         using TemporaryDirectory home = new();
         File.WriteAllText(Path.Combine(home.Sub("x"), "silo.json"), "{}");

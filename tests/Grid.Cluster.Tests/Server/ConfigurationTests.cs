@@ -81,7 +81,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void All_wrong_values_are_told_at_once()
+    public void All_wrong_values_are_reported_at_once()
     {
         CommandException refused = Assert.Throws<CommandException>(() => Read("{}", "Grid:ShardCount=x", "Silo:GatewayPort=0", "Clustering:FirstSilo=y"));
 

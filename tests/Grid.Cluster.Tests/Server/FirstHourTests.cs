@@ -10,7 +10,7 @@ namespace Grid.Cluster.Tests.Server;
 [Collection(FewProcesses.Name)]
 public sealed class FirstHourTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);
 
     /// <summary>The extra messages that a silo may log on a starved machine, about stalls, timeouts and waits.</summary>
     private static readonly string[] OfStarvedMachines =
@@ -38,11 +38,11 @@ public sealed class FirstHourTests
         await using ChildProcess silo = ChildProcess.Start(GridBinary.Path, ["serve"], folder);
         await ManifestSilo.UntilAsync($"http://127.0.0.1:{ports[2]}/healthz/ready", HttpStatusCode.OK, silo);
         await Until.TrueAsync(() => silo.Output.Contains("Warning     ", StringComparison.Ordinal), () => $"no banner has come:\n{silo.Output}{silo.Errors}");
-        string[] said = [.. silo.Output.Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries)
-            .Where(static line => !OfStarvedMachines.Any(trouble => line.Contains(trouble, StringComparison.Ordinal)))];
-        Assert.True(said.Length <= 8, silo.Output);
+        string[] printed = [.. silo.Output.Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries)
+            .Where(static line => !OfStarvedMachines.Any(failureReason => line.Contains(failureReason, StringComparison.Ordinal)))];
+        Assert.True(printed.Length <= 8, silo.Output);
 
-        string command = said.Single(static line => line.StartsWith("  Try ", StringComparison.Ordinal))["  Try ".Length..].Trim();
+        string command = printed.Single(static line => line.StartsWith("  Try ", StringComparison.Ordinal))["  Try ".Length..].Trim();
         Assert.Contains("OK", (await ShellAsync(folder, $"{command} --timeout 50")).Expect(0).Output, StringComparison.Ordinal);
         Assert.Equal("world", (await ShellAsync(folder, $"'{GridBinary.Path}' get hello --cluster grid --timeout 50")).Expect(0).Output.Trim());
 
@@ -66,7 +66,7 @@ public sealed class FirstHourTests
     private static async Task<CommandOutcome> ShellAsync(string folder, string command)
     {
         await using ChildProcess shell = ChildProcess.Start("bash", ["-c", command], folder);
-        int code = await shell.ExitAsync(Patience);
+        int code = await shell.ExitAsync(WaitLimit);
         return new CommandOutcome(code, shell.Output, shell.Errors);
     }
 }

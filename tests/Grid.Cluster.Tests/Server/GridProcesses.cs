@@ -27,7 +27,7 @@ internal sealed class GridProcesses : IAsyncDisposable
     /// A setting for tests that freeze no silo. A silo that stalls for a few seconds is not declared dead, but one whose process has exited
     /// still is, immediately.
     /// </summary>
-    public const string NobodyFreezes = "--Grid:ProbesMissedMax=10";
+    public const string NoFreezes = "--Grid:ProbesMissedMax=10";
 
     /// <summary>Ports are reserved for this many silos, or for one more than the cluster starts with.</summary>
     private const int MinCapacity = 6;

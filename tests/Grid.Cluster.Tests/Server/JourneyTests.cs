@@ -14,7 +14,7 @@ public sealed class JourneyTests(OneSilo shared)
     private const int Sessions = 200;
     private const int Feeds = 3;
     private const int Entries = Products + Sessions + RedisSamples.Keys + Feeds;
-    private static readonly TimeSpan Patience = Until.Limit;
+    private static readonly TimeSpan WaitLimit = Until.Limit;
 
     [Fact]
     public async Task Data_of_a_redis_server_live_through_import_a_full_sync_under_load_and_a_killed_silo_and_go_back_to_a_redis_server()
@@ -25,8 +25,8 @@ public sealed class JourneyTests(OneSilo shared)
         Fill(source);
         Assert.Equal("OK", source.Call("SAVE"));
 
-        await using GridProcesses cluster = await GridProcesses.StartAsync(home.Sub("grid"), 3, $"--Grid:ShardCount={Shards}", "--Grid:BootstrapSilos=3", "--Grid:Rebalance=false", GridProcesses.NobodyFreezes);
-        await cluster.UntilAsync("three silos have every shard, two of them each", Patience, static status => status.Silos.Count == 3 && IsOnTwoEach(status));
+        await using GridProcesses cluster = await GridProcesses.StartAsync(home.Sub("grid"), 3, $"--Grid:ShardCount={Shards}", "--Grid:BootstrapSilos=3", "--Grid:Rebalance=false", GridProcesses.NoFreezes);
+        await cluster.UntilAsync("three silos have every shard, two of them each", WaitLimit, static status => status.Silos.Count == 3 && IsOnTwoEach(status));
 
         CommandOutcome imported = (await cluster.RunAsync("import", Path.Combine(source.Directory, "dump.rdb"), "--json")).Expect(0);
         Assert.Equal(Entries, imported.Json.GetProperty("written").GetInt64());
@@ -37,7 +37,7 @@ public sealed class JourneyTests(OneSilo shared)
         await ExpectEqualCopiesAsync(cluster);
 
         cluster.Silo(2).Kill();
-        await cluster.UntilAsync("the killed silo's shards are served by the others", Patience, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
+        await cluster.UntilAsync("the killed silo's shards are served by the others", WaitLimit, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
         await ExpectEqualCopiesAsync(cluster);
 
         string target = home.Sub("target");
@@ -52,11 +52,11 @@ public sealed class JourneyTests(OneSilo shared)
         Assert.Equal("hash:long\t(hash)", (await cluster.RunAsync("scan", "--prefix", "hash:lo")).Expect(0).Output.Trim());
 
         cluster.Silo(0).Terminate();
-        Assert.Equal(0, await cluster.Silo(0).ExitAsync(Patience));
+        Assert.Equal(0, await cluster.Silo(0).ExitAsync(WaitLimit));
     }
 
     [Fact]
-    public async Task The_verbs_on_entries_answer_with_their_exit_codes()
+    public async Task The_entry_commands_return_their_exit_codes()
     {
         GridProcesses cluster = await shared.StartedAsync();
         CommandOutcome missing = (await cluster.RunAsync("get", "greeting")).Expect(4);
@@ -82,7 +82,7 @@ public sealed class JourneyTests(OneSilo shared)
         Assert.Contains("\"primary\"", status!.Output);
 
         ChildProcess second = cluster.Silo(cluster.StartSilo(sameAs: 0));
-        Assert.Equal(1, await second.ExitAsync(Patience));
+        Assert.Equal(1, await second.ExitAsync(WaitLimit));
         Assert.Contains("(Silo:SiloPort) is in use", second.Errors);
     }
 
@@ -112,7 +112,7 @@ public sealed class JourneyTests(OneSilo shared)
     {
         await using SteadyLoad load = new(cluster.Grid);
         await load.GoesOnAsync();
-        ClusterStatus before = await cluster.UntilAsync("every silo tells of its copies", Patience, IsOnTwoEach);
+        ClusterStatus before = await cluster.UntilAsync("every silo tells of its copies", WaitLimit, IsOnTwoEach);
         CopyStatus[] dropped = [.. before.Shards.Take(2).Select(shard => shard.Copies.First(copy => !copy.IsPrimary))];
         foreach (CopyStatus copy in dropped)
         {
@@ -121,7 +121,7 @@ public sealed class JourneyTests(OneSilo shared)
         }
 
         // The shard record alone may still list a copy that was just dropped.
-        await cluster.UntilAsync("the dropped replicas are back under new names and in sync", Patience, status =>
+        await cluster.UntilAsync("the dropped replicas are back under new names and in sync", WaitLimit, status =>
             IsOnTwoEach(status) && dropped.All(old => status.Shards[old.Shard].Copies.All(copy => copy.State == "Complete" && copy.CopyId != old.CopyId)));
         await load.GoesOnAsync();
         await load.StopAndFindAllAsync();

@@ -11,7 +11,7 @@ public sealed class OneSilo : IAsyncLifetime
     internal const int Shards = 4;
     internal const string Token = "correct-horse-battery";
 
-    private static readonly TimeSpan Patience = Until.Limit;
+    private static readonly TimeSpan WaitLimit = Until.Limit;
 
     private readonly TemporaryDirectory _home = new();
     private Task<GridProcesses>? _started;
@@ -30,5 +30,5 @@ public sealed class OneSilo : IAsyncLifetime
         _home.Sub("grid"),
         1,
         [$"--Grid:ShardCount={Shards}", "--Grid:Replicas=0", $"--Admin:Token={Token}", "--Admin:DataAccess=Write"],
-        static cluster => cluster.UntilAsync("every shard has a primary", Patience, static status => GridProcesses.IsWhole(status, copies: 1)));
+        static cluster => cluster.UntilAsync("every shard has a primary", WaitLimit, static status => GridProcesses.IsWhole(status, copies: 1)));
 }

@@ -8,7 +8,7 @@ namespace Grid.Cluster.Tests.Server;
 [Collection(FewProcesses.Name)]
 public sealed class PeersBenchTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(4);
 
     [Fact]
     public async Task Bench_peers_measures_both_servers_in_the_same_row_and_leaves_nothing_behind()
@@ -24,7 +24,7 @@ public sealed class PeersBenchTests
             // The silos inherit these settings, so a stall neither gets them declared dead nor drops their replicas, which writes need
             // here.
             new Dictionary<string, string> { ["TMPDIR"] = temporary, ["GRID__Grid__ProbesMissedMax"] = "10", ["GRID__Grid__ReplicaTimeoutMs"] = "20000" });
-        int exitCode = await bench.ExitAsync(Patience);
+        int exitCode = await bench.ExitAsync(WaitLimit);
         JsonElement report = new CommandOutcome(exitCode, bench.Output, bench.Errors).Expect(0).Json;
 
         JsonElement row = Assert.Single(report.GetProperty("rows").EnumerateArray());
@@ -49,7 +49,7 @@ public sealed class PeersBenchTests
         string[] arguments = "bench peers --rows resp-get,embedded-get --peers grid --rounds 1 --seconds 0.2 --warm-up 0 --keys 1000 --json".Split(' ');
         await using ChildProcess bench = ChildProcess.Start(
             GridBinary.Path, arguments, home.Sub("bench"), new Dictionary<string, string> { ["TMPDIR"] = home.Sub("tmp") });
-        int exitCode = await bench.ExitAsync(Patience);
+        int exitCode = await bench.ExitAsync(WaitLimit);
         JsonElement[] rows = [.. new CommandOutcome(exitCode, bench.Output, bench.Errors).Expect(0).Json.GetProperty("rows").EnumerateArray()];
 
         Assert.Equal(["resp-get", "embedded-get"], rows.Select(static row => row.GetProperty("row").GetString()));

@@ -18,7 +18,7 @@ namespace Grid.Cluster.Tests.Server;
 /// </summary>
 public sealed class ProcessesFirst : ITestCollectionOrderer
 {
-    private static readonly string[] Long = [$".{nameof(RebalanceTests)} ", $".{nameof(SyncTroubleTests)} ", $".{nameof(UserTests)} "];
+    private static readonly string[] Long = [$".{nameof(RebalanceTests)} ", $".{nameof(SyncFailureTests)} ", $".{nameof(UserTests)} "];
 
     public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections)
         where TTestCollection : ITestCollection =>

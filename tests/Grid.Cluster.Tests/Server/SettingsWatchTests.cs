@@ -16,28 +16,28 @@ namespace Grid.Cluster.Tests.Server;
 [Collection(FewProcesses.Name)]
 public sealed class SettingsWatchTests
 {
-    private static readonly TimeSpan Patience = Until.Limit;
+    private static readonly TimeSpan WaitLimit = Until.Limit;
 
     [Fact]
-    public async Task A_valid_change_holds_at_once_and_what_is_wrong_is_told_and_changes_nothing()
+    public async Task A_valid_change_applies_at_once_and_an_invalid_one_is_reported_and_changes_nothing()
     {
         using TemporaryDirectory home = new();
         string directory = home.Sub("grid"), file = Path.Combine(directory, "silo.json");
         Edit(file, """{ "Grid": { "Compression": "Lz4", "SyncWindowMs": 50 } }""");
-        await using GridProcesses cluster = await GridProcesses.StartAsync(directory, 2, "--Grid:ShardCount=2", "--Grid:BootstrapSilos=2", "--Grid:Rebalance=false", GridProcesses.NobodyFreezes);
+        await using GridProcesses cluster = await GridProcesses.StartAsync(directory, 2, "--Grid:ShardCount=2", "--Grid:BootstrapSilos=2", "--Grid:Rebalance=false", GridProcesses.NoFreezes);
         await UntilLinksAreAsync(cluster, "lz4");
 
         Edit(file, """{ "Grid": { "Compression": "None", "SyncWindowMs": 60 } }""");
         await UntilLinksAreAsync(cluster, "plain");
-        await UntilSaidAsync(cluster, "changed: applied the Grid section", times: 1);
+        await UntilLoggedAsync(cluster, "changed: applied the Grid section", times: 1);
 
         Edit(file, """{ "Grid": { "Compression": "Zip", "SyncWindowMs": 70 } }""");
-        await UntilSaidAsync(cluster, "changed, but was not applied: Grid:Compression is 'Zip'", times: 1);
+        await UntilLoggedAsync(cluster, "changed, but was not applied: Grid:Compression is 'Zip'", times: 1);
         await UntilLinksAreAsync(cluster, "plain");
 
         Edit(file, """{ "Grid": { "Compression": "Lz4", "SyncWindowMs": 80 } }""");
         await UntilLinksAreAsync(cluster, "lz4");
-        await UntilSaidAsync(cluster, "changed: applied the Grid section", times: 2);
+        await UntilLoggedAsync(cluster, "changed: applied the Grid section", times: 2);
     }
 
     /// <summary>Runs without a silo, on a clock that polls the file a hundred times a second.</summary>
@@ -64,14 +64,14 @@ public sealed class SettingsWatchTests
         await ExpectAsync("null", "it contains null instead of an object with sections");
         await watch.StopAsync(TestContext.Current.CancellationToken);
 
-        async Task ExpectAsync(string? content, string said)
+        async Task ExpectAsync(string? content, string printed)
         {
             GridOptions before = grid.Current;
             if (content is null)
                 File.Delete(file);
             else
                 Edit(file, content);
-            await Until.TrueAsync(() => log.Any(line => line.Contains(said, StringComparison.Ordinal)), () => $"'{said}' is not said, but {string.Join('\n', log)}");
+            await Until.TrueAsync(() => log.Any(line => line.Contains(printed, StringComparison.Ordinal)), () => $"'{printed}' is not said, but {string.Join('\n', log)}");
             Assert.Same(before, grid.Current);
         }
     }
@@ -79,17 +79,17 @@ public sealed class SettingsWatchTests
     /// <summary>Replaces the file atomically, as editors and mounted ConfigMaps do.</summary>
     private static void Edit(string file, string content)
     {
-        string beside = $"{file}.{content.Length.ToString(CultureInfo.InvariantCulture)}.new";
-        File.WriteAllText(beside, content);
-        File.Move(beside, file, overwrite: true);
+        string sibling = $"{file}.{content.Length.ToString(CultureInfo.InvariantCulture)}.new";
+        File.WriteAllText(sibling, content);
+        File.Move(sibling, file, overwrite: true);
     }
 
     private static string[] Codecs(ClusterStatus status) => [.. status.Shards.SelectMany(shard => shard.Links.Where(link => link.Phase == "Online").Select(link => link.Codec))];
 
     private static Task<ClusterStatus> UntilLinksAreAsync(GridProcesses cluster, string codec) =>
-        cluster.UntilAsync($"both links are {codec}", Patience, status => GridProcesses.IsWhole(status, copies: 2) && Codecs(status).SequenceEqual([codec, codec]));
+        cluster.UntilAsync($"both links are {codec}", WaitLimit, status => GridProcesses.IsWhole(status, copies: 2) && Codecs(status).SequenceEqual([codec, codec]));
 
-    private static async Task UntilSaidAsync(GridProcesses cluster, string text, int times)
+    private static async Task UntilLoggedAsync(GridProcesses cluster, string text, int times)
     {
         for (int silo = 0; silo < 2; silo++)
         {

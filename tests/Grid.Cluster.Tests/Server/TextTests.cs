@@ -45,7 +45,7 @@ public sealed class TextTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_text_are_told_apart()
+    public void Bytes_that_are_not_text_are_distinguished()
     {
         Assert.Null(StoredText.TryText([0xC3]));
         Assert.Equal("é", StoredText.TryText("é"u8));
@@ -77,11 +77,11 @@ public sealed class TextTests
     [Fact]
     public void A_mix_is_shares_by_name()
     {
-        Assert.Equal(new LoadMix(50, 30, 5, 5, 5, 3, 2), BenchVerb.ParseMix("get=50,set=30,cas=5,incr=5,del=5,mget=3,mset=2"));
-        Assert.Contains("'put=1'", Assert.Throws<CommandException>(() => BenchVerb.ParseMix("put=1")).Message);
-        Assert.Equal((100, 10_000), BenchVerb.ParseSize("100-10000"));
-        Assert.Equal((5, 5), BenchVerb.ParseSize("5"));
-        Assert.Throws<CommandException>(() => BenchVerb.ParseSize("1-2-3"));
+        Assert.Equal(new LoadMix(50, 30, 5, 5, 5, 3, 2), BenchCommand.ParseMix("get=50,set=30,cas=5,incr=5,del=5,mget=3,mset=2"));
+        Assert.Contains("'put=1'", Assert.Throws<CommandException>(() => BenchCommand.ParseMix("put=1")).Message);
+        Assert.Equal((100, 10_000), BenchCommand.ParseSize("100-10000"));
+        Assert.Equal((5, 5), BenchCommand.ParseSize("5"));
+        Assert.Throws<CommandException>(() => BenchCommand.ParseSize("1-2-3"));
     }
 
     [Fact]

@@ -16,18 +16,18 @@ public sealed class EmbeddedClusteringTests
 {
     private const int Shards = 4;
     private const int Keys = 100;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(3);
 
     private static readonly string[] Settings =
-        ["--Clustering:Provider=Embedded", $"--Grid:ShardCount={Shards}", "--Grid:Replicas=2", "--Grid:BootstrapSilos=3", "--Grid:MinInSync=1", "--Grid:ReplicaTimeoutMs=1000", $"--{EmbeddedHost.Patient}"];
+        ["--Clustering:Provider=Embedded", $"--Grid:ShardCount={Shards}", "--Grid:Replicas=2", "--Grid:BootstrapSilos=3", "--Grid:MinInSync=1", "--Grid:ReplicaTimeoutMs=1000", $"--{EmbeddedHost.LongTimeout}"];
 
     /// <summary>Uses one cluster for all voter failures: one voter dies, then another, and finally the quorum is lost.</summary>
     [Fact]
-    public async Task Silos_die_one_by_one_and_the_cluster_lives_on_and_after_two_have_lost_their_memory_at_once_an_operator_begins_anew_and_the_data_are_there()
+    public async Task The_cluster_survives_single_failures_and_keeps_its_data_through_a_renewal_after_two_voters_are_lost()
     {
         using TemporaryDirectory home = new();
         await using GridProcesses cluster = await GridProcesses.StartAsync(home.Sub("grid"), 3, Settings);
-        ClusterStatus status = await UntilWholeAsync(cluster);
+        ClusterStatus status = await UntilHealthyAsync(cluster);
         Assert.Equal((3, 2), (status.Records!.Keepers.Count, status.Records.Majority));
         await VotersAsync(cluster, silos: 3, changes: 1);
         await cluster.ConnectAsync(1);
@@ -36,20 +36,20 @@ public sealed class EmbeddedClusteringTests
             await keyspace.SetAsync(Bytes($"key:{i}"), Bytes($"value {i}"), cancellationToken: TestContext.Current.CancellationToken);
 
         cluster.Silo(0).Kill();
-        await cluster.UntilAsync("the first silo's shards are served by the others, and all entries are there", Patience, static status =>
+        await cluster.UntilAsync("the first silo's shards are served by the others, and all entries are there", WaitLimit, static status =>
             status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2) && status.Shards.Sum(static shard => shard.Copies.Where(static copy => copy.IsPrimary).Sum(static copy => copy.Entries)) == Keys);
         await keyspace.SetAsync(Bytes("while it is away"), Bytes("written"), cancellationToken: TestContext.Current.CancellationToken);
 
         // This silo is again started without seeds. It must find the existing cluster, not bootstrap a second one.
         cluster.StartSilo(sameAs: 0);
-        await UntilWholeAsync(cluster);
+        await UntilHealthyAsync(cluster);
         await ExpectAllAsync(cluster);
 
         // The silo lost its vote with its memory and now has a new one, so another silo may die.
         await VotersAsync(cluster, silos: 4, changes: 2);
         await cluster.ConnectAsync(0);
         cluster.Silo(2).Kill();
-        await cluster.UntilAsync("two silos serve all shards", Patience, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
+        await cluster.UntilAsync("two silos serve all shards", WaitLimit, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
         await ExpectAllAsync(cluster);
         await LoseTheMajorityAsync(cluster);
         await ExpectAllAsync(cluster);
@@ -61,10 +61,10 @@ public sealed class EmbeddedClusteringTests
         string silo = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{cluster.SiloPort(1)}");
         Assert.Contains("nothing is lost", (await cluster.RunHereAsync("records", "renew", "--silo", silo, "--yes")).Expect(ExitCode.Failed).Errors);
         cluster.Silo(1).Kill();
-        await cluster.Silo(1).ExitAsync(Patience);
+        await cluster.Silo(1).ExitAsync(WaitLimit);
         ChildProcess waiting = cluster.Silo(cluster.StartSilo(sameAs: 1));
         cluster.StartSilo(sameAs: 2);
-        ClusterStatus status = await cluster.UntilAsync("two came back without their memory", Patience, static status => status.Records?.Keepers.Count(static keeper => keeper.State == RecordKeepers.Forgot) == 2);
+        ClusterStatus status = await cluster.UntilAsync("two came back without their memory", WaitLimit, static status => status.Records?.Keepers.Count(static voter => voter.State == VoterStatus.Forgot) == 2);
         await Until.TrueAsync("the silo that waits names the command", () => (waiting.Output + waiting.Errors).Contains($"grid records renew --silo {silo}", StringComparison.Ordinal));
         Assert.Contains(status.Warnings, static warning => warning.Contains("reads and writes continue", StringComparison.Ordinal));
 
@@ -72,11 +72,11 @@ public sealed class EmbeddedClusteringTests
         Assert.Contains("reads and writes continue", await HealthAsync(cluster, 0));
 
         // The request goes through a silo without state, and has no effect while the other silo is slow to respond.
-        CommandOutcome? told = null;
-        await Until.AnswersAsync("an operator is asked", async () => (told = await cluster.RunHereAsync("records", "renew", "--silo", silo)).ExitCode == ExitCode.Usage, () => $"{told?.Output}{told?.Errors}");
-        Assert.Contains("1 of the 3 metadata voters can vote", told!.Output);
-        await Until.AnswersAsync("the records begin anew", async () => (told = await cluster.RunHereAsync("records", "renew", "--silo", silo, "--yes")).ExitCode == ExitCode.Done, () => $"{told?.Output}{told?.Errors}");
-        await UntilWholeAsync(cluster);
+        CommandOutcome? reported = null;
+        await Until.AnswersAsync("an operator is asked", async () => (reported = await cluster.RunHereAsync("records", "renew", "--silo", silo)).ExitCode == ExitCode.Usage, () => $"{reported?.Output}{reported?.Errors}");
+        Assert.Contains("1 of the 3 metadata voters can vote", reported!.Output);
+        await Until.AnswersAsync("the records begin anew", async () => (reported = await cluster.RunHereAsync("records", "renew", "--silo", silo, "--yes")).ExitCode == ExitCode.Done, () => $"{reported?.Output}{reported?.Errors}");
+        await UntilHealthyAsync(cluster);
     }
 
     private static async Task ExpectAllAsync(GridProcesses cluster)
@@ -88,15 +88,15 @@ public sealed class EmbeddedClusteringTests
     }
 
     /// <summary>Waits until each silo has a copy of every shard and is a voter.</summary>
-    private static Task<ClusterStatus> UntilWholeAsync(GridProcesses cluster) => cluster.UntilAsync("three silos have all shards, and keep the records", Patience, static status =>
-        status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 3) && status.Records?.Keepers.Count(static keeper => keeper.State == RecordKeepers.Votes) == 3);
+    private static Task<ClusterStatus> UntilHealthyAsync(GridProcesses cluster) => cluster.UntilAsync("three silos have all shards, and keep the records", WaitLimit, static status =>
+        status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 3) && status.Records?.Keepers.Count(static voter => voter.State == VoterStatus.Votes) == 3);
 
     /// <summary>Waits until the silos have logged the given number of voter changes.</summary>
     private static Task VotersAsync(GridProcesses cluster, int silos, int changes)
     {
-        return Until.TrueAsync(() => Said() >= changes, () => $"who keeps the records was said {Said()} times");
+        return Until.TrueAsync(() => Configured() >= changes, () => $"who keeps the records was said {Configured()} times");
 
-        int Said() => Enumerable.Range(0, silos).Sum(silo => cluster.Silo(silo).Output.Split("The metadata voters are now").Length - 1);
+        int Configured() => Enumerable.Range(0, silos).Sum(silo => cluster.Silo(silo).Output.Split("The metadata voters are now").Length - 1);
     }
 
     private static async Task<string> HealthAsync(GridProcesses cluster, int silo)

@@ -16,32 +16,32 @@ public sealed class PostgreSqlTests
 {
     private const int Shards = 4;
     private const int Keys = 200;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(3);
 
     /// <summary>
     /// Uses one cluster for all cases: a foreign silo is rejected, a silo dies, and another dies while the database is unresponsive.
     /// </summary>
     [Fact]
-    public async Task A_cluster_on_PostgreSQL_refuses_strangers_keeps_its_entries_through_deaths_of_silos_and_its_verbs_find_it_by_the_database()
+    public async Task A_cluster_on_PostgreSQL_rejects_foreign_silos_survives_silo_failures_and_is_found_through_the_database()
     {
         using TemporaryDirectory home = new();
         await using PostgreSqlServer database = await PostgreSqlServer.StartAsync(home.Sub("database"));
         string folder = home.Sub("grid");
         File.WriteAllText(Path.Combine(folder, "silo.json"), $$"""{ "Clustering": { "Provider": "PostgreSql", "ConnectionString": "{{database.SiloConnection}}" } }""");
-        await using GridProcesses cluster = await GridProcesses.StartAsync(folder, 3, $"--Grid:ShardCount={Shards}", "--Grid:BootstrapSilos=3", "--Grid:MinInSync=1", "--Grid:ReplicaTimeoutMs=1000", $"--{EmbeddedHost.Patient}");
-        ClusterStatus before = await cluster.UntilAsync("every shard has a primary and a replica", Patience, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 2));
+        await using GridProcesses cluster = await GridProcesses.StartAsync(folder, 3, $"--Grid:ShardCount={Shards}", "--Grid:BootstrapSilos=3", "--Grid:MinInSync=1", "--Grid:ReplicaTimeoutMs=1000", $"--{EmbeddedHost.LongTimeout}");
+        ClusterStatus before = await cluster.UntilAsync("every shard has a primary and a replica", WaitLimit, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 2));
         Assert.DoesNotContain(before.Warnings, warning => warning.Contains("PostgreSQL", StringComparison.Ordinal) || warning.Contains("Development", StringComparison.Ordinal));
 
         (await cluster.RunHereAsync("set", "by a verb", "found")).Expect(0);
         IKeyspace keyspace = cluster.Grid.GetKeyspace("default");
         for (int i = 0; i < Keys; i++)
             await keyspace.SetAsync(Bytes($"key:{i}"), Bytes($"value {i}"), cancellationToken: TestContext.Current.CancellationToken);
-        await RefusesStrangersAsync(cluster);
+        await RejectsOtherClustersAsync(cluster);
 
         string victim = before.Silos.Single(silo => silo.Name == "silo-1").Address;
         long[] epochs = [.. before.Shards.Select(shard => shard.Epoch)];
         cluster.Silo(1).Kill();
-        ClusterStatus after = await cluster.UntilAsync("the killed silo's shards are served by the others", Patience, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
+        ClusterStatus after = await cluster.UntilAsync("the killed silo's shards are served by the others", WaitLimit, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
         Assert.All(before.Shards.Where(shard => shard.Primary == victim), shard => Assert.True(after.Shards[shard.Shard].Epoch > epochs[shard.Shard]));
 
         Assert.Equal("found", (await cluster.RunHereAsync("get", "by a verb")).Expect(0).Output.Trim());
@@ -55,31 +55,31 @@ public sealed class PostgreSqlTests
     }
 
     /// <summary>Orleans keys PostgreSQL membership by cluster ID alone, so a silo of another service finds it.</summary>
-    private static async Task RefusesStrangersAsync(GridProcesses cluster)
+    private static async Task RejectsOtherClustersAsync(GridProcesses cluster)
     {
         cluster.StartSilo(null, "--Silo:ServiceId=other");
-        ChildProcess stranger = cluster.Silo(3);
-        Assert.Equal(ExitCode.Usage, await stranger.ExitAsync(Patience));
-        Assert.Contains("belongs to service 'grid', but this silo belongs to 'other'", stranger.Errors);
-        Assert.DoesNotContain("   at ", stranger.Errors);
-        await cluster.UntilAsync("the stranger has left", Patience, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 2));
+        ChildProcess foreign = cluster.Silo(3);
+        Assert.Equal(ExitCode.Usage, await foreign.ExitAsync(WaitLimit));
+        Assert.Contains("belongs to service 'grid', but this silo belongs to 'other'", foreign.Errors);
+        Assert.DoesNotContain("   at ", foreign.Errors);
+        await cluster.UntilAsync("the stranger has left", WaitLimit, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 2));
     }
 
     /// <summary>The silos' connections hang until the database returns. After that, no call may still wait on one of them.</summary>
     private static async Task DiesWhileTheDatabaseIsGoneAsync(GridProcesses cluster, PostgreSqlServer database)
     {
         // A replica that stalled for a second is out of the set until it catches up, and the set cannot change without the database.
-        await cluster.UntilAsync("both silos have everything", Patience, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
+        await cluster.UntilAsync("both silos have everything", WaitLimit, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
         database.Freeze();
         cluster.Silo(2).Kill();
         await Until.AnswersAsync("the database is missed", async () =>
             (await cluster.Operator.GetEventsAsync(new EventQuery())).Events.Any(static one => one.Text.Contains("the metadata store cannot be read", StringComparison.Ordinal)));
         database.Thaw();
-        await cluster.UntilAsync("the silo that is left serves all shards", Patience, status => status.Silos.Count == 1 && GridProcesses.IsWhole(status, copies: 1));
+        await cluster.UntilAsync("the silo that is left serves all shards", WaitLimit, status => status.Silos.Count == 1 && GridProcesses.IsWhole(status, copies: 1));
     }
 
     [Fact]
-    public async Task The_tables_are_made_once_by_silos_that_start_together_and_a_user_without_rights_may_use_them()
+    public async Task Silos_that_start_together_create_the_tables_once_and_an_unprivileged_user_can_use_them()
     {
         using TemporaryDirectory home = new();
         await using PostgreSqlServer database = await PostgreSqlServer.StartAsync(home.Sub("database"));
@@ -96,7 +96,7 @@ public sealed class PostgreSqlTests
     }
 
     [Fact]
-    public async Task A_server_that_may_forget_is_said_to()
+    public async Task A_server_that_may_lose_data_is_reported()
     {
         using TemporaryDirectory home = new();
         await using PostgreSqlServer database = await PostgreSqlServer.StartAsync(home.Sub("database"), "fsync=off", "synchronous_commit=off");
@@ -117,7 +117,7 @@ public sealed class PostgreSqlTests
     }
 
     [Fact]
-    public void A_silo_takes_few_connections_and_waits_for_a_short_time_unless_told_otherwise()
+    public void A_silo_has_a_low_connection_limit_and_a_short_timeout_by_default()
     {
         Assert.Equal(5, new NpgsqlConnectionStringBuilder(PostgreSqlStore.Connection("Host=a")).CommandTimeout);
         Assert.Equal(40, new NpgsqlConnectionStringBuilder(PostgreSqlStore.Connection("Host=a;Command Timeout=40")).CommandTimeout);
@@ -134,7 +134,7 @@ public sealed class PostgreSqlTests
     [InlineData("yes", "everysec", "", "last second")]
     [InlineData("no", "everysec", "3600 1", "last snapshot")]
     [InlineData("no", "always", "", "nothing on disk")]
-    public void Settings_of_redis_that_can_lose_records_are_told(string append, string sync, string save, string? expected)
+    public void Redis_settings_that_can_lose_metadata_are_reported(string append, string sync, string save, string? expected)
     {
         List<string> warnings = RedisWarnings.Judge(append, sync, save);
         if (expected is null)

@@ -8,10 +8,10 @@ namespace Grid.Cluster.Tests.Streams;
 [Collection(SharedStreams.Name)]
 public class BackPressureTests(NarrowStreams narrow)
 {
-    private const int ItemBytes = NarrowStreams.RoomBytes / 10;
+    private const int ItemBytes = NarrowStreams.ReservedBytes / 10;
 
     [Fact]
-    public async Task A_full_stream_holds_its_producer_and_lets_it_go_when_the_consumer_goes_on()
+    public async Task A_full_stream_blocks_its_producer_until_the_consumer_continues()
     {
         StreamCluster cluster = narrow.Cluster;
         var gate = new TaskCompletionSource();
@@ -61,13 +61,13 @@ public class BackPressureTests(NarrowStreams narrow)
     }
 
     [Fact]
-    public async Task A_producer_that_does_not_wait_is_refused_at_the_hard_bound()
+    public async Task A_producer_that_does_not_wait_is_rejected_at_the_hard_limit()
     {
         StreamCluster cluster = narrow.Cluster;
         var gate = new TaskCompletionSource();
         Sink.Of("careless").OnItem = _ => gate.Task;
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, "careless");
-        PooledBuffer[] items = [.. Enumerable.Range(0, 5).Select(i => Payload.Make(i, NarrowStreams.RoomBytes / 2))];
+        PooledBuffer[] items = [.. Enumerable.Range(0, 5).Select(i => Payload.Make(i, NarrowStreams.ReservedBytes / 2))];
         Task[] tasks = [.. items.Select(i => stream.OnNextAsync(i))];
 
         GridStreamException refused = await Assert.ThrowsAsync<GridStreamException>(() => tasks[4]);

@@ -9,10 +9,10 @@ using Xunit;
 namespace Grid.Cluster.Tests.Streams;
 
 [Collection(SharedStreams.Name)]
-public class FailureTests(PatientStreams patient, NarrowStreams narrow)
+public class FailureTests(LongTimeoutStreams longTimeout, NarrowStreams narrow)
 {
     [Fact]
-    public async Task A_producer_learns_that_its_consumer_keeps_failing_and_begins_anew()
+    public async Task A_producer_learns_that_its_consumer_keeps_failing_and_restarts()
     {
         StreamCluster cluster = narrow.Cluster;
         var sent = new TaskCompletionSource();
@@ -46,7 +46,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
     [Fact]
     public async Task A_consumer_that_fails_for_a_moment_gets_the_items_again_in_order()
     {
-        StreamCluster cluster = patient.Cluster;
+        StreamCluster cluster = longTimeout.Cluster;
         int failures = 3;
         Sink sink = Sink.Of("hiccup");
         sink.OnItem = a => a.Number == 2 && --failures >= 0
@@ -93,7 +93,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
     }
 
     [Fact]
-    public async Task A_producer_learns_that_nobody_consumes()
+    public async Task A_producer_learns_that_there_is_no_consumer()
     {
         StreamCluster cluster = narrow.Cluster;
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, StreamCluster.UnconsumedIdOf("x"));
@@ -113,7 +113,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
     [Fact]
     public async Task A_consumer_that_acknowledges_nothing_fails_its_stream_and_no_other()
     {
-        StreamCluster cluster = patient.Cluster;
+        StreamCluster cluster = longTimeout.Cluster;
         TaskCompletionSource begun = new(), gate = new();
         Sink sink = Sink.Of("hung");
         sink.OnItem = _ =>
@@ -152,7 +152,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
     }
 
     [Fact]
-    public async Task When_a_consumers_silo_dies_the_stream_goes_on_at_the_next_activation_or_fails_aloud()
+    public async Task When_the_silo_of_a_consumer_dies_the_stream_continues_at_the_next_activation_or_reports_an_error()
     {
         await using StreamCluster cluster = await StreamCluster.StartAsync(3, o => o.DeliveryTimeMax = TimeSpan.FromMinutes(1), probeMs: StreamCluster.QuickProbeMs);
         InProcessSiloHandle victim = cluster.Silos[2];
@@ -168,7 +168,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
         Assert.Equal(0, (await Sink.Of("staying").NextAsync()).Number);
 
         Task kill = cluster.KillAsync(victim);
-        bool told = false;
+        bool reported = false;
         long sent = 1;
         Arrival? after = null;
         Sink.Of("dying").OnItem = a =>
@@ -178,7 +178,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
             return Task.CompletedTask;
         };
         long start = Stopwatch.GetTimestamp();
-        for (int i = 1; after is null && !told; i++)
+        for (int i = 1; after is null && !reported; i++)
         {
             Assert.True(Stopwatch.GetElapsedTime(start) < Until.Limit, "The producer was told nothing, and nothing arrived.");
             try
@@ -188,7 +188,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
             catch (GridStreamException failure)
             {
                 Assert.Equal(GridStreamFailureReason.DeliveryFailed, failure.Reason);
-                told = true;
+                reported = true;
             }
 
             // The other stream must not wait for the dead one.
@@ -198,7 +198,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
         }
 
         await kill;
-        if (told)
+        if (reported)
         {
             // Calls for the consumer go to its silo for as long as that silo counts as alive.
             IClusterMembershipService membership = cluster.ServicesOf(0).GetRequiredService<IClusterMembershipService>();
@@ -224,9 +224,9 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
     }
 
     [Fact]
-    public async Task A_reactivated_consumer_goes_on_where_the_last_one_acknowledged()
+    public async Task A_reactivated_consumer_resumes_after_the_last_acknowledgement()
     {
-        StreamCluster cluster = patient.Cluster;
+        StreamCluster cluster = longTimeout.Cluster;
         Sink sink = Sink.Of("reborn");
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, "reborn");
         for (int i = 0; i < 5; i++)
@@ -240,7 +240,7 @@ public class FailureTests(PatientStreams patient, NarrowStreams narrow)
     }
 
     [Fact]
-    public async Task A_stopping_silo_tells_its_producers()
+    public async Task A_stopping_silo_notifies_its_producers()
     {
         StreamCluster cluster = await StreamCluster.StartAsync(2, o => (o.BytesPerStreamMax, o.DeliveryTimeMax) = (1024, TimeSpan.FromMinutes(1)));
         try

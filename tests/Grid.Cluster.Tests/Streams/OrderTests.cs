@@ -5,12 +5,12 @@ using Xunit;
 namespace Grid.Cluster.Tests.Streams;
 
 [Collection(SharedStreams.Name)]
-public class OrderTests(PatientStreams patient)
+public class OrderTests(LongTimeoutStreams longTimeout)
 {
     [Fact]
-    public async Task Many_streams_under_load_arrive_whole_and_in_order()
+    public async Task Many_streams_under_load_arrive_intact_and_in_order()
     {
-        StreamCluster cluster = patient.Cluster;
+        StreamCluster cluster = longTimeout.Cluster;
         const int streams = 24;
         const int items = 1500;
         var produced = new List<PooledBuffer>[streams];

@@ -6,10 +6,10 @@ using Xunit;
 namespace Grid.Cluster.Tests.Streams;
 
 [Collection(SharedStreams.Name)]
-public class SessionTests(PatientStreams patient, NarrowStreams narrow)
+public class SessionTests(LongTimeoutStreams longTimeout, NarrowStreams narrow)
 {
     [Fact]
-    public async Task Abandon_drops_what_is_queued_frees_its_producer_and_begins_anew()
+    public async Task Abandon_drops_queued_items_releases_the_producer_and_restarts_the_stream()
     {
         StreamCluster cluster = narrow.Cluster;
         var gate = new TaskCompletionSource();
@@ -17,7 +17,7 @@ public class SessionTests(PatientStreams patient, NarrowStreams narrow)
         sink.OnItem = _ => gate.Task;
         await cluster.PlaceSinkAsync("abandoned", 1);
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, "abandoned");
-        (List<PooledBuffer> items, Task held) = NarrowStreams.Fill(stream, NarrowStreams.RoomBytes / 5);
+        (List<PooledBuffer> items, Task held) = NarrowStreams.Fill(stream, NarrowStreams.ReservedBytes / 5);
 
         IGridStreamControl control = cluster.ControlOf(0);
         await Until.TrueAsync("a delivery is under way", () => control.FindStatistics(StreamCluster.IdOf("abandoned"))!.IsDelivering);
@@ -38,9 +38,9 @@ public class SessionTests(PatientStreams patient, NarrowStreams narrow)
     }
 
     [Fact]
-    public async Task Items_of_four_mebibytes_arrive_whole()
+    public async Task Items_of_four_mebibytes_arrive_intact()
     {
-        StreamCluster cluster = patient.Cluster;
+        StreamCluster cluster = longTimeout.Cluster;
         await cluster.PlaceSinkAsync("large", 1);
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, "large");
         PooledBuffer[] items = [.. Enumerable.Range(0, 8).Select(i => Payload.Make(i, (4 << 20) - i))];
@@ -54,7 +54,7 @@ public class SessionTests(PatientStreams patient, NarrowStreams narrow)
     [Fact]
     public async Task A_buffer_shared_by_several_streams_is_returned_after_the_last_of_them()
     {
-        StreamCluster cluster = patient.Cluster;
+        StreamCluster cluster = longTimeout.Cluster;
         PooledBuffer shared = Payload.Make(42, 100_000);
         string[] keys = [.. Enumerable.Range(0, 5).Select(i => $"cohort-{i}")];
         foreach (string key in keys)
@@ -67,7 +67,7 @@ public class SessionTests(PatientStreams patient, NarrowStreams narrow)
     }
 
     [Fact]
-    public async Task Idle_streams_are_forgotten_and_come_back_when_used()
+    public async Task Idle_streams_are_released_and_recreated_on_use()
     {
         await using StreamCluster cluster = await StreamCluster.StartAsync(2, o => o.IdleTimeMax = TimeSpan.FromMilliseconds(200));
         IGridStreamControl control = cluster.ControlOf(0);
@@ -106,9 +106,9 @@ public class SessionTests(PatientStreams patient, NarrowStreams narrow)
     [Fact]
     public async Task Other_items_than_buffers_travel_too_also_from_a_grain()
     {
-        StreamCluster cluster = patient.Cluster;
-        await cluster.GetGrain<ITextRelayGrain>("relay").SayAsync("words", ["one", "two", "three"]);
-        Assert.Equal(["one", "two", "three"], await cluster.GetGrain<ITextSinkGrain>("words").HeardAsync(3));
+        StreamCluster cluster = longTimeout.Cluster;
+        await cluster.GetGrain<ITextRelayGrain>("relay").SendTextsAsync("words", ["one", "two", "three"]);
+        Assert.Equal(["one", "two", "three"], await cluster.GetGrain<ITextSinkGrain>("words").ReceivedAsync(3));
     }
 
     private sealed class ScriptedFaults(StreamId target) : IGridStreamFaults

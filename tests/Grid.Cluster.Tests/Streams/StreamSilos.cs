@@ -32,7 +32,7 @@ public abstract class StreamSilos : IAsyncLifetime
 }
 
 /// <summary>Streams with large limits and long retry times.</summary>
-public sealed class PatientStreams : StreamSilos
+public sealed class LongTimeoutStreams : StreamSilos
 {
     private protected override void Configure(GridStreamOptions options) => options.RetryTimeMax = TimeSpan.FromSeconds(30);
 }
@@ -40,7 +40,7 @@ public sealed class PatientStreams : StreamSilos
 /// <summary>Streams with small limits, which soon block their producers, reject items and time out.</summary>
 public sealed class NarrowStreams : StreamSilos
 {
-    internal const int RoomBytes = 100_000;
+    internal const int ReservedBytes = 100_000;
     private const int ItemsMost = 100;
 
     /// <summary>Sends items until the producer is blocked. The last item's task completes when the producer is released.</summary>
@@ -59,15 +59,15 @@ public sealed class NarrowStreams : StreamSilos
 
     private protected override void Configure(GridStreamOptions options)
     {
-        options.BytesPerStreamMax = RoomBytes;
-        options.BytesPerStreamHardMax = 2 * RoomBytes;
+        options.BytesPerStreamMax = ReservedBytes;
+        options.BytesPerStreamHardMax = 2 * ReservedBytes;
         options.RetryTimeMax = TimeSpan.FromMilliseconds(300);
     }
 }
 
 /// <summary>The tests that share the silos. They run sequentially.</summary>
 [CollectionDefinition(Name)]
-public sealed class SharedStreams : ICollectionFixture<PatientStreams>, ICollectionFixture<NarrowStreams>
+public sealed class SharedStreams : ICollectionFixture<LongTimeoutStreams>, ICollectionFixture<NarrowStreams>
 {
     /// <summary>The name of the collection.</summary>
     public const string Name = "Shared streams";

@@ -6,20 +6,20 @@ namespace Grid.Cluster.Tests.Streams;
 
 internal interface ITextRelayGrain : IGrainWithStringKey
 {
-    Task SayAsync(string stream, string[] texts);
+    Task SendTextsAsync(string stream, string[] texts);
 }
 
 internal interface ITextSinkGrain : IGrainWithStringKey
 {
     /// <summary>Waits for the given number of texts and returns them.</summary>
     [AlwaysInterleave]
-    Task<string[]> HeardAsync(int count);
+    Task<string[]> ReceivedAsync(int count);
 }
 
 /// <summary>Produces a stream from within a grain.</summary>
 internal sealed class TextRelayGrain : Grain, ITextRelayGrain
 {
-    public async Task SayAsync(string stream, string[] texts)
+    public async Task SendTextsAsync(string stream, string[] texts)
     {
         IAsyncStream<string> target = this.GetStreamProvider(StreamCluster.Provider).GetStream<string>(TextSinkGrain.Namespace, stream);
         foreach (string text in texts)
@@ -33,19 +33,19 @@ internal sealed class TextSinkGrain : Grain, ITextSinkGrain, IStreamSubscription
 {
     public const string Namespace = "text";
 
-    private readonly List<string> _heard = [];
+    private readonly List<string> _received = [];
     private readonly List<(int Count, TaskCompletionSource Reached)> _waiting = [];
 
-    public async Task<string[]> HeardAsync(int count)
+    public async Task<string[]> ReceivedAsync(int count)
     {
-        if (_heard.Count < count)
+        if (_received.Count < count)
         {
             var reached = new TaskCompletionSource();
             _waiting.Add((count, reached));
             await reached.Task.WaitAsync(TimeSpan.FromSeconds(30));
         }
 
-        return [.. _heard.Take(count)];
+        return [.. _received.Take(count)];
     }
 
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
@@ -53,10 +53,10 @@ internal sealed class TextSinkGrain : Grain, ITextSinkGrain, IStreamSubscription
 
     public Task OnNextAsync(IList<SequentialItem<string>> items)
     {
-        _heard.AddRange(items.Select(static i => i.Item));
+        _received.AddRange(items.Select(static i => i.Item));
         foreach ((int count, TaskCompletionSource reached) in _waiting)
         {
-            if (_heard.Count >= count)
+            if (_received.Count >= count)
                 reached.TrySetResult();
         }
 

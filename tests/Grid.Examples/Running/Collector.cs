@@ -9,7 +9,7 @@ namespace Grid.Examples.Running;
 internal sealed class Collector : IDisposable
 {
     private readonly HttpListener _http = new();
-    private readonly Channel<(string Path, string Text)> _heard = Channel.CreateBounded<(string, string)>(new BoundedChannelOptions(1000) { FullMode = BoundedChannelFullMode.DropOldest });
+    private readonly Channel<(string Path, string Text)> _received = Channel.CreateBounded<(string, string)>(new BoundedChannelOptions(1000) { FullMode = BoundedChannelFullMode.DropOldest });
 
     public Collector()
     {
@@ -23,12 +23,12 @@ internal sealed class Collector : IDisposable
     public string Address { get; }
 
     /// <summary>Waits until a request to the path contains the text.</summary>
-    public async Task HearOf(string path, string text)
+    public async Task WaitForText(string path, string text)
     {
-        using CancellationTokenSource deadline = new(Program.Patience);
-        await foreach ((string at, string said) in _heard.Reader.ReadAllAsync(deadline.Token))
+        using CancellationTokenSource deadline = new(Program.WaitLimit);
+        await foreach ((string at, string printed) in _received.Reader.ReadAllAsync(deadline.Token))
         {
-            if (at == path && said.Contains(text, StringComparison.Ordinal))
+            if (at == path && printed.Contains(text, StringComparison.Ordinal))
                 return;
         }
     }
@@ -43,7 +43,7 @@ internal sealed class Collector : IDisposable
             {
                 HttpListenerContext call = await _http.GetContextAsync();
                 using StreamReader body = new(call.Request.InputStream, Encoding.Latin1);
-                _heard.Writer.TryWrite((call.Request.Url!.AbsolutePath, await body.ReadToEndAsync()));
+                _received.Writer.TryWrite((call.Request.Url!.AbsolutePath, await body.ReadToEndAsync()));
                 call.Response.Close();
             }
             catch (Exception ended) when (ended is HttpListenerException or ObjectDisposedException or IOException)

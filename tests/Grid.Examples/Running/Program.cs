@@ -24,10 +24,10 @@ internal static class Program
     }
 
     /// <summary>The wait limit. It is long because examples run at a lower priority than concurrent tests.</summary>
-    public static TimeSpan Patience { get; } = TimeSpan.FromMinutes(5);
+    public static TimeSpan WaitLimit { get; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Extends the call timeout (5 s) and the connect timeout (30 s), which a busy machine can exceed.</summary>
-    public static void BePatient(GridClientOptions client) => client.Timeout = client.ConnectTimeout = Patience;
+    public static void UseLongTimeout(GridClientOptions client) => client.Timeout = client.ConnectTimeout = WaitLimit;
 
     /// <summary>Starts the program, runs an action once it has started, and stops it.</summary>
     public static async Task RunAsync(Func<string[], Task> program, string[] args, Func<IHost, Task> use)
@@ -63,7 +63,7 @@ internal static class Program
     public static HttpClient HttpOf(IHost host)
     {
         IServer server = host.Services.GetRequiredService<IServer>();
-        return new HttpClient { BaseAddress = new Uri(server.Features.Get<IServerAddressesFeature>()!.Addresses.First()), Timeout = Patience };
+        return new HttpClient { BaseAddress = new Uri(server.Features.Get<IServerAddressesFeature>()!.Addresses.First()), Timeout = WaitLimit };
     }
 
     private static async Task<Exception> EndOf(Task running)
@@ -103,11 +103,11 @@ internal static class Program
                 return;
 
             // The host has not started yet.
-            BePatient(host.Services.GetRequiredService<IOptions<GridClientOptions>>().Value);
+            UseLongTimeout(host.Services.GetRequiredService<IOptions<GridClientOptions>>().Value);
 
             // By default, grains have 30 s to respond and the host has less than a minute to stop.
             host.Services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ResponseTimeout = TimeSpan.FromMinutes(2);
-            host.Services.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout = Patience;
+            host.Services.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout = WaitLimit;
             _built.TrySetResult(host);
         }
 

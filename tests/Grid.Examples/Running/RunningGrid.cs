@@ -27,7 +27,7 @@ public sealed class RunningGrid : IAsyncLifetime
         Environment.SetEnvironmentVariable("XDG_DATA_HOME", _data.FullName);
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(Program.FreePorts);
         Transactions.Register(builder);
-        builder.Services.Configure<GridClientOptions>(Program.BePatient);
+        builder.Services.Configure<GridClientOptions>(Program.UseLongTimeout);
         _host = builder.Build();
         await _host.StartAsync();
     }

@@ -44,8 +44,8 @@ internal sealed class CopyMonitor : IAsyncDisposable
     {
         if (_status is not { } status)
             return "No silo has returned the status.";
-        if ((_installation.FindPendingRollout(silos) ?? ClusterObserver.FindMissing(status, silos, IsGone)) is { } obstacle)
-            return obstacle;
+        if ((_installation.FindPendingRollout(silos) ?? ClusterObserver.FindMissing(status, silos, IsGone)) is { } problem)
+            return problem;
         if (status.Rebalance is not { State: "Settled" })
             return $"Rebalancing is {status.Rebalance?.State}.";
         if (status.Records is { } metadata && metadata.Keepers.Count(static voter => voter.State == "Votes") != Zones)

@@ -21,7 +21,7 @@ public sealed class AdminApiTests
     [InlineData("accept-loss", """{ "Shard": 3 }""", "shard is missing")]
     [InlineData("plan-loss", """{ "shard": null }""", "shard is missing")]
     [InlineData("move", """{ "silo": "a" }""", "shard is missing")]
-    public async Task An_action_that_does_not_say_on_what_is_refused(string action, string request, string expected)
+    public async Task An_action_without_a_target_is_rejected(string action, string request, string expected)
     {
         using AdminApi api = new(null!, static () => null, TimeProvider.System);
         await using WebApplication web = Build(routes => new AdminActions(api, NullLogger.Instance).Map(routes));
@@ -29,7 +29,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task Who_looks_while_the_silos_are_asked_asks_them_nothing_more()
+    public async Task A_request_during_a_poll_of_the_silos_starts_no_second_poll()
     {
         IGridOperatorGrain grid = DispatchProxy.Create<IGridOperatorGrain, SilentGrid>();
         SilentGrid asked = (SilentGrid)(object)grid;
@@ -44,7 +44,7 @@ public sealed class AdminApiTests
 
     /// <summary>Accepting a loss includes a delay, so that a partitioned primary can notice it.</summary>
     [Fact]
-    public async Task An_action_may_take_longer_than_a_look()
+    public async Task An_action_may_take_longer_than_a_status_request()
     {
         IGridOperatorGrain grid = DispatchProxy.Create<IGridOperatorGrain, SilentGrid>();
         SilentGrid asked = (SilentGrid)(object)grid;

@@ -14,7 +14,7 @@ public sealed partial class AdminAssetsTests
     public void All_files_together_are_small() => Assert.InRange(AdminAssets.Files.Values.Sum(static file => file.Content.Length), 10_000, BytesMax);
 
     [Fact]
-    public void What_a_file_asks_for_is_there_and_nothing_is_asked_of_others()
+    public void The_requirements_of_a_file_are_met_and_other_files_have_none()
     {
         foreach ((string name, AdminAsset file) in AdminAssets.Files)
         {

@@ -29,7 +29,7 @@ public sealed class AdminTokenTests
     }
 
     [Fact]
-    public async Task Wrong_tokens_wait_each_in_its_place_and_there_are_few()
+    public async Task Wrong_tokens_each_wait_in_one_of_a_few_slots()
     {
         FakeTimeProvider time = new();
         AdminToken token = new(Secret, time);

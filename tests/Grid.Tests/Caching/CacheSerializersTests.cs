@@ -10,7 +10,7 @@ namespace Grid.Tests.Caching;
 public sealed class CacheSerializersTests
 {
     [Fact]
-    public void A_tuple_comes_back_with_what_is_in_it()
+    public void A_tuple_round_trips()
     {
         List<(string, int)> basket = [("tea", 2), ("milk", 1)];
         Assert.Equal((7, "ada"), ReadBack((7, "ada")));
@@ -18,7 +18,7 @@ public sealed class CacheSerializersTests
     }
 
     [Fact]
-    public void Fields_beside_properties_are_no_part_of_the_value() =>
+    public void Fields_alongside_properties_are_not_part_of_the_value() =>
         Assert.Equal("ada", ReadBack(new Customer { Name = "ada", Changed = static () => { } }).Name);
 
     [Fact]

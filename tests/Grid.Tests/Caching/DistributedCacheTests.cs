@@ -24,7 +24,7 @@ public sealed class DistributedCacheTests
     private int Writes => _cluster.Shards.Sum(static shard => shard.Applied.Count);
 
     [Fact]
-    public void Of_many_reads_few_prolong_a_sliding_entry()
+    public void Only_a_few_of_many_reads_extend_a_sliding_entry()
     {
         Set("a", [1], Slides);
         int before = Writes;
@@ -45,7 +45,7 @@ public sealed class DistributedCacheTests
     }
 
     [Fact]
-    public void A_read_leaves_an_entry_its_whole_window_and_not_much_more()
+    public void A_read_extends_an_entry_by_its_full_window_and_little_more()
     {
         Set("a", [1], Slides);
         for (int i = 0; i < 100; i++)
@@ -89,7 +89,7 @@ public sealed class DistributedCacheTests
     }
 
     [Fact]
-    public void What_cannot_be_prolonged_while_writes_wait_for_copies_is_read_all_the_same()
+    public void An_entry_that_cannot_be_extended_while_writes_wait_for_copies_is_still_read()
     {
         Set("a", [1], Slides);
         _cluster.Run(WindowMs / 2);
@@ -107,7 +107,7 @@ public sealed class DistributedCacheTests
     }
 
     [Fact]
-    public void An_entry_ends_when_the_contract_says()
+    public void An_entry_expires_as_the_contract_specifies()
     {
         DateTimeOffset now = _cluster.Time.GetUtcNow();
         Set("relative", [], new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromMinutes(5), AbsoluteExpiration = now.AddHours(1) });
@@ -164,7 +164,7 @@ public sealed class DistributedCacheTests
     [InlineData(128, 3)]
     [InlineData(1024, 3)]
     [InlineData(16 * 1024, 7)]
-    public void A_value_in_pieces_comes_back_whole_until_its_time_is_over(int size, int pieces)
+    public void A_chunked_value_is_returned_complete_until_it_expires(int size, int pieces)
     {
         byte[] value = new byte[size];
         _cluster.Random.NextBytes(value);

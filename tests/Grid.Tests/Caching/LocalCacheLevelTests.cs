@@ -44,8 +44,8 @@ public sealed class LocalCacheLevelTests
                         level.Clear();
                         break;
                     default:
-                        if (untold.TryDequeue(out (string Key, ulong Version) told))
-                            level.OnChanged(told.Key, told.Version);
+                        if (untold.TryDequeue(out (string Key, ulong Version) reported))
+                            level.OnChanged(reported.Key, reported.Version);
                         break;
                 }
             }

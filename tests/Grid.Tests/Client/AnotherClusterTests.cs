@@ -13,13 +13,13 @@ public sealed class AnotherClusterTests
     [InlineData(4, 7)]
     [InlineData(7, 4)]
     [InlineData(7, 1)]
-    public void Writes_go_to_the_shards_that_there_are_now(int before, int now)
+    public void Writes_go_to_the_current_shards(int before, int now)
     {
         SimulatedCluster cluster = new(1, before);
         IKeyspace<int, int> keyspace = cluster.Grid.GetKeyspace<int, int>("k");
         cluster.Get(keyspace.SetManyAsync([.. Enumerable.Range(0, 100).Select(static i => KeyValuePair.Create(i, i))]));
 
-        cluster.MakeAnew(now);
+        cluster.Recreate(now);
         Assert.All(Enumerable.Range(0, 100).Select(i => keyspace.SetAsync(i, i).AsTask()).ToArray(), set => Assert.True(cluster.Get(new ValueTask<SetResult>(set)).Applied));
 
         for (int shard = 0; shard < now; shard++)
@@ -37,13 +37,13 @@ public sealed class AnotherClusterTests
         SimulatedCluster cluster = new(1, shards: 4);
         IKeyspace<int, string> keyspace = cluster.Grid.GetKeyspace<int, string>("k");
         cluster.Get(keyspace.SetAsync(1, "old"));
-        cluster.MakeAnew(7);
+        cluster.Recreate(7);
         Assert.Equal(0, cluster.Get(keyspace.GetStatisticsAsync()).Entries);
 
-        cluster.MakeAnew(3);
+        cluster.Recreate(3);
         Assert.Equal(0, cluster.Get(keyspace.ClearAsync()));
 
-        cluster.MakeAnew(5);
+        cluster.Recreate(5);
         Task<int> scan = CountAsync(keyspace.ScanAsync());
         Assert.Equal(0, cluster.Get(new ValueTask<int>(scan)));
         cluster.Get(keyspace.SetManyAsync([.. Enumerable.Range(0, 50).Select(static i => KeyValuePair.Create(i, "new"))]));
@@ -51,12 +51,12 @@ public sealed class AnotherClusterTests
     }
 
     [Fact]
-    public void A_clear_that_waits_in_line_goes_to_the_shards_that_there_are_then()
+    public void A_queued_clear_is_sent_to_the_shards_that_exist_when_it_starts()
     {
         SimulatedCluster cluster = new(1, shards: 4, static options => options.OperationsOutstandingMax = 1);
         IKeyspace<int, int> keyspace = cluster.Grid.GetKeyspace<int, int>("k");
         cluster.Get(keyspace.SetAsync(0, 0));
-        cluster.MakeAnew(7);
+        cluster.Recreate(7);
         Task<SetResult>[] sets = [.. Enumerable.Range(1, 5).Select(i => keyspace.SetAsync(i, i).AsTask())];
         Assert.Equal(5, cluster.Get(keyspace.ClearAsync()));
         Assert.All(sets, set => Assert.True(cluster.Get(new ValueTask<SetResult>(set)).Applied));
@@ -72,7 +72,7 @@ public sealed class AnotherClusterTests
             shard.ChangeEpoch(10);
         KeyValuePair<int, int>[] entries = [.. Enumerable.Range(0, 20).Select(static i => KeyValuePair.Create(i, i))];
         cluster.Get(keyspace.SetManyAsync(entries));
-        cluster.MakeAnew(2);
+        cluster.Recreate(2);
         cluster.Get(keyspace.SetManyAsync(entries));
         Assert.Equal(20, cluster.Shards.Sum(static shard => shard.Applied.Count));
     }
@@ -81,12 +81,12 @@ public sealed class AnotherClusterTests
     /// Early silo versions do not check which cluster a request is meant for, so the client checks when its calls keep failing.
     /// </summary>
     [Fact]
-    public void A_client_in_trouble_asks_whether_its_cluster_is_still_the_same()
+    public void A_failing_client_checks_whether_the_cluster_was_recreated()
     {
         SimulatedCluster cluster = new(1, shards: 4);
         IKeyspace<int, int> keyspace = cluster.Grid.GetKeyspace<int, int>("k");
         cluster.Get(keyspace.SetAsync(1, 1));
-        cluster.MakeAnew(7);
+        cluster.Recreate(7);
         foreach (FakeShard shard in cluster.Shards)
             (shard.ShardCount, shard.Refusing) = (0, Refusing.Unavailable);
         Task<ulong[]> sets = keyspace.SetManyAsync([.. Enumerable.Range(0, 50).Select(static i => KeyValuePair.Create(i, i))]).AsTask();
@@ -106,11 +106,11 @@ public sealed class AnotherClusterTests
 
     private static string? Simulate(int seed)
     {
-        Random dice = new(seed);
-        SimulatedCluster cluster = new(seed, dice.Next(1, 6))
+        Random rng = new(seed);
+        SimulatedCluster cluster = new(seed, rng.Next(1, 6))
         {
-            DelayMaxMs = dice.Next(1, 30),
-            Misfortunes = seed % 4 == 0 ? Misfortunes.None : new Misfortunes(0.02, 0.03, 0.05, 0.03, 0.05),
+            DelayMaxMs = rng.Next(1, 30),
+            FaultRates = seed % 4 == 0 ? FaultRates.None : new FaultRates(0.02, 0.03, 0.05, 0.03, 0.05),
         };
         IKeyspace keyspace = cluster.Grid.GetKeyspace("k");
         Queue<int> counts = new([.. Enumerable.Range(1, 30).Where(count => count != cluster.Shards.Length)]);
@@ -118,23 +118,23 @@ public sealed class AnotherClusterTests
         List<(string Key, string Token, Task Call)> calls = [];
         for (int i = 0; i < 300; i++)
         {
-            if (dice.Next(100) == 0 && counts.Count > 0)
+            if (rng.Next(100) == 0 && counts.Count > 0)
             {
-                cluster.MakeAnew(counts.Dequeue());
+                cluster.Recreate(counts.Dequeue());
                 all.AddRange(cluster.Shards);
             }
 
-            bool adds = dice.Next(2) == 0;
-            string key = $"{(adds ? "n" : "")}{dice.Next(4)}";
+            bool adds = rng.Next(2) == 0;
+            string key = $"{(adds ? "n" : "")}{rng.Next(4)}";
             string token = $"{i + 1}";
-            CallOptions patient = new() { Timeout = TimeSpan.FromMinutes(2) };
+            CallOptions longTimeout = new() { Timeout = TimeSpan.FromMinutes(2) };
             calls.Add((key, token, adds
-                ? keyspace.IncrementAsync(Encoding.ASCII.GetBytes(key), i + 1, options: patient).AsTask()
-                : keyspace.SetAsync(Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(token), options: patient).AsTask()));
-            cluster.Run(dice.Next(6));
+                ? keyspace.IncrementAsync(Encoding.ASCII.GetBytes(key), i + 1, options: longTimeout).AsTask()
+                : keyspace.SetAsync(Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(token), options: longTimeout).AsTask()));
+            cluster.Run(rng.Next(6));
         }
 
-        cluster.Misfortunes = Misfortunes.None;
+        cluster.FaultRates = FaultRates.None;
         cluster.Run(150_000);
         if (calls.Find(static call => !call.Call.IsCompletedSuccessfully && call.Call.Exception?.InnerException is not GridIndeterminateException) is { Call: { } odd })
             return odd.Exception?.InnerException?.ToString() ?? "a call is not over";

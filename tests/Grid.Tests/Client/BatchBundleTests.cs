@@ -52,7 +52,7 @@ public sealed class BatchBundleTests
     }
 
     [Fact]
-    public void Damage_is_noticed()
+    public void Corruption_is_detected()
     {
         byte[] good = Serializer.SerializeToArray(Bundle(1, (0, [1, 2, 3, 4]), (1, [5])));
         for (int length = 0; length < good.Length; length++)

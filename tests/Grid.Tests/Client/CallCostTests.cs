@@ -14,7 +14,7 @@ using Xunit;
 namespace Grid.Tests.Client;
 
 /// <summary>The cost of an operation on a direct connection, without clocks: allocated bytes, thread switches and writes.</summary>
-[Collection(Undisturbed.Name)]
+[Collection(Exclusive.Name)]
 public sealed class CallCostTests
 {
     private const int Shards = 64;

@@ -9,16 +9,16 @@ namespace Grid.Tests.Client;
 /// <summary>Tests how a client discovers routes to silos as they join and leave.</summary>
 public sealed class FrontTransportTests
 {
-    private const int LooksInVain = 100;
+    private const int FailedPolls = 100;
     private const int MaxStatusAttempts = 300;
 
     private readonly GatewayLossSignal _alarm = new();
     private readonly Dictionary<long, string> _ledTo = [];
     private readonly TaskCompletionSource<bool> _isFound = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private int _looks;
+    private int _polls;
 
     [Fact]
-    public async Task A_new_silo_is_found_however_long_another_was_looked_for_in_vain()
+    public async Task A_new_silo_is_found_however_long_the_search_for_another_has_failed()
     {
         using FrontTransport transport = new(Played.Of<IGrainFactory>(Find), 2, ThreadPoolWorkQueue.Instance, new VirtualTime(), _alarm);
         await transport.GetAsync();
@@ -38,14 +38,14 @@ public sealed class FrontTransportTests
         if (key == 0)
         {
             // Called on each discovery pass. A lost gateway triggers another pass immediately.
-            _looks++;
+            _polls++;
             _alarm.OnCountChanged(null, new GatewayCountChangedEventArgs(0, 1));
         }
 
-        bool isNewThere = _looks > LooksInVain;
+        bool isNewThere = _polls > FailedPolls;
         bool isAskedAgain = !_ledTo.TryAdd(key, isNewThere ? "new" : "old");
         bool isFound = isAskedAgain && _ledTo[key] == "new";
-        if (isFound || _looks == MaxStatusAttempts)
+        if (isFound || _polls == MaxStatusAttempts)
             _isFound.TrySetResult(isFound);
         return new FrontInfo(_ledTo[key], ["old", isNewThere ? "new" : "without a gateway"], []);
     }

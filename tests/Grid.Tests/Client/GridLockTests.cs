@@ -238,7 +238,7 @@ public sealed class GridLockTests
     [InlineData(3)]
     public void Holders_are_exclusive_under_message_faults(int seed)
     {
-        SimulatedCluster cluster = new(seed) { Misfortunes = new Misfortunes(Refused: 0.05, Lost: 0.05, ReplyLost: 0.1, Silent: 0.02, Twice: 0.05) };
+        SimulatedCluster cluster = new(seed) { FaultRates = new FaultRates(Refused: 0.05, Lost: 0.05, ReplyLost: 0.1, Silent: 0.02, Twice: 0.05) };
         int inside = 0;
         ulong newest = 0;
         Task all = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => WorkAsync()));

@@ -47,7 +47,7 @@ public sealed class KeyspaceTests
     }
 
     [Fact]
-    public void Conditions_decide_whether_a_set_takes_place()
+    public void Conditions_decide_whether_a_set_is_applied()
     {
         Assert.False(_cluster.Get(Bytes.SetAsync("a"u8, "0"u8, SetOptions.IfPresent)).Applied);
         SetResult first = _cluster.Get(Bytes.SetAsync("a"u8, "1"u8, SetOptions.IfAbsent));
@@ -189,7 +189,7 @@ public sealed class KeyspaceTests
     }
 
     [Fact]
-    public void Bytes_of_another_type_are_told_apart_from_silo_trouble()
+    public void Bytes_of_another_type_are_distinguished_from_a_silo_failure()
     {
         _cluster.Get(Bytes.SetAsync("a"u8, "no number"u8));
         GridSerializationException error = Assert.Throws<GridSerializationException>(

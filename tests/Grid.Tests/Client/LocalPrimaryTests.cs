@@ -85,7 +85,7 @@ public sealed class LocalPrimaryTests
     public async Task A_get_that_the_primary_declines_uses_a_batch()
     {
         await using Rig rig = new(replicas: 1);
-        rig.Shard.Copy.VouchedUntilMs = 0;
+        rig.Shard.Copy.FreshUntilMs = 0;
         int batches = 0;
         rig.Shard.Executing = () => batches++;
         Task<byte[]?> get = rig.Get();

@@ -13,7 +13,7 @@ namespace Grid.Tests.Client;
 /// <remarks>
 /// These tests run alone. While another test listens to spans, each call allocates a span name, and listeners receive each other's spans.
 /// </remarks>
-[Collection(Undisturbed.Name)]
+[Collection(Exclusive.Name)]
 public sealed class LocalReadTests
 {
     private static readonly CallOptions Local = new() { ReadMode = ReadMode.Local };
@@ -44,7 +44,7 @@ public sealed class LocalReadTests
     }
 
     [Fact]
-    public void Where_no_copy_answers_the_read_is_a_linearizable_one()
+    public void If_no_copy_answers_the_read_is_linearizable()
     {
         _cluster.Get(_keyspace.SetAsync("a"u8, "primary"u8));
         _copies.Answers = false;
@@ -65,7 +65,7 @@ public sealed class LocalReadTests
     }
 
     [Fact]
-    public void Of_many_keys_copies_answer_what_they_can_and_primaries_the_rest()
+    public void Copies_answer_the_keys_that_they_can_and_primaries_the_rest()
     {
         _cluster.Get(_keyspace.SetAsync("b"u8, "primary"u8));
         _copies.Entries["k/a"] = ("local", 1, 0);
@@ -76,7 +76,7 @@ public sealed class LocalReadTests
     }
 
     [Fact]
-    public void The_failures_of_the_rest_keep_the_places_that_their_keys_had_in_the_call()
+    public void The_remaining_failures_keep_the_indexes_of_their_keys_in_the_call()
     {
         _copies.Entries["k/a"] = ("local", 1, 0);
         _copies.NotHere.Add("k/b");
@@ -88,21 +88,21 @@ public sealed class LocalReadTests
     }
 
     [Fact]
-    public void The_bound_of_the_call_comes_before_that_of_the_keyspace_and_this_before_the_clients()
+    public void The_limit_of_the_call_overrides_that_of_the_keyspace_which_overrides_that_of_the_client()
     {
         Done(_keyspace.GetAsync("a"u8, Local));
         Assert.Equal(1000, _copies.LastBoundMs);
-        IKeyspace patient = _cluster.Grid.GetKeyspace("k", new KeyspaceOptions { ReadMode = ReadMode.Local, MaxStaleness = TimeSpan.FromSeconds(30) });
-        Done(patient.GetAsync("a"u8));
+        IKeyspace longTimeout = _cluster.Grid.GetKeyspace("k", new KeyspaceOptions { ReadMode = ReadMode.Local, MaxStaleness = TimeSpan.FromSeconds(30) });
+        Done(longTimeout.GetAsync("a"u8));
         Assert.Equal(30_000, _copies.LastBoundMs);
-        Done(patient.GetAsync("a"u8, new CallOptions { MaxStaleness = TimeSpan.FromMilliseconds(5) }));
+        Done(longTimeout.GetAsync("a"u8, new CallOptions { MaxStaleness = TimeSpan.FromMilliseconds(5) }));
         Assert.Equal(5, _copies.LastBoundMs);
-        Assert.ThrowsAny<ArgumentException>(() => { _ = patient.GetAsync("a"u8, new CallOptions { MaxStaleness = TimeSpan.Zero }).IsCompleted; });
+        Assert.ThrowsAny<ArgumentException>(() => { _ = longTimeout.GetAsync("a"u8, new CallOptions { MaxStaleness = TimeSpan.Zero }).IsCompleted; });
         Assert.ThrowsAny<ArgumentException>(() => _cluster.Grid.GetKeyspace("k", new KeyspaceOptions { MaxStaleness = TimeSpan.FromDays(2) }));
     }
 
     [Fact]
-    public void A_value_that_does_not_fit_the_type_is_told_as_such()
+    public void A_value_that_does_not_fit_the_type_is_reported_as_such()
     {
         _copies.Entries["n/1"] = ("no number", 1, 0);
         IKeyspace<int, long> numbers = _cluster.Grid.GetKeyspace<int, long>("n", new KeyspaceOptions { ReadMode = ReadMode.Local });

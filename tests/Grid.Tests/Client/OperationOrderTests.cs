@@ -74,7 +74,7 @@ public sealed class OperationOrderTests
     }
 
     [Fact]
-    public void A_batch_that_waits_for_replicas_holds_up_only_its_keyspace()
+    public void A_batch_that_waits_for_replicas_delays_only_its_keyspace()
     {
         Array.ForEach(_cluster.Shards, static shard => shard.LacksReplicas = true);
         Task batch = Batch("1", (Keyspace, "{t}a"), (Keyspace, "{t}b")).AsTask();
@@ -118,7 +118,7 @@ public sealed class OperationOrderTests
     public void A_clear_is_not_repeated_in_a_new_cluster_after_a_later_write()
     {
         Read(Keyspace, "a");
-        _cluster.MakeAnew(Shards + 1);
+        _cluster.Recreate(Shards + 1);
         Task clear = Keyspace.ClearAsync().AsTask();
         Succeed(Keyspace.SetAsync("a", "1").AsTask());
         Assert.IsType<GridManyException>(clear.Exception?.InnerException);

@@ -10,16 +10,16 @@ public sealed class PendingFactoryCallTests
 {
     private static readonly (string, string) Place = ("k", "a");
 
-    private readonly ValueMakings _makings = new();
-    private readonly TaskCompletionSource _gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly PendingFactoryCalls _factoryCalls = new();
+    private readonly TaskCompletionSource _lock = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _made;
     private string? _stored;
 
     [Fact]
-    public async Task One_makes_it_and_the_others_get_it()
+    public async Task One_caller_creates_the_value_and_the_others_get_it()
     {
         Task<GetOrAddResult<string>>[] calls = [.. Enumerable.Range(0, 50).Select(_ => GetAsync())];
-        _gate.SetResult();
+        _lock.SetResult();
         GetOrAddResult<string>[] results = await Task.WhenAll(calls);
         Assert.Equal(1, _made);
         Assert.All(results, static result => Assert.Equal("value 1", result.Value));
@@ -34,7 +34,7 @@ public sealed class PendingFactoryCallTests
     public async Task A_factory_exception_reaches_all_waiters_and_the_next_caller_retries()
     {
         Task<GetOrAddResult<string>>[] calls = [.. Enumerable.Range(0, 5).Select(_ => GetAsync(fails: true))];
-        _gate.SetResult();
+        _lock.SetResult();
         foreach (Task call in calls)
             Assert.Equal("failed 1", (await Assert.ThrowsAsync<InvalidOperationException>(() => call)).Message);
         Assert.Equal("value 2", (await GetAsync()).Value);
@@ -49,7 +49,7 @@ public sealed class PendingFactoryCallTests
         Task<GetOrAddResult<string>>[] calls = [.. Enumerable.Range(0, 3).Select(i => GetAsync(token: i == which ? cancel.Token : default))];
         await cancel.CancelAsync();
         Assert.Equal(cancel.Token, (await Assert.ThrowsAnyAsync<OperationCanceledException>(() => calls[which])).CancellationToken);
-        _gate.SetResult();
+        _lock.SetResult();
         foreach (Task<GetOrAddResult<string>> call in calls.Where((_, i) => i != which))
             Assert.Equal("value 1", (await call).Value);
         Assert.Equal(1, _made);
@@ -64,7 +64,7 @@ public sealed class PendingFactoryCallTests
         Task<GetOrAddResult<string>> second = GetAsync();
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
-        _gate.SetResult();
+        _lock.SetResult();
         Assert.Equal("value 2", (await second).Value);
     }
 
@@ -72,12 +72,12 @@ public sealed class PendingFactoryCallTests
     /// In a grain, a canceled call resumes only on a later turn, long after the same cancellation has failed its factory.
     /// </summary>
     [Fact]
-    public async Task A_factory_that_hears_of_the_cancellation_before_its_caller_does_not_end_the_others()
+    public async Task A_factory_that_observes_the_cancellation_before_its_caller_does_not_fail_the_others()
     {
         using CancellationTokenSource cancel = new();
         Turns turns = new();
         Task first = Task.CompletedTask;
-        turns.Run(() => first = _makings.GetOrMakeAsync<string>(
+        turns.Run(() => first = _factoryCalls.GetOrMakeAsync<string>(
             Place,
             Read,
             async _ =>
@@ -90,7 +90,7 @@ public sealed class PendingFactoryCallTests
             cancel.Token).AsTask());
         turns.RunNext();
         Task<GetOrAddResult<string>> second = GetAsync();
-        _gate.SetResult();
+        _lock.SetResult();
         await cancel.CancelAsync();
         turns.RunNext();
         Assert.False(first.IsCompleted);
@@ -107,26 +107,26 @@ public sealed class PendingFactoryCallTests
         await cancel.CancelAsync();
         foreach (Task call in calls)
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
-        _gate.SetResult();
+        _lock.SetResult();
         Assert.Equal("value 2", (await GetAsync()).Value);
     }
 
     [Fact]
     public async Task A_factory_that_wants_its_own_key_does_not_wait_for_itself()
     {
-        _gate.SetResult();
-        GetOrAddResult<string> result = await _makings.GetOrMakeAsync(
+        _lock.SetResult();
+        GetOrAddResult<string> result = await _factoryCalls.GetOrMakeAsync(
             Place, Read, async token => new((await GetAsync(token: token)).Value + " within", true, 1), TestContext.Current.CancellationToken);
         Assert.Equal("value 1 within", result.Value);
     }
 
-    private Task<GetOrAddResult<string>> GetAsync(bool fails = false, CancellationToken token = default) => _makings.GetOrMakeAsync(
+    private Task<GetOrAddResult<string>> GetAsync(bool fails = false, CancellationToken token = default) => _factoryCalls.GetOrMakeAsync(
         Place,
         Read,
         async abandoned =>
         {
             int number = Interlocked.Increment(ref _made);
-            await _gate.Task.WaitAsync(abandoned);
+            await _lock.Task.WaitAsync(abandoned);
             if (fails)
                 throw new InvalidOperationException($"failed {number}");
             _stored = $"value {number}";

@@ -25,7 +25,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void Those_that_wait_in_line_are_started_once_though_answers_are_there_at_once()
+    public void Queued_operations_start_once_even_if_responses_are_immediate()
     {
         SimulatedCluster cluster = new(1, shards: 2, static options => options.OperationsOutstandingMax = 1) { IsDirect = true };
         IKeyspace keyspace = cluster.Grid.GetKeyspace("k");
@@ -35,7 +35,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void The_first_batch_learns_the_reign_and_numbers_begin_at_1_in_it()
+    public void The_first_batch_learns_the_epoch_and_numbers_begin_at_1_in_it()
     {
         SimulatedCluster cluster = new(1, shards: 1);
         cluster.Get(cluster.Grid.GetKeyspace("k").SetAsync("a"u8, "1"u8));
@@ -85,7 +85,7 @@ public sealed class PipelineTests
     [InlineData((int)Refusing.NotPrimary, typeof(GridUnavailableException))]
     [InlineData((int)Refusing.Unavailable, typeof(GridUnavailableException))]
     [InlineData((int)Refusing.Overloaded, typeof(GridOverloadedException))]
-    public void A_shard_that_refuses_until_the_deadline_is_told_as_what_it_is(int refusing, Type error)
+    public void A_shard_that_rejects_until_the_deadline_fails_the_call_with_its_reason(int refusing, Type error)
     {
         SimulatedCluster cluster = new(1, shards: 1);
         cluster.Shards[0].Refusing = (Refusing)refusing;
@@ -104,7 +104,7 @@ public sealed class PipelineTests
         SimulatedCluster cluster = new(1, shards: 1);
         IKeyspace keyspace = cluster.Grid.GetKeyspace("k");
         cluster.Get(keyspace.SetAsync("a"u8, "1"u8));
-        cluster.Misfortunes = new Misfortunes(0, 0, 0, Silent: 1, 0);
+        cluster.FaultRates = new FaultRates(0, 0, 0, Silent: 1, 0);
         Task write = keyspace.SetAsync("a"u8, "2"u8, default, Within100Ms).AsTask();
         Task read = keyspace.GetAsync("a"u8, Within100Ms).AsTask();
         cluster.Run(130);
@@ -127,11 +127,11 @@ public sealed class PipelineTests
         cluster.Shards[0].Refusing = Refusing.Nothing;
         for (int before = cluster.Arrived.Count; cluster.Arrived.Count == before;)
             cluster.Run(1);
-        cluster.Misfortunes = new Misfortunes(0, 0, 0, Silent: 1, 0);
+        cluster.FaultRates = new FaultRates(0, 0, 0, Silent: 1, 0);
         cluster.Run(500);
-        string told = Assert.IsType<GridIndeterminateException>(write.Exception!.InnerException).Message;
-        Assert.Contains("may have taken effect", told, StringComparison.Ordinal);
-        Assert.DoesNotContain("refusing", told, StringComparison.Ordinal);
+        string reported = Assert.IsType<GridIndeterminateException>(write.Exception!.InnerException).Message;
+        Assert.Contains("may have taken effect", reported, StringComparison.Ordinal);
+        Assert.DoesNotContain("refusing", reported, StringComparison.Ordinal);
         Assert.DoesNotContain("changed", Assert.IsType<GridTimeoutException>(read.Exception!.InnerException).Message, StringComparison.Ordinal);
     }
 
@@ -139,24 +139,24 @@ public sealed class PipelineTests
     /// Rejected calls are resent after the oldest call, which gets no reply. They stop waiting for it when its caller does.
     /// </summary>
     [Fact]
-    public void A_call_that_is_given_up_holds_up_none_behind_it()
+    public void An_abandoned_call_does_not_block_later_ones()
     {
         SimulatedCluster cluster = new(1, shards: 1);
         IKeyspace keyspace = cluster.Grid.GetKeyspace("k");
         cluster.Get(keyspace.SetAsync("a"u8, "1"u8));
-        cluster.Misfortunes = new Misfortunes(0, 0, 0, Silent: 1, 0);
+        cluster.FaultRates = new FaultRates(0, 0, 0, Silent: 1, 0);
         Task hasty = keyspace.GetAsync("a"u8, new CallOptions { Timeout = TimeSpan.FromMilliseconds(300) }).AsTask();
         cluster.Run(10);
-        cluster.Misfortunes = Misfortunes.None;
+        cluster.FaultRates = FaultRates.None;
         cluster.Shards[0].Refusing = Refusing.NotPrimary;
         int before = cluster.Calls;
-        Task patient = keyspace.SetAsync("a"u8, "2"u8).AsTask();
+        Task longTimeout = keyspace.SetAsync("a"u8, "2"u8).AsTask();
         cluster.Run(200);
-        Assert.Equal((1, false, false), (cluster.Calls - before, hasty.IsCompleted, patient.IsCompleted));
+        Assert.Equal((1, false, false), (cluster.Calls - before, hasty.IsCompleted, longTimeout.IsCompleted));
         cluster.Shards[0].Refusing = Refusing.Nothing;
         cluster.Run(300);
         Assert.True(hasty.IsFaulted);
-        Assert.True(patient.IsCompletedSuccessfully);
+        Assert.True(longTimeout.IsCompletedSuccessfully);
     }
 
     /// <summary>A client that does not know the epoch yet has nothing to renumber, and simply retries.</summary>
@@ -176,7 +176,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void A_cluster_that_cannot_be_reached_is_told_and_waited_for()
+    public void An_unreachable_cluster_is_reported_and_awaited()
     {
         SimulatedCluster cluster = new(1) { IsReachable = false };
         IKeyspace keyspace = cluster.Grid.GetKeyspace("k");
@@ -212,7 +212,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void Operations_over_the_bound_wait_in_order_and_then_time_out()
+    public void Operations_over_the_limit_wait_in_order_and_then_time_out()
     {
         SimulatedCluster cluster = new(1, shards: 1, static options => (options.OperationsOutstandingMax, options.OperationsWaitingMax) = (2, 3));
         IKeyspace keyspace = cluster.Grid.GetKeyspace("k");
@@ -245,7 +245,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void A_call_larger_than_the_bound_goes_when_nothing_else_is_under_way()
+    public void A_call_larger_than_the_limit_is_sent_when_nothing_else_is_in_flight()
     {
         SimulatedCluster cluster = new(1, shards: 3, static options => options.OperationsOutstandingMax = 10);
         IKeyspace<int, int> keyspace = cluster.Grid.GetKeyspace<int, int>("k");
@@ -256,7 +256,7 @@ public sealed class PipelineTests
     [Theory]
     [InlineData(7, 1)]
     [InlineData(8, 2)]
-    public void A_small_batch_is_sent_beside_one_other_only_if_it_has_part_of_a_large_call(int keys, int inFlight)
+    public void A_small_batch_is_sent_concurrently_with_one_other_only_if_it_has_part_of_a_large_call(int keys, int inFlight)
     {
         SimulatedCluster cluster = new(1, shards: 2);
         IKeyspace<string, string> keyspace = cluster.Grid.GetKeyspace<string, string>("k");
@@ -265,7 +265,7 @@ public sealed class PipelineTests
         cluster.Get(keyspace.SetManyAsync(entries));
 
         // No batch gets a response, and each call has only three or four keys for a shard.
-        cluster.Misfortunes = Misfortunes.None with { Silent = 1 };
+        cluster.FaultRates = FaultRates.None with { Silent = 1 };
         int before = cluster.Calls;
         for (int call = 0; call < inFlight + 1; call++)
         {
@@ -307,7 +307,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public async Task A_closed_client_ends_what_is_under_way_and_takes_nothing_more()
+    public async Task A_closed_client_ends_calls_in_flight_and_accepts_no_more()
     {
         SimulatedCluster cluster = new(1, shards: 1);
         IKeyspace keyspace = cluster.Grid.GetKeyspace("k");

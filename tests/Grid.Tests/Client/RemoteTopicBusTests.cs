@@ -12,7 +12,7 @@ public sealed class RemoteTopicBusTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task Publishes_to_a_silent_silo_end_at_the_timeout_and_say_whether_they_were_sent()
+    public async Task Publishes_to_a_silent_silo_time_out_and_report_whether_they_were_sent()
     {
         FakeTimeProvider time = new();
         TaskCompletionSource sent = new(TaskCreationOptions.RunContinuationsAsynchronously);

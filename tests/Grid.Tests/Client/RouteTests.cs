@@ -37,7 +37,7 @@ public sealed class RouteTests
     }
 
     [Fact]
-    public void A_slow_shard_holds_up_neither_the_other_replies_nor_the_next_bundle()
+    public void A_slow_shard_delays_neither_other_replies_nor_the_next_bundle()
     {
         BundleChannel route = Route(maxInFlight: 1);
         Task<PooledBuffer> slow = Add(route, 1);
@@ -62,15 +62,15 @@ public sealed class RouteTests
     }
 
     [Fact]
-    public void A_fault_ends_what_was_under_way_and_sends_what_waits_by_plain_calls()
+    public void A_fault_ends_calls_in_flight_and_sends_queued_ones_as_plain_calls()
     {
         BundleChannel route = Route(maxInFlight: 1);
-        Task<PooledBuffer> underWay = Add(route, 1);
+        Task<PooledBuffer> inFlight = Add(route, 1);
         _work.RunAll();
         Task<PooledBuffer> waiting = Add(route, 2);
         _carrier.Fail(0);
         _work.RunAll();
-        Assert.IsType<TimeoutException>(underWay.Exception?.InnerException);
+        Assert.IsType<TimeoutException>(inFlight.Exception?.InnerException);
         Assert.True(waiting.IsCompletedSuccessfully);
         Assert.Equal([2], _plain.Shards);
         Assert.True(route.IsBroken);
@@ -81,14 +81,14 @@ public sealed class RouteTests
     public void A_silent_silo_is_not_waited_for()
     {
         BundleChannel route = Route(maxInFlight: 1);
-        Task<PooledBuffer> underWay = Add(route, 1);
+        Task<PooledBuffer> inFlight = Add(route, 1);
         _work.RunAll();
         Task<PooledBuffer> waiting = Add(route, 2);
         _time.AdvanceTo(_time.NowMs + BundleChannel.SilenceMs + 1);
         Assert.False(route.TrySend(3, Request(3), new ReplyTask(), inline: false));
         _work.RunAll();
         Assert.True(waiting.IsCompletedSuccessfully);
-        Assert.False(underWay.IsCompleted);
+        Assert.False(inFlight.IsCompleted);
     }
 
     [Fact]

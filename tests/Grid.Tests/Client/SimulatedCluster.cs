@@ -18,9 +18,9 @@ namespace Grid.Tests.Client;
 /// <param name="ReplyLost">The request is executed but the call fails, sometimes long before the execution.</param>
 /// <param name="Silent">The request or reply is lost, and no error is reported for 30 s.</param>
 /// <param name="Twice">A request that was not refused is delivered again later.</param>
-internal sealed record Misfortunes(double Refused, double Lost, double ReplyLost, double Silent, double Twice)
+internal sealed record FaultRates(double Refused, double Lost, double ReplyLost, double Silent, double Twice)
 {
-    public static readonly Misfortunes None = new(0, 0, 0, 0, 0);
+    public static readonly FaultRates None = new(0, 0, 0, 0, 0);
 }
 
 /// <summary>
@@ -62,7 +62,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
     public IGrid Grid { get; }
 
-    public Misfortunes Misfortunes { get; set; } = Misfortunes.None;
+    public FaultRates FaultRates { get; set; } = FaultRates.None;
 
     /// <summary>The maximum message delay, in milliseconds.</summary>
     public int DelayMaxMs { get; set; } = 3;
@@ -95,7 +95,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
     {
         double fate = Random.NextDouble();
-        Misfortunes m = Misfortunes;
+        FaultRates m = FaultRates;
         if ((fate -= m.Refused) < 0)
             throw new InvalidOperationException("not connected");
         Calls++;
@@ -114,7 +114,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     }
 
     /// <summary>Replaces the cluster with a new one. All data is lost.</summary>
-    public void MakeAnew(int shards) => Shards = MakeShards(shards, Shards[0].Lineage + 1);
+    public void Recreate(int shards) => Shards = MakeShards(shards, Shards[0].Lineage + 1);
 
     /// <summary>Schedules <paramref name="action"/> after a delay.</summary>
     public void After(long ms, Action action) => _events.Enqueue(action, (Time.NowMs + ms, _sequence++));
@@ -178,7 +178,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     {
         byte[] bytes = request.Span.ToArray();
         Arrived.Add(bytes);
-        BatchStatus? told = null;
+        BatchStatus? reported = null;
         if (shard >= Shards.Length)
         {
             answer(ReplyHeader.Refusal(BatchStatus.ShardCountChanged, 0, "no such shard", Shards.Length));
@@ -187,14 +187,14 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
         Shards[shard].Handle(bytes, Time.NowMs, reply =>
         {
-            told = ReplyHeader.Read(reply.Span).Status;
+            reported = ReplyHeader.Read(reply.Span).Status;
             answer(reply);
         });
-        if (Random.NextDouble() >= Misfortunes.Twice)
+        if (Random.NextDouble() >= FaultRates.Twice)
             return;
         After(Random.Next(2000), () =>
         {
-            if (shard < Shards.Length && told is null or BatchStatus.Ok or BatchStatus.Indeterminate)
+            if (shard < Shards.Length && reported is null or BatchStatus.Ok or BatchStatus.Indeterminate)
                 Shards[shard].Handle(bytes, Time.NowMs, static reply => reply.Release());
         });
     }

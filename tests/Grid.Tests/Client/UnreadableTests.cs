@@ -30,7 +30,7 @@ public sealed class UnreadableTests
     }
 
     [Fact]
-    public void A_scan_goes_on_behind_it_and_names_it()
+    public void A_scan_continues_after_it_and_names_it()
     {
         _cluster.Get(Texts.SetManyAsync([new("a", "1"), new("b", "two"), new("c", "3")]));
         Dictionary<string, ScanEntry<string, long>> met = _cluster.Get(new ValueTask<Dictionary<string, ScanEntry<string, long>>>(ScanAsync()));
@@ -42,7 +42,7 @@ public sealed class UnreadableTests
 
     /// <summary>Results print, compare and serialize as they did in earlier releases.</summary>
     [Fact]
-    public void Results_look_as_they_did()
+    public void The_format_of_results_is_unchanged()
     {
         GridValue<int> found = new(true, 5);
         Assert.Equal("GridValue { Found = True, Value = 5 }", found.ToString());

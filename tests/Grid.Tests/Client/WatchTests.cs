@@ -65,17 +65,17 @@ public sealed class WatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_loop_that_is_too_slow_is_told_and_goes_on()
+    public async Task A_slow_loop_is_reported_and_continues()
     {
         ChangePosition position = await Keyspace.GetPositionAsync(cancellationToken: Token);
-        List<string> told = [];
+        List<string> reported = [];
         for (int i = 0; i < 10; i++)
             _way.Write("k", $"{i}");
         await foreach (GridChange<string, string> change in Keyspace.WatchAsync(new WatchOptions { Position = position, WithValues = true }, Token))
         {
-            told.Add(change.Kind == GridChangeKind.Missed ? "missed" : change.Value!.TrimEnd());
+            reported.Add(change.Kind == GridChangeKind.Missed ? "missed" : change.Value!.TrimEnd());
             Assert.True(change.Concerns("k"));
-            if (told.Count == 1)
+            if (reported.Count == 1)
             {
                 // The next page is prefetched. If that happened between these writes, the later ones would be delivered too, or missed
                 // again.
@@ -87,14 +87,14 @@ public sealed class WatchTests : IAsyncDisposable
 
             if (change.Kind == GridChangeKind.Missed)
                 _way.Write("k", "last");
-            if (told[^1] == "last")
+            if (reported[^1] == "last")
                 break;
         }
 
-        int missed = told.IndexOf("missed");
+        int missed = reported.IndexOf("missed");
         Assert.InRange(missed, 10, 400);
-        Assert.Equal(Enumerable.Range(0, missed).Select(static i => $"{i}"), told[..missed]);
-        Assert.Equal(["missed", "last"], told[missed..]);
+        Assert.Equal(Enumerable.Range(0, missed).Select(static i => $"{i}"), reported[..missed]);
+        Assert.Equal(["missed", "last"], reported[missed..]);
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public sealed class WatchTests : IAsyncDisposable
 
     /// <summary>Covers a loop that started while the client had a different shard layout, or just before it learned the new one.</summary>
     [Fact]
-    public async Task A_loop_whose_feed_has_lost_its_place_ends_with_the_client()
+    public async Task A_loop_whose_feed_has_lost_its_position_ends_with_the_client()
     {
         _way.LosesEvery = 1;
         await using OperationDispatcher dispatcher = MakeDispatcher();

@@ -27,13 +27,13 @@ public sealed class AcceptLossTests
         Assert.Contains("0 to 63, a list or range (3,7,10-20), or all", Assert.Throws<CommandException>(() => ShardNumbers.Parse(text, 64)).Message);
 
     [Fact]
-    public void Long_lists_are_cut_and_say_by_how_much() =>
+    public void Long_lists_are_truncated_with_a_count_of_the_rest() =>
         Assert.Equal("0, 2, 4, 6, 8, 10, 12, 14, 16, 18, 20, 22 and 20 more", ShardNumbers.Text(Enumerable.Range(0, 32).Select(static number => number * 2)));
 
     [Fact]
-    public void The_question_says_how_many_shards_lose_what()
+    public void The_prompt_states_how_many_shards_lose_what()
     {
-        string text = AcceptLossVerb.DescribeAll(
+        string text = AcceptLossCommand.DescribeAll(
         [
             new LossReport { Shard = 0, Empty = true, LostSilos = ["10.0.0.1:11111@5", "10.0.0.2:11111@6"] },
             new LossReport { Shard = 1, Empty = true, LostSilos = ["10.0.0.1:11111@5"] },

@@ -25,15 +25,15 @@ public sealed class CommandLineTests
     [InlineData("import", "grid: Required argument 'FILE' missing for command: 'import'.")]
     [InlineData("shard", "Run 'grid shard --help' for usage.")]
     [InlineData("", "Run 'grid --help' for usage.")]
-    public void A_wrong_command_line_is_told_what_is_expected(string line, string expected)
+    public void The_error_for_a_wrong_command_line_names_the_expected_arguments(string line, string expected)
     {
         StringWriter errors = new();
         Assert.False(CommandLines.TryParse(GridCommand.Create(), line.Split(' ', StringSplitOptions.RemoveEmptyEntries), errors, out _));
-        string told = errors.ToString();
-        Assert.Contains(expected, told);
-        Assert.DoesNotContain("System.", told);
-        Assert.DoesNotContain("Grid.", told);
-        Assert.All(told.Split('\n', StringSplitOptions.RemoveEmptyEntries), static one => Assert.False(string.IsNullOrWhiteSpace(one)));
+        string reported = errors.ToString();
+        Assert.Contains(expected, reported);
+        Assert.DoesNotContain("System.", reported);
+        Assert.DoesNotContain("Grid.", reported);
+        Assert.All(reported.Split('\n', StringSplitOptions.RemoveEmptyEntries), static one => Assert.False(string.IsNullOrWhiteSpace(one)));
     }
 
     [Fact]

@@ -14,9 +14,9 @@ public sealed class InterruptionTests
     public void The_end_of_a_terminal_lets_a_command_take_away_what_it_has_started()
     {
         using Interruption interruption = new();
-        foreach (PosixSignal told in new[] { PosixSignal.SIGHUP, PosixSignal.SIGHUP })
+        foreach (PosixSignal reported in new[] { PosixSignal.SIGHUP, PosixSignal.SIGHUP })
         {
-            PosixSignalContext signal = new(told);
+            PosixSignalContext signal = new(reported);
             interruption.OnSignal(signal);
             Assert.True(signal.Cancel);
             Assert.True(interruption.Token.IsCancellationRequested);

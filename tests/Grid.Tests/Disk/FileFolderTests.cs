@@ -50,7 +50,7 @@ public sealed class FileFolderTests : IDisposable
     }
 
     [Fact]
-    public void A_log_has_room_ahead_until_it_is_closed()
+    public void A_log_preallocates_space_until_it_is_closed()
     {
         using FileFolder folder = FileFolder.Open(Place);
         using (IDiskFile file = folder.CreateLog("log"))
@@ -61,17 +61,17 @@ public sealed class FileFolderTests : IDisposable
             file.Flush();
             Assert.Equal(3, file.Length);
             byte[] all = File.ReadAllBytes(Path.Combine(Place, "log"));
-            Assert.Equal(2 + DiskFile.RoomBytes, all.Length);
+            Assert.Equal(2 + DiskFile.ReservedBytes, all.Length);
             Assert.Equal([1, 2, 3, 0], all[..4]);
 
             // A large write extends beyond the preallocated space.
-            file.Append(new byte[2 * DiskFile.RoomBytes]);
+            file.Append(new byte[2 * DiskFile.ReservedBytes]);
             file.Append([4]);
             file.Flush();
             Assert.Equal(file.Length, new FileInfo(Path.Combine(Place, "log")).Length);
         }
 
-        Assert.Equal(4 + (2 * DiskFile.RoomBytes), new FileInfo(Path.Combine(Place, "log")).Length);
+        Assert.Equal(4 + (2 * DiskFile.ReservedBytes), new FileInfo(Path.Combine(Place, "log")).Length);
         using IDiskFile other = folder.Create("other");
         other.Append([1]);
         other.Flush();
@@ -173,7 +173,7 @@ public sealed class FileFolderTests : IDisposable
         Assert.Equal(isDevice, FileStatus.IsWindowsDevice(path));
 
     [Fact]
-    public void Where_a_file_stands_there_is_no_folder()
+    public void A_folder_cannot_be_created_at_the_path_of_a_file()
     {
         File.WriteAllBytes(Path.Combine(_home.FullName, "silo"), []);
         Assert.ThrowsAny<IOException>(() => FileFolder.Open(Place));

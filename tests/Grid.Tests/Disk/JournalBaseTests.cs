@@ -30,7 +30,7 @@ public sealed class JournalBaseTests
     }
 
     [Fact]
-    public void An_older_base_that_comes_late_does_not_take_the_place_of_a_newer_one()
+    public void A_late_older_checkpoint_does_not_replace_a_newer_one()
     {
         using ShardCopy copy = Make();
         Grow(copy);
@@ -79,7 +79,7 @@ public sealed class JournalBaseTests
     }
 
     [Fact]
-    public void A_base_that_may_end_with_what_was_never_committed_comes_back_as_such()
+    public void A_checkpoint_that_may_end_with_uncommitted_writes_is_restored_as_such()
     {
         using ShardCopy from = Make(), loaded = Make();
         Grow(from);
@@ -103,7 +103,7 @@ public sealed class JournalBaseTests
     }
 
     [Fact]
-    public void A_base_whose_name_may_be_lost_is_removed()
+    public void A_checkpoint_whose_directory_entry_may_be_lost_is_removed()
     {
         using ShardCopy copy = Make();
         Grow(copy);
@@ -120,7 +120,7 @@ public sealed class JournalBaseTests
     /// An uncompressed payload ends with its checksum, so the reader meets a corrupt entry before it can verify the checksum.
     /// </summary>
     [Fact]
-    public void An_entry_that_no_copy_could_hold_is_damage()
+    public void An_entry_that_no_copy_could_hold_is_corrupt()
     {
         using ShardCopy copy = Make();
         Grow(copy);
@@ -144,7 +144,7 @@ public sealed class JournalBaseTests
     }
 
     [Fact]
-    public void A_base_leaves_the_journal_as_much_room_as_it_takes_itself()
+    public void A_checkpoint_leaves_the_journal_as_much_space_as_it_uses_itself()
     {
         _folder.BytesMax = 10_000;
         using BaseWriter writer = new(_folder, new BaseFile(0, _random.NextGuid(), 1, 1, true, 0));
@@ -154,7 +154,7 @@ public sealed class JournalBaseTests
     }
 
     [Fact]
-    public void A_full_disk_is_relieved_by_deleting_unneeded_files()
+    public void A_full_disk_is_freed_by_deleting_unneeded_files()
     {
         using ShardCopy copy = Make();
         Grow(copy);

@@ -84,7 +84,7 @@ public sealed class JournalFilesTests : IDisposable
             Round(journal, copy);
             Append(copy, 1, Set("a", "1"));
             Assert.True(journal.Take(copy));
-            journal.GiveUp();
+            journal.Abandon();
             Round(journal, copy);
         }
 

@@ -15,7 +15,7 @@ namespace Grid.Tests.Disk;
 public sealed class ReceivedBaseTests
 {
     [Fact]
-    public async Task A_disk_that_stands_still_holds_up_no_load_and_gets_no_base()
+    public async Task A_stalled_disk_delays_no_load_and_gets_no_checkpoint()
     {
         using ManualResetEventSlim works = new();
         using BackgroundThreads threads = new();
@@ -26,7 +26,7 @@ public sealed class ReceivedBaseTests
         LogHold hold = new(bytesMax: 0);
         using ReceivedBase received = new(copy, new StandingFolder(folder, works), new BaseFile(0, copy.Name.CopyId, 1, 1, false, 0), hold, threads, made.Add, (failure, _) => failures.Add(failure))
         {
-            Patience = TimeSpan.FromMilliseconds(50),
+            WaitLimit = TimeSpan.FromMilliseconds(50),
         };
         PooledBuffer item = PooledBuffer.Rent(4);
         item.Write([0, 1, 2, 3]);

@@ -63,7 +63,7 @@ internal sealed class WithCache
 
     public event EventHandler? Changed;
 
-    public void Tell() => Changed?.Invoke(this, EventArgs.Empty);
+    public void Announce() => Changed?.Invoke(this, EventArgs.Empty);
 }
 
 internal abstract class Shape

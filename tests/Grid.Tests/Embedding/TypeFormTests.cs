@@ -35,7 +35,7 @@ public sealed class TypeFormTests
     }
 
     [Fact]
-    public void A_type_that_lost_its_codec_says_what_to_give_back()
+    public void The_error_for_a_type_that_lost_its_codec_names_what_to_restore()
     {
         byte[] before = Write(new Known { Name = "a", Number = 7 });
         NotSupportedException refusal = Assert.Throws<NotSupportedException>(() => Default.Deserialize<Unknown>(before));
@@ -43,7 +43,7 @@ public sealed class TypeFormTests
     }
 
     [Fact]
-    public void Whatever_orleans_writes_is_told_from_json_by_its_first_byte()
+    public void Orleans_output_is_distinguished_from_json_by_its_first_byte()
     {
         Assert.All<byte[]>(
             [
@@ -67,7 +67,7 @@ public sealed class TypeFormTests
     public void Equal_keys_without_a_codec_have_equal_bytes() => Assert.Equal(Write(new Line("tea", 2)), Write(new Line("tea", 2)));
 
     [Fact]
-    public void What_json_would_drop_without_a_word_is_refused_before_it_is_stored()
+    public void Data_that_json_would_silently_drop_is_rejected_before_it_is_stored()
     {
         Assert.Contains("WithHidden.notes would be lost", Refusal(new WithHidden()), StringComparison.Ordinal);
         Assert.Contains("WithoutSetter.Name would be lost", Refusal(new WithoutSetter()), StringComparison.Ordinal);
@@ -78,7 +78,7 @@ public sealed class TypeFormTests
     }
 
     [Fact]
-    public void What_comes_back_whole_needs_no_attributes()
+    public void A_type_that_round_trips_needs_no_attributes()
     {
         Assert.Equal("a", Again(new WithParameter("a")).Name);
         Assert.Equal("A", Again(new WithCache { Name = "a" }).Shown);

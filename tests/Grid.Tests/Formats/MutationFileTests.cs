@@ -39,17 +39,17 @@ public sealed class MutationFileTests
     [InlineData(SnapshotCodec.None)]
     [InlineData(SnapshotCodec.Lz4)]
     [InlineData(SnapshotCodec.Zstd)]
-    public void A_file_that_is_damaged_cut_short_or_too_long_is_refused(SnapshotCodec codec)
+    public void A_corrupt_truncated_or_oversized_file_is_rejected(SnapshotCodec codec)
     {
         byte[] file = Write(codec);
         for (int at = 0; at < file.Length; at++)
         {
-            byte[] damaged = [.. file];
-            damaged[at] ^= 0x10;
+            byte[] corrupt = [.. file];
+            corrupt[at] ^= 0x10;
             if (codec == SnapshotCodec.Zstd)
-                ExpectFoundOrHarmless(damaged, file);
+                ExpectFoundOrHarmless(corrupt, file);
             else
-                Assert.ThrowsAny<PayloadException>(() => Read(damaged, damaged.Length));
+                Assert.ThrowsAny<PayloadException>(() => Read(corrupt, corrupt.Length));
             Assert.ThrowsAny<PayloadException>(() => Read(file[..at], file.Length));
         }
 
@@ -57,7 +57,7 @@ public sealed class MutationFileTests
     }
 
     [Fact]
-    public void A_later_edition_is_told_from_damage()
+    public void A_later_format_version_is_distinguished_from_corruption()
     {
         byte[] file = Write(SnapshotCodec.None);
         file[7] = (byte)'2';
@@ -67,11 +67,11 @@ public sealed class MutationFileTests
     }
 
     /// <summary>Allows harmless corruption, because some bits of a Zstandard header have no effect on a short frame.</summary>
-    private static void ExpectFoundOrHarmless(byte[] damaged, byte[] file)
+    private static void ExpectFoundOrHarmless(byte[] corrupt, byte[] file)
     {
         try
         {
-            Assert.Equal(Read(file, file.Length), Read(damaged, damaged.Length));
+            Assert.Equal(Read(file, file.Length), Read(corrupt, corrupt.Length));
         }
         catch (PayloadException)
         {

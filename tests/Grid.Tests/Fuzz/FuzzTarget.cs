@@ -12,17 +12,17 @@ internal sealed record FuzzTarget(byte[][] Valid, Action<byte[]> Read)
     public long AllocatedMax { get; init; } = 4 << 20;
 
     /// <summary>Recomputes the checksums of an input, so that the corruption gets past them.</summary>
-    public Action<byte[]>? Mend { get; init; }
+    public Action<byte[]>? Repair { get; init; }
 
     /// <summary>Returns the input for a seed.</summary>
     /// <param name="seed">The seed.</param>
-    /// <param name="mends">Whether every second input gets valid checksums. Only a bug could write such data, so this is for long
+    /// <param name="repairs">Whether every second input gets valid checksums. Only a bug could write such data, so this is for long
     /// runs.</param>
-    public byte[] Make(int seed, bool mends)
+    public byte[] Make(int seed, bool repairs)
     {
         byte[] input = Mutator.Make(Valid, seed);
-        if (mends && seed % 2 == 0)
-            Mend?.Invoke(input);
+        if (repairs && seed % 2 == 0)
+            Repair?.Invoke(input);
         return input;
     }
 }

@@ -34,17 +34,17 @@ internal static partial class FuzzTargets
 
         // A replica treats an item that no primary would send as a bug, reports it and restarts. Only valid checksums let an input get that
         // far.
-        ["links"] = new([Link()], static input => Expect<InvalidOperationException>(() => FollowLink(input))) { AllocatedMax = 16 << 20, Mend = SealItems },
+        ["links"] = new([Link()], static input => Expect<InvalidOperationException>(() => FollowLink(input))) { AllocatedMax = 16 << 20, Repair = SealItems },
         ["stream deliveries"] = new([Deliveries.Serializer.SerializeToArray(Delivery())], static input => Expect<Exception>(() => Deliveries.Serializer.Deserialize<PooledBatch>(input)?.Withdraw())),
         ["voters' requests"] = new([VoterMessages.Where(static message => message[0] < 64).SelectMany(static message => message).ToArray()], static input => Expect<MalformedException>(() => AskVoter(input))) { Inputs = 5_000 },
-        ["voters' greetings"] = new([[0, .. Greeting()], [2, .. SignOfLife()]], GreetVoter),
-        ["voters' memories"] = new([VoterMemory()], static input => Expect<NotSupportedException>(() => OpenVoter(input))) { Inputs = 250, Mend = SealMemory },
+        ["voters' greetings"] = new([[0, .. VoterHandshake()], [2, .. SignOfLife()]], SendVoterHandshake),
+        ["voters' memories"] = new([VoterMemory()], static input => Expect<NotSupportedException>(() => OpenVoter(input))) { Inputs = 250, Repair = SealMemory },
     };
 
     private static byte[] PairAnswer()
     {
-        AcknowledgeCall told = new(3, "", Guid.Empty, 1, 2, 3, 4, 5, 6);
-        return PairFrames.WriteAnswer(new PairAnswer([told, told with { Shard = 300 }], [7, 200])).Span.ToArray();
+        AcknowledgeCall reported = new(3, "", Guid.Empty, 1, 2, 3, 4, 5, 6);
+        return PairFrames.WriteAnswer(new PairAnswer([reported, reported with { Shard = 300 }], [7, 200])).Span.ToArray();
     }
 
     /// <summary>Returns length-prefixed command stream items: a snapshot, then uncompressed and compressed mutations.</summary>
@@ -140,26 +140,26 @@ internal static partial class FuzzTargets
         VoterSet set = ((InstallRequest)VoterCodec.ReadRequest(ref known)).Next.Set;
         RegisterVoter voter = new(set.Voters[0].Id);
         voter.Handle(voter.Id, set.Cluster, 0, new InstallRequest(new Succession(set, [])));
-        PooledBuffer said = PooledBuffer.Rent(1000);
+        PooledBuffer printed = PooledBuffer.Rent(1000);
         SpanReader reader = new(input);
         try
         {
             while (reader.Remaining > 0)
-                VoterCodec.Write(said, voter.Handle(voter.Id, set.Cluster, voter.Set!.Number, VoterCodec.ReadRequest(ref reader)).Answer);
+                VoterCodec.Write(printed, voter.Handle(voter.Id, set.Cluster, voter.Set!.Number, VoterCodec.ReadRequest(ref reader)).Answer);
         }
         finally
         {
             foreach (VoterEntry entry in voter.Memory)
-                VoterCodec.Write(said, entry);
-            said.Release();
+                VoterCodec.Write(printed, entry);
+            printed.Release();
         }
     }
 
-    private static byte[] Greeting()
+    private static byte[] VoterHandshake()
     {
         Voter voter = new(new Guid(1, 0, 0, new byte[8]), "10.0.0.1:11111");
-        Greeting greeting = new() { ClusterId = "grid", ServiceId = "grid", Voter = voter, Set = VoterSet.First(Guid.Empty, voter) };
-        return JsonSerializer.SerializeToUtf8Bytes(greeting, RegisterJson.Default.Greeting);
+        VoterHandshake handshake = new() { ClusterId = "grid", ServiceId = "grid", Voter = voter, Set = VoterSet.First(Guid.Empty, voter) };
+        return JsonSerializer.SerializeToUtf8Bytes(handshake, RegisterJson.Default.VoterHandshake);
     }
 
     private static byte[] SignOfLife()
@@ -170,16 +170,16 @@ internal static partial class FuzzTargets
         return Bytes(sign);
     }
 
-    private static void GreetVoter(byte[] input)
+    private static void SendVoterHandshake(byte[] input)
     {
         VoterHost own = new(null, NullLogger<VoterHost>.Instance);
-        using VoterPeers peers = new(own, static () => new Greeting { ClusterId = "grid", ServiceId = "grid", Voter = new Voter(Guid.Empty, "10.0.0.1:11111") });
+        using VoterPeers peers = new(own, static () => new VoterHandshake { ClusterId = "grid", ServiceId = "grid", Voter = new Voter(Guid.Empty, "10.0.0.1:11111") });
         PooledBuffer answer = PooledBuffer.Rent(1000);
         if (input.Length > 0 && input[0] != (byte)VoterFrameKind.Vote)
             Expect<MalformedException>(() => peers.AnswerAsync(new VoterFrame(1, (VoterFrameKind)input[0], input[1..]), answer).GetAwaiter().GetResult());
         answer.Release();
-        foreach (HostPort heard in peers.Heard)
-            ArgumentException.ThrowIfNullOrEmpty(heard.Host);
+        foreach (HostPort received in peers.Heard)
+            ArgumentException.ThrowIfNullOrEmpty(received.Host);
         own.DisposeAsync().AsTask().GetAwaiter().GetResult();
     }
 
@@ -208,8 +208,8 @@ internal static partial class FuzzTargets
 
             // The resulting files must be readable again.
             using VoterDisk again = VoterDisk.Open(home.FullName);
-            if (again.Damage is { } damage)
-                throw new InvalidOperationException($"Once opened it is still damaged: {damage}.");
+            if (again.Damage is { } corruption)
+                throw new InvalidOperationException($"Once opened it is still damaged: {corruption}.");
         }
         finally
         {
@@ -245,6 +245,6 @@ internal static partial class FuzzTargets
     private static class Deliveries
     {
         public static readonly Serializer Serializer = new ServiceCollection()
-            .AddSerializer(static builder => builder.AddAssembly(typeof(PooledBatch).Assembly).AddAssembly(typeof(PooledBufferCodec).Assembly).AddAssembly(typeof(ClientGreeting).Assembly)).BuildServiceProvider().GetRequiredService<Serializer>();
+            .AddSerializer(static builder => builder.AddAssembly(typeof(PooledBatch).Assembly).AddAssembly(typeof(PooledBufferCodec).Assembly).AddAssembly(typeof(ClientPreamble).Assembly)).BuildServiceProvider().GetRequiredService<Serializer>();
     }
 }

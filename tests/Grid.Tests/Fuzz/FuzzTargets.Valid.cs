@@ -36,9 +36,9 @@ internal static partial class FuzzTargets
         Bytes(Requests.Build([Op.Add("n", -3)], number: 2, acknowledgedBelow: 2, firstOperation: 7, settledBelow: 5, repeats: true)),
     ];
 
-    private static byte[][] VoterMessages => [.. File.ReadLines(Beside("../Registers/golden-voters-1.txt")).Select(static line => Convert.FromHexString(line.Split(' ')[1]))];
+    private static byte[][] VoterMessages => [.. File.ReadLines(SiblingPath("../Registers/golden-voters-1.txt")).Select(static line => Convert.FromHexString(line.Split(' ')[1]))];
 
-    private static string Beside(string file, [CallerFilePath] string own = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(own)!, file));
+    private static string SiblingPath(string file, [CallerFilePath] string own = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(own)!, file));
 
     private static byte[] Bytes(PooledBuffer buffer)
     {

@@ -70,7 +70,7 @@ public sealed class FuzzTests
             long began = Stopwatch.GetTimestamp();
             do
             {
-                _input = target.Make(_seed, mends: Time is not null);
+                _input = target.Make(_seed, repairs: Time is not null);
                 byte[] input = [.. _input];
                 long before = GC.GetAllocatedBytesForCurrentThread();
                 try

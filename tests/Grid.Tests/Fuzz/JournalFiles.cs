@@ -52,7 +52,7 @@ internal static class JournalFiles
     }
 
     /// <summary>Recomputes the checksums, as far as the records can be located.</summary>
-    public static void Mend(byte[] file)
+    public static void Repair(byte[] file)
     {
         const int LengthAt = 12, BeginBytesAt = 32, HeaderBytesMin = 48;
         if (file.Length < HeaderBytesMin)

@@ -34,7 +34,7 @@ public sealed class CallRecorderTests
 
         answer.SetResult(hanging with { Outcome = HistoryOutcome.Done, Version = 7 });
         Assert.Same(await write, Assert.Single(writer.Operations));
-        Assert.Null(writer.UnderWay);
+        Assert.Null(writer.InFlight);
         Assert.Equal(LinearizabilityVerdict.Linearizable, Verdict());
 
         LinearizabilityVerdict Verdict() =>
@@ -61,7 +61,7 @@ public sealed class CallRecorderTests
             yield return reader;
             long takenUs = clock.NowUs;
             SpinWait.SpinUntil(() => clock.NowUs > takenUs);
-            answer.SetResult(Asked with { Client = 1, CallUs = writer.UnderWay!.CallUs, Outcome = HistoryOutcome.Failed, Found = "b", Version = 7 });
+            answer.SetResult(Asked with { Client = 1, CallUs = writer.InFlight!.CallUs, Outcome = HistoryOutcome.Failed, Found = "b", Version = 7 });
             write.GetAwaiter().GetResult();
             yield return writer;
         }

@@ -6,7 +6,7 @@ namespace Grid.Tests.Harness;
 public sealed class FreePortsTests
 {
     [Fact]
-    public void Ports_that_are_found_are_different_ones_that_the_system_gives_to_nobody()
+    public void Found_ports_are_distinct_and_outside_the_ephemeral_range()
     {
         int[] ports = FreePorts.Find(30);
         Assert.Equal(30, ports.Distinct().Count());

@@ -18,8 +18,8 @@ public sealed class LatencyHistogramTests
                 histogram.Record(value);
             long[] sorted = [.. values.Order()];
             long truth = sorted[Math.Max(0, (int)Math.Ceiling(values.Length * (percentile / 100)) - 1)];
-            long told = histogram.Percentile(percentile);
-            Assert.InRange(told, truth, truth + (truth / 64));
+            long reported = histogram.Percentile(percentile);
+            Assert.InRange(reported, truth, truth + (truth / 64));
             Assert.Equal((sorted[^1], values.Length), (histogram.Max, histogram.Count));
         });
 
@@ -48,5 +48,5 @@ public sealed class LatencyHistogramTests
         });
 
     [Fact]
-    public void An_empty_histogram_knows_nothing() => Assert.Equal((0L, 0L, 0L), (new LatencyHistogram().Percentile(99), new LatencyHistogram().Max, new LatencyHistogram().Count));
+    public void An_empty_histogram_has_no_values() => Assert.Equal((0L, 0L, 0L), (new LatencyHistogram().Percentile(99), new LatencyHistogram().Max, new LatencyHistogram().Count));
 }

@@ -7,7 +7,7 @@ namespace Grid.Tests.Harness;
 public sealed class LoggedProcessTests
 {
     [Fact]
-    public void A_program_that_is_not_there_is_named()
+    public void A_missing_program_is_named()
     {
         using StringWriter log = new();
         CommandException missing = Assert.Throws<CommandException>(() => LoggedProcess.Start(["/no/such/redis-server"], log));

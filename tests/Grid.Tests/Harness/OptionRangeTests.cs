@@ -18,10 +18,10 @@ public sealed class OptionRangeTests
     [InlineData("chaos measure --shards 5000", "--shards must be between 1 and 4096.")]
     [InlineData("bench storage --value-bytes 0", "--value-bytes must be between 1 and 1048576.")]
     [InlineData("bench storage --key-bytes 100000", "--key-bytes must be between 8 and 1024.")]
-    public void An_out_of_range_value_is_reported_with_its_range(string line, string told)
+    public void An_out_of_range_value_is_reported_with_its_range(string line, string reported)
     {
         using StringWriter errors = new();
         Assert.False(CommandLines.TryParse(GridCommand.Create(), line.Split(' '), errors, out _));
-        Assert.Contains(told, errors.ToString(), StringComparison.Ordinal);
+        Assert.Contains(reported, errors.ToString(), StringComparison.Ordinal);
     }
 }

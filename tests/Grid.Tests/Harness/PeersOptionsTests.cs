@@ -18,11 +18,11 @@ public sealed class PeersOptionsTests
     [Theory]
     [InlineData("get,putt", "--rows 'putt'")]
     [InlineData(",", "--rows ''")]
-    public void An_unknown_name_is_reported_with_the_valid_names(string names, string told)
+    public void An_unknown_name_is_reported_with_the_valid_names(string names, string reported)
     {
         CommandException wrong = Assert.Throws<CommandException>(() => PeersOptions.Choose("--rows", names, PeersRow.All, static row => row.Name));
         Assert.Equal(ExitCode.Usage, wrong.ExitCode);
-        Assert.StartsWith($"{told} is invalid; expected a comma-separated list of get, set, ", wrong.Message);
+        Assert.StartsWith($"{reported} is invalid; expected a comma-separated list of get, set, ", wrong.Message);
     }
 
     [Theory]
@@ -30,11 +30,11 @@ public sealed class PeersOptionsTests
     [InlineData("--seconds 0.01", "--seconds must be between 0.1 and 3600.")]
     [InlineData("--warm-up -1", "--warm-up must be between 0 and 300.")]
     [InlineData("--keys 0", "--keys must be between 1 and 100000000.")]
-    public void Numbers_have_their_ranges(string line, string told)
+    public void Numbers_have_their_ranges(string line, string reported)
     {
         StringWriter errors = new();
         Assert.False(CommandLines.TryParse(GridCommand.Create(), ["bench", "peers", .. line.Split(' ')], errors, out _));
-        Assert.Contains(told, errors.ToString());
+        Assert.Contains(reported, errors.ToString());
     }
 
     [Fact]
@@ -70,11 +70,11 @@ public sealed class PeersOptionsTests
     }
 
     [Fact]
-    public void The_grid_has_a_place_in_every_row() =>
+    public void Grid_appears_in_every_row() =>
         Assert.All(PeersRow.All, static row => Assert.Contains(row.Setup, Peer.All.Single(static peer => peer.Name == Peer.Ours).Setups));
 
     [Fact]
-    public void A_variable_names_another_place_for_a_program()
+    public void A_variable_overrides_the_path_of_a_program()
     {
         const string Program = "some-server-of-a-test";
         Assert.Null(InstalledProgram.Find(Program));
@@ -90,12 +90,12 @@ public sealed class PeersOptionsTests
     }
 
     [Fact]
-    public void A_process_has_had_the_processor_time_that_it_knows_of_itself()
+    public void The_measured_CPU_time_of_a_process_matches_its_own()
     {
         TimeSpan slack = TimeSpan.FromMilliseconds(20);
-        TimeSpan before = ProcessorTime.Of(Environment.ProcessId);
+        TimeSpan before = ProcessCpuTime.Of(Environment.ProcessId);
         TimeSpan own = Environment.CpuUsage.TotalTime;
-        TimeSpan after = ProcessorTime.Of(Environment.ProcessId);
+        TimeSpan after = ProcessCpuTime.Of(Environment.ProcessId);
         Assert.InRange(own, before - slack, after + slack);
     }
 }

@@ -49,7 +49,7 @@ public sealed class PeersReportTests
     }
 
     [Fact]
-    public void Of_two_rounds_the_median_lies_between_them() => Assert.Equal(150, Report("set", ("grid", 100), ("grid", 200)).Servers[0].Value);
+    public void The_median_of_two_rounds_lies_between_them() => Assert.Equal(150, Report("set", ("grid", 100), ("grid", 200)).Servers[0].Value);
 
     [Fact]
     public void Without_the_grid_nothing_is_compared()
@@ -77,7 +77,7 @@ public sealed class PeersReportTests
     }
 
     [Fact]
-    public void An_idle_server_has_no_calls_to_tell_of()
+    public void An_idle_server_reports_no_calls()
     {
         PeersRowReport report = PeersRowReport.Of(PeersRow.All.Single(static row => row.Name == "idle"), [new("idle", "grid", 4.96, null, null, null, 0)]);
         Assert.Equal([["idle CPU, one server", "grid", "5.0 ms/s", "", "", "", "", "", "", ""]], PeersTable.Lines(report));

@@ -16,7 +16,7 @@ public sealed class PlanFileTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Fact]
-    public void A_round_says_what_is_different_in_it_and_has_the_next_seed_unless_it_names_one()
+    public void A_round_reports_its_variations_and_uses_the_next_seed_unless_it_names_one()
     {
         IReadOnlyList<RoundPlan> rounds = Read("""
             [
@@ -53,7 +53,7 @@ public sealed class PlanFileTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_is_not_there_is_named()
+    public void A_missing_file_is_named()
     {
         File.Delete(_file);
         Assert.Contains($"{_file} cannot be read", Assert.Throws<CommandException>(() => PlanFile.Read(_file, Standard)).Message, StringComparison.Ordinal);
@@ -70,7 +70,7 @@ public sealed class PlanFileTests : IDisposable
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, true)]
-    public void Where_writes_must_be_lost_those_beside_the_histories_may_be_too(bool mustLose, bool good) =>
+    public void Where_writes_must_be_lost_those_outside_the_histories_may_be_too(bool mustLose, bool good) =>
         Assert.Equal(good, new ChaosReport { MustLose = mustLose, Violated = mustLose ? 1 : 0, FloodWrong = ["flood:7: acknowledged 3, attempted 3, read 2"] }.IsGood);
 
     private IReadOnlyList<RoundPlan> Read(string json)

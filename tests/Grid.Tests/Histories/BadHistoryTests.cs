@@ -30,7 +30,7 @@ public sealed class BadHistoryTests
         "2  5 15 get -> ok \"a\" version=1:1");
 
     [Fact]
-    public void A_read_of_what_nobody_wrote() => Breaks(
+    public void A_read_of_a_value_that_was_never_written() => Breaks(
         "1  0 10 set \"a\" -> ok version=1:1",
         "2 20 30 get -> ok \"b\" version=1:1");
 
@@ -62,7 +62,7 @@ public sealed class BadHistoryTests
         "1 20 30 increment by=1 -> ok number=3");
 
     [Fact]
-    public void Two_increments_that_were_told_the_same() => Breaks(
+    public void Two_increments_that_returned_the_same_value() => Breaks(
         "1  0 50 increment by=1 -> ok number=1",
         "2  0 50 increment by=1 -> ok number=1");
 
@@ -93,7 +93,7 @@ public sealed class BadHistoryTests
         "1 20 30 set \"b\" -> ok version=1:9");
 
     [Fact]
-    public void Reads_that_go_back_in_time_while_the_write_is_under_way() => Breaks(
+    public void Reads_that_go_back_in_time_while_the_write_is_in_flight() => Breaks(
         "1  0 90 set \"a\" -> ok version=1:1",
         "2 10 20 get -> ok \"a\" version=1:1",
         "3 30 40 get -> absent");
@@ -120,7 +120,7 @@ public sealed class BadHistoryTests
         "2  30000  30100 get -> absent");
 
     [Fact]
-    public void An_entry_that_lives_on_behind_its_time() => Breaks(
+    public void An_entry_that_outlives_its_expiry() => Breaks(
         "1      0    100 set \"a\" ttl=50 -> ok version=1:1",
         "2  90000  90100 get -> ok \"a\" version=1:1");
 
@@ -167,7 +167,7 @@ public sealed class BadHistoryTests
     }
 
     [Fact]
-    public void A_search_that_is_too_much_gives_up_and_says_so()
+    public void A_search_that_exceeds_its_limit_stops_and_reports_that()
     {
         string[] writes = [.. Enumerable.Range(0, 40).Select(i => $"{i} 0 90 set \"{i}\" -> ok")];
         History history = KeyHistory.Parse([.. writes, "50 95 99 get -> ok \"x\""]);

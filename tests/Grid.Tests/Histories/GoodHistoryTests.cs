@@ -12,14 +12,14 @@ public sealed class GoodHistoryTests
         "2 20 30 get -> ok \"a\" version=1:1");
 
     [Fact]
-    public void A_read_may_see_a_write_that_is_under_way_and_a_later_one_may_not_miss_it() => Holds(
+    public void A_read_may_see_a_write_in_flight_and_a_later_read_must_not_miss_it() => Holds(
         "1  0 90 set \"a\" -> ok version=1:1",
         "2 10 20 get -> absent",
         "3 30 40 get -> ok \"a\" version=1:1",
         "3 50 60 get -> ok \"a\" version=1:1");
 
     [Fact]
-    public void Writes_at_the_same_time_take_place_in_the_order_of_their_versions() => Holds(
+    public void Concurrent_writes_apply_in_the_order_of_their_versions() => Holds(
         "1  0 90 set \"a\" -> ok version=1:2",
         "2  0 90 set \"b\" -> ok version=1:1",
         "3 20 30 get -> ok \"b\" version=1:1",
@@ -75,7 +75,7 @@ public sealed class GoodHistoryTests
         "2 20 30 get -> absent");
 
     [Fact]
-    public void An_entry_may_be_gone_once_its_time_has_come() => Holds(
+    public void An_entry_may_be_gone_once_it_has_expired() => Holds(
         "1      0    100 set \"a\" ttl=50 -> ok version=1:1",
         "2   1000   1100 get -> ok \"a\" version=1:1",
         "2  60000  60100 get -> absent",
@@ -110,7 +110,7 @@ public sealed class GoodHistoryTests
         "1 40 50 get -> ok \"b\" version=1:3");
 
     [Fact]
-    public void A_write_that_may_be_lost_takes_effect_as_it_was_told_or_not_at_all() => Holds(
+    public void A_write_that_may_be_lost_takes_effect_as_acknowledged_or_not_at_all() => Holds(
         "1  0 10 set \"a\" -> ok may-be-lost version=1:1",
         "2 20 30 get -> absent",
         "1 40 50 set \"b\" -> ok may-be-lost version=1:2",

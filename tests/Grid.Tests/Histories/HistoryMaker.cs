@@ -134,12 +134,12 @@ internal sealed class HistoryMaker(SimRandom random, HistoryMix mix)
         return asked.ReturnUs is null ? asked : Show(asked with { Outcome = outcome, Number = number }, outcome == HistoryOutcome.Done ? _entry : found);
     }
 
-    private HistoryOperation Show(HistoryOperation told, (string Value, ulong Version, long ExpiresAtMs)? entry)
+    private HistoryOperation Show(HistoryOperation reported, (string Value, ulong Version, long ExpiresAtMs)? entry)
     {
-        if (entry is not { } shown || told.Outcome == HistoryOutcome.Absent || told.Action == HistoryAction.Delete)
-            return told;
-        bool showsValue = told.Action == HistoryAction.Get || (told.Outcome == HistoryOutcome.Failed && told.Condition == WriteCondition.IfAbsent);
-        return told with
+        if (entry is not { } shown || reported.Outcome == HistoryOutcome.Absent || reported.Action == HistoryAction.Delete)
+            return reported;
+        bool showsValue = reported.Action == HistoryAction.Get || (reported.Outcome == HistoryOutcome.Failed && reported.Condition == WriteCondition.IfAbsent);
+        return reported with
         {
             Found = showsValue ? shown.Value : null,
             Version = random.Chance(mix.ShowsVersion) ? shown.Version : 0,

@@ -21,7 +21,7 @@ public sealed class HistoryPropertyTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Mixes))]
-    public void Of_small_histories_true_and_mutated_it_says_what_brute_force_says(int values, double unknown, double showsVersion)
+    public void It_agrees_with_brute_force_on_small_valid_and_mutated_histories(int values, double unknown, double showsVersion)
     {
         int good = 0, bad = 0;
         for (ulong seed = 1; seed <= Histories; seed++)

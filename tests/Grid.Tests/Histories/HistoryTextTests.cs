@@ -19,7 +19,7 @@ public sealed class HistoryTextTests
     }
 
     [Fact]
-    public void Everything_that_an_operation_says_is_in_its_line()
+    public void The_line_of_an_operation_contains_all_its_fields()
     {
         HistoryOperation operation = new()
         {
@@ -58,8 +58,8 @@ public sealed class HistoryTextTests
     [InlineData("grid-history 1 origin=0\n1 0 1 \"a\" \"b\" get -> ok version=1:99999999999999", "Line 2: ")]
     [InlineData("grid-history 1 origin=0\n1 0 1 \"a\" \"b\" get ttl -> ok", "Line 2: \"ttl\" is not a valid request field.")]
     [InlineData("grid-history 1 origin=0\n1 0 1 \"a\" \"b\" get -> ok nice", "Line 2: \"nice\" is not a valid result field.")]
-    public void What_is_wrong_with_a_file_is_told_with_its_line(string text, string told) =>
-        Assert.StartsWith(told, Assert.Throws<HistoryFormatException>(() => HistoryText.Read(new StringReader(text))).Message);
+    public void An_error_in_a_file_is_reported_with_its_line(string text, string reported) =>
+        Assert.StartsWith(reported, Assert.Throws<HistoryFormatException>(() => HistoryText.Read(new StringReader(text))).Message);
 
     private static string Folder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
 }

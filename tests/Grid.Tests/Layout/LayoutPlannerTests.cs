@@ -163,7 +163,7 @@ public sealed class LayoutPlannerTests
     }
 
     [Fact]
-    public void Without_a_silo_to_go_to_everything_stays()
+    public void Without_a_target_silo_nothing_moves()
     {
         ShardPlaces[] present = [new("a", ["a", "b"])];
         Assert.Equal(present, LayoutPlanner.Plan(present, 1, [new("a", "", 100, true), new("b", "", 100, true)]));

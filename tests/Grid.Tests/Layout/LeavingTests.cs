@@ -28,7 +28,7 @@ public sealed class LeavingTests
     }
 
     [Fact]
-    public void Every_shard_gets_one_copy_that_stays_before_any_other_copy_is_begun() => Cases.Sample(
+    public void Every_shard_gets_one_copy_on_a_remaining_silo_before_any_other_copy_starts() => Cases.Sample(
         @case => new World(@case).Run((before, steps, world) =>
         {
             if (!before.Any(shard => !shard.InSync.Any(world.Stays)))
@@ -42,7 +42,7 @@ public sealed class LeavingTests
         iter: Rounds);
 
     [Fact]
-    public void In_the_end_every_shard_has_as_many_copies_on_silos_that_stay_as_are_wanted_or_can_be_and_no_move_is_left() => Cases.Sample(
+    public void Every_shard_ends_with_as_many_copies_on_remaining_silos_as_possible_and_no_pending_move() => Cases.Sample(
         @case =>
         {
             World world = new(@case);
@@ -57,7 +57,7 @@ public sealed class LeavingTests
         iter: Rounds);
 
     [Fact]
-    public void Silos_that_cannot_take_some_shards_hold_up_no_others_and_those_go_elsewhere() => Cases.Where(static @case => @case.Silos - @case.Leaving >= 2).Sample(
+    public void Silos_that_cannot_take_some_shards_delay_no_others_and_those_shards_move_elsewhere() => Cases.Where(static @case => @case.Silos - @case.Leaving >= 2).Sample(
         @case =>
         {
             World world = new(@case) { Refuses = (shard, silo) => silo == World.NameOf(@case.Silos - 1) && shard % 3 != 0 };
@@ -66,7 +66,7 @@ public sealed class LeavingTests
         iter: Rounds);
 
     [Fact]
-    public void Where_none_but_a_drained_silo_stays_that_one_takes_the_shards()
+    public void If_only_a_drained_silo_remains_it_takes_the_shards()
     {
         LayoutSilo[] silos = [new("s0", "", 100, Draining: true) { Leaving = true }, new("s1", "", 100, Draining: true)];
         ShardPlaces plan = Assert.Single(LayoutPlanner.Plan([new ShardPlaces("s0", ["s0"])], 0, silos, balance: false));
@@ -102,7 +102,7 @@ public sealed class LeavingTests
     {
         private const int SecondsMax = 2000;
         private readonly Case _case;
-        private readonly Random _dice;
+        private readonly Random _randomState;
         private readonly LayoutSilo[] _silos;
         private readonly MoveSchedule _moves = new();
         private readonly Dictionary<int, long> _askedAtMs = [];
@@ -111,12 +111,12 @@ public sealed class LeavingTests
         public World(Case @case)
         {
             _case = @case;
-            _dice = new Random(@case.Seed);
+            _randomState = new Random(@case.Seed);
             _silos = [.. Enumerable.Range(0, @case.Silos).Select(i => new LayoutSilo(NameOf(i), "", 100, Draining: i < @case.Leaving) { Leaving = i < @case.Leaving })];
             Shards = [.. Enumerable.Range(0, @case.Shards).Select(shard =>
             {
-                string[] copies = [.. _silos.Select(static silo => silo.Silo).OrderBy(_ => _dice.Next()).Take(@case.Replicas + 1)];
-                return new ShardPresent(shard, copies[0], copies, copies[1..], null, _dice.Next(1, 1000));
+                string[] copies = [.. _silos.Select(static silo => silo.Silo).OrderBy(_ => _randomState.Next()).Take(@case.Replicas + 1)];
+                return new ShardPresent(shard, copies[0], copies, copies[1..], null, _randomState.Next(1, 1000));
             })];
         }
 
@@ -180,9 +180,9 @@ public sealed class LeavingTests
         private ShardPresent HandOver(ShardPresent shard)
         {
             string[] receivers = [.. shard.InSync.Where(Stays)];
-            if (Stays(shard.Primary) || receivers.Length == 0 || _dice.Next(3) == 0)
+            if (Stays(shard.Primary) || receivers.Length == 0 || _randomState.Next(3) == 0)
                 return shard;
-            string receiver = receivers[_dice.Next(receivers.Length)];
+            string receiver = receivers[_randomState.Next(receivers.Length)];
             return shard with { Primary = receiver, Wanted = null, Linked = [.. shard.InSync.Where(silo => silo != receiver)] };
         }
     }

@@ -16,10 +16,10 @@ public sealed class RebalancePlanTests
         ShardPresent start = new(0, "a", ["a", "b"], ["b"], null, 10);
         Assert.Equal("b c / ", Step(start, target));
 
-        ShardPresent told = start with { Wanted = ["b", "c"], Linked = ["b", "c"] };
-        Assert.Equal(" / ", Step(told, target));
+        ShardPresent reported = start with { Wanted = ["b", "c"], Linked = ["b", "c"] };
+        Assert.Equal(" / ", Step(reported, target));
 
-        ShardPresent grown = told with { InSync = ["a", "b", "c"] };
+        ShardPresent grown = reported with { InSync = ["a", "b", "c"] };
         Assert.Equal(" / c", Step(grown, target));
 
         ShardPresent moved = grown with { Primary = "c", Wanted = null, Linked = ["a", "b"] };
@@ -62,7 +62,7 @@ public sealed class RebalancePlanTests
     }
 
     [Fact]
-    public void A_move_under_way_is_given_up_when_an_operator_places_the_primary_elsewhere_and_a_silo_that_drains_holds_none()
+    public void A_running_move_is_aborted_when_an_operator_moves_the_primary_and_a_draining_silo_holds_none()
     {
         World world = new(shards: 4, replicas: 0, on: ["s0"]);
         RebalancePlan plan = new();
@@ -85,7 +85,7 @@ public sealed class RebalancePlanTests
     }
 
     [Fact]
-    public void A_move_whose_target_dies_is_given_up_and_another_one_is_found()
+    public void A_move_whose_target_dies_is_aborted_and_replanned()
     {
         World world = new(shards: 4, replicas: 0, on: ["s0"]);
         RebalancePlan plan = new();

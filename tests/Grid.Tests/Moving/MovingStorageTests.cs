@@ -66,7 +66,7 @@ public sealed class MovingStorageTests
     }
 
     [Fact]
-    public void A_silo_that_knows_only_the_old_store_is_told_where_the_records_are_and_writes_nothing()
+    public void A_silo_that_knows_only_the_old_store_is_redirected_and_writes_nothing()
     {
         Turns turns = new(1);
         MemoryStorage present = new(turns);

@@ -48,7 +48,7 @@ public sealed class MovingTableTests
     }
 
     [Fact]
-    public void Until_the_records_have_moved_nobody_starts_on_the_next_store_and_afterwards_nobody_on_the_old_one()
+    public void Silos_start_only_on_the_old_store_before_a_migration_and_only_on_the_new_one_after_it()
     {
         Turns turns = new(1);
         MemoryTable redis = new(turns), postgres = new(turns);

@@ -13,7 +13,7 @@ namespace Grid.Tests.Moving;
 public sealed class NextRecordsTests
 {
     [Fact]
-    public async Task Both_stores_are_there_and_nothing_needs_itself()
+    public async Task Both_stores_are_registered_without_a_dependency_cycle()
     {
         Dictionary<string, string?> settings = new() { ["Clustering:Provider"] = "Redis", ["Clustering:ConnectionString"] = "127.0.0.1:1", ["Clustering:Next"] = "Embedded" };
         using IHost host = SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, settings)));

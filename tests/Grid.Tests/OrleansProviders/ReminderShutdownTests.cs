@@ -19,7 +19,7 @@ public sealed class ReminderShutdownTests : IDisposable
         // Connect first, so that a lost request has an unknown outcome.
         _cluster.Get(_cluster.Grid.GetKeyspace("a").ExistsAsync("a"u8, cancellationToken: Token));
         _cluster.Get(new ValueTask<ReminderTableData>(_table.ReadRows(0, 0, Token)));
-        _cluster.Misfortunes = Misfortunes.None with { Lost = 1 };
+        _cluster.FaultRates = FaultRates.None with { Lost = 1 };
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -15,7 +15,7 @@ public sealed partial class PagesTests
         [.. Directory.GetFiles(Path.Combine(Page.Root, "src"), "*.csproj", SearchOption.AllDirectories).Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
 
     [Fact]
-    public void Every_link_leads_to_a_file_and_a_heading_that_are_there()
+    public void Every_link_leads_to_an_existing_file_and_heading()
     {
         Page[] pages = [.. Page.All()];
         Assert.NotEmpty(pages);
@@ -63,7 +63,7 @@ public sealed partial class PagesTests
 
     /// <summary>Catches references to folders that were renamed.</summary>
     [Fact]
-    public void Every_folder_that_a_page_names_is_there()
+    public void Every_folder_that_a_page_names_exists()
     {
         string[] folders = [.. new[] { "src", "tests", "deploy" }.SelectMany(top => Directory.EnumerateDirectories(Path.Combine(Page.Root, top), "*", SearchOption.AllDirectories)).Select(folder => folder.Replace('\\', '/'))];
         AssertNone(

@@ -25,7 +25,7 @@ public sealed class DiskIdentityTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_copy_of_a_running_voter_is_refused_before_the_others_hear_of_it()
+    public async Task A_copy_of_a_running_voter_is_rejected_before_other_voters_see_it()
     {
         await BootstrapAsync();
         await CopyAsync(_c, "c");
@@ -79,8 +79,8 @@ public sealed class DiskIdentityTests : IAsyncDisposable
     [Fact]
     public void Silos_that_share_a_voter_id_are_not_given_a_vote()
     {
-        Greeting original = _a.Start(null).Greeting, other = _b.Start(null).Greeting;
-        Greeting copy = original with { Voter = original.Voter with { Address = "10.0.0.9:11111" } };
+        VoterHandshake original = _a.Start(null).VoterHandshake, other = _b.Start(null).VoterHandshake;
+        VoterHandshake copy = original with { Voter = original.Voter with { Address = "10.0.0.9:11111" } };
         Assert.Equal([other.Voter], VoterSupervisor.Able([original, copy, other]));
     }
 
@@ -102,7 +102,7 @@ public sealed class DiskIdentityTests : IAsyncDisposable
 
         RenewalReport report = await RenewAsync(waiting);
         Assert.Null(report.Obstacle);
-        Assert.Equal(RecordKeepers.Forgot, Assert.Single(report.Keepers!.Keepers).State);
+        Assert.Equal(VoterStatus.Forgot, Assert.Single(report.Keepers!.Keepers).State);
         await joining.WaitAsync(ListeningNode.Timeout, Ending);
         VoterAnswer kept = await waiting.Voter.AskAsync(waiting.Voter.Id, waiting.Set!.Cluster, waiting.Set.Number, new CopyRequest());
         Assert.Contains(Assert.IsType<ContentsAnswer>(kept).Contents, static register => register.Key == "shard");
@@ -119,8 +119,8 @@ public sealed class DiskIdentityTests : IAsyncDisposable
     {
         using ShardServices shards = new();
         await using ServiceProvider services = new ServiceCollection().AddSingleton(shards.Records).BuildServiceProvider();
-        using RecordKeepers keepers = new(node, TimeProvider.System, NullLogger<RecordKeepers>.Instance);
-        using RecordsRenewal renewal = new(node, keepers, services, NullLogger<RecordsRenewal>.Instance);
+        using VoterStatus voters = new(node, TimeProvider.System, NullLogger<VoterStatus>.Instance);
+        using RecordsRenewal renewal = new(node, voters, services, NullLogger<RecordsRenewal>.Instance);
         byte[] request = JsonSerializer.SerializeToUtf8Bytes(new RenewalRequest("test", Accept: true), RegisterJson.Default.RenewalRequest);
         return JsonSerializer.Deserialize(await renewal.AnswerAsync(request), RegisterJson.Default.RenewalReport)!;
     }

@@ -31,7 +31,7 @@ public sealed class ProposalTests
     }
 
     [Fact]
-    public void A_write_in_place_of_something_else_changes_nothing_and_shows_what_is_there()
+    public void A_write_that_replaces_another_version_changes_nothing_and_returns_the_current_value()
     {
         RegisterValue first = _rig.Write(VoterRig.NewWrite(null)).Value!;
         Assert.Equal(first, _rig.Write(VoterRig.NewWrite(null)).Value);
@@ -53,7 +53,7 @@ public sealed class ProposalTests
     }
 
     [Fact]
-    public void A_value_that_one_voter_has_accepted_is_settled_by_whoever_reads_it()
+    public void A_value_that_one_voter_has_accepted_is_settled_by_the_next_reader()
     {
         RegisterValue half = new(1, Guid.NewGuid(), null);
         Ballot ballot = _rig.NextBallot();

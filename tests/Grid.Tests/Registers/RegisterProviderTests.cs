@@ -155,7 +155,7 @@ public sealed class RegisterProviderTests : IAsyncDisposable
 
     /// <summary>A host that aborts its startup must not leave the discovery loop running.</summary>
     [Fact]
-    public async Task A_silo_that_finds_no_cluster_looks_for_one_until_its_host_has_ended()
+    public async Task A_silo_that_finds_no_cluster_searches_until_its_host_stops()
     {
         RegisterNode node = new(
             new RegisterSettings { ClusterId = "test", ServiceId = "test", Address = new IPEndPoint(IPAddress.Loopback, 2), Silos = [new HostPort("127.0.0.1", 1)] },

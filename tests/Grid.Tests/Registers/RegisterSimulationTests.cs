@@ -15,7 +15,7 @@ public sealed class RegisterSimulationTests(ITestOutputHelper output)
     private const int Seeds = 700;
 
     [Fact]
-    public void Whatever_goes_wrong_registers_are_linearizable_and_come_back()
+    public void Under_any_fault_registers_are_linearizable_and_recover()
     {
         long? one = SeedRun.Setting("GRID_SEED");
         long from = one ?? SeedRun.Setting("GRID_FROM") ?? 1, seeds = one is null ? SeedRun.Setting("GRID_SEEDS") ?? Seeds : 1;
@@ -37,7 +37,7 @@ public sealed class RegisterSimulationTests(ITestOutputHelper output)
         if (!outcomes.IsEmpty)
             output.WriteLine($"{outcomes.Count} seeds: {outcomes.Sum(static one => one.Steps)} steps, {outcomes.Sum(static one => one.Calls)} calls, {outcomes.Sum(static one => one.Sets)} voter sets, at most {outcomes.Max(static one => one.RoundsMax)} rounds for a call when nothing was wrong any more");
         Assert.True(wrong.IsEmpty, string.Join("\n\n", wrong.OrderBy(static one => one.Key).Select(static one =>
-            $"GRID_SEED={one.Key} dotnet test tests/Grid.Tests -c Release --filter FullyQualifiedName~{nameof(RegisterSimulationTests)}.{nameof(Whatever_goes_wrong_registers_are_linearizable_and_come_back)}\n{one.Value}")));
+            $"GRID_SEED={one.Key} dotnet test tests/Grid.Tests -c Release --filter FullyQualifiedName~{nameof(RegisterSimulationTests)}.{nameof(Under_any_fault_registers_are_linearizable_and_recover)}\n{one.Value}")));
     }
 
     [Fact]

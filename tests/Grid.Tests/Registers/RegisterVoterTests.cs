@@ -35,7 +35,7 @@ public sealed class RegisterVoterTests
     }
 
     [Fact]
-    public void A_halted_voter_accepts_nothing_and_tells_its_contents()
+    public void A_halted_voter_accepts_nothing_and_returns_its_contents()
     {
         Ask(new AcceptRequest("k", At(5), At(6), Value));
         HaltedAnswer halted = Assert.IsType<HaltedAnswer>(Ask(new HaltRequest(At(1))));
@@ -46,7 +46,7 @@ public sealed class RegisterVoterTests
     }
 
     [Fact]
-    public void It_votes_in_one_set_and_never_goes_back()
+    public void It_votes_in_one_set_and_never_returns_to_an_older_one()
     {
         Assert.IsType<BehindAnswer>(Ask(new ReadRequest("k"), set: 2));
         VoterSet next = _set.Next(_set.Voters);
@@ -58,17 +58,17 @@ public sealed class RegisterVoterTests
     }
 
     [Fact]
-    public void It_answers_for_nobody_else()
+    public void It_does_not_answer_for_another_voter()
     {
-        WrongVoterAnswer stranger = new(_voter.Id);
-        Assert.Equal(stranger, _voter.Handle(Guid.NewGuid(), _set.Cluster, 1, new ReadRequest("k")).Answer);
-        Assert.Equal(stranger, _voter.Handle(_voter.Id, Guid.NewGuid(), 1, new ReadRequest("k")).Answer);
+        WrongVoterAnswer foreign = new(_voter.Id);
+        Assert.Equal(foreign, _voter.Handle(Guid.NewGuid(), _set.Cluster, 1, new ReadRequest("k")).Answer);
+        Assert.Equal(foreign, _voter.Handle(_voter.Id, Guid.NewGuid(), 1, new ReadRequest("k")).Answer);
         VoterSet others = _set.Next([new Voter(Guid.NewGuid(), "10.0.0.2:1")]);
-        Assert.Equal(stranger, Ask(new InstallRequest(new Succession(others, []))));
+        Assert.Equal(foreign, Ask(new InstallRequest(new Succession(others, []))));
     }
 
     [Fact]
-    public void Its_entries_and_its_memory_make_it_anew()
+    public void It_can_be_rebuilt_from_its_entries_and_its_memory()
     {
         RegisterVoter same = new(_voter.Id);
         same.Apply(new InstallEntry(new Succession(_set, [])));

@@ -21,13 +21,13 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void Nothing_is_halted_for_voters_that_are_not_there()
+    public void Nothing_is_halted_for_unreachable_voters()
     {
         VoterRig rig = new(3);
-        Voter there = rig.Add(), away = rig.Add(), stranger = rig.Add() with { Id = Guid.NewGuid() };
+        Voter there = rig.Add(), away = rig.Add(), foreign = rig.Add() with { Id = Guid.NewGuid() };
         rig.Away.Add(away);
         Assert.Equal(ConversationEnd.Unreachable, rig.Change(rig.Set.Voters[0], there, away).End);
-        Assert.Equal(ConversationEnd.Unreachable, rig.Change(rig.Set.Voters[0], there, stranger).End);
+        Assert.Equal(ConversationEnd.Unreachable, rig.Change(rig.Set.Voters[0], there, foreign).End);
 
         // A quorum of the remaining voters must be available too.
         rig.Away.Add(rig.Set.Voters[2]);
@@ -82,7 +82,7 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void A_voter_that_was_away_is_brought_in_with_what_is_there_by_then()
+    public void A_returning_voter_is_installed_with_the_current_contents()
     {
         VoterRig rig = new(3);
         rig.Away.Add(rig.Set.Voters[2]);
@@ -97,7 +97,7 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void A_set_in_which_nobody_votes_yet_cannot_be_worked_with()
+    public void A_set_without_installed_voters_is_unusable()
     {
         VoterRig rig = new(3);
         VoterSet next = rig.Set.Next(rig.Set.Voters);
@@ -106,23 +106,23 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
-    public void An_operators_renewal_is_above_all_that_the_old_voters_can_decide_and_binds_who_has_heard_of_it()
+    public void A_renewal_outranks_any_decision_of_the_old_voters_and_binds_silos_that_have_seen_it()
     {
         VoterRig rig = new(3);
         RegisterValue kept = rig.Write(VoterRig.NewWrite(null)).Value!;
-        (Voter founder, VoterSet old) = (rig.Set.Voters[0], rig.Set);
-        VoterSet renewed = old.Renewed(founder);
-        Succession begins = Succession.Of(renewed, ((ContentsAnswer)rig.Ask(new Question(0, founder, old, new CopyRequest()))).Contents);
-        rig.Ask(new Question(0, founder, renewed, new InstallRequest(begins)));
+        (Voter firstVoter, VoterSet old) = (rig.Set.Voters[0], rig.Set);
+        VoterSet renewed = old.Renewed(firstVoter);
+        Succession begins = Succession.Of(renewed, ((ContentsAnswer)rig.Ask(new Question(0, firstVoter, old, new CopyRequest()))).Contents);
+        rig.Ask(new Question(0, firstVoter, renewed, new InstallRequest(begins)));
 
         // The other voters are unaware of the renewal. They continue, and the renewed set lacks the values that they accept.
-        rig.Away.Add(founder);
+        rig.Away.Add(firstVoter);
         Assert.Equal(2, rig.Write(VoterRig.NewWrite(kept)).Value!.Version);
         rig.Away.Clear();
         Assert.Equal((ConversationEnd.Moved, renewed), (rig.Change(old.Voters).End, rig.Change(old.Voters).Newer));
         rig.Set = renewed;
         Assert.Equal(kept, rig.Read().Value);
-        Assert.Equal((1L, 2L), (renewed.Renewals, renewed.Next(old.Voters).Renewed(founder).Renewals));
+        Assert.Equal((1L, 2L), (renewed.Renewals, renewed.Next(old.Voters).Renewed(firstVoter).Renewals));
         Assert.NotEqual(renewed.Number, old.Renewed(old.Voters[1]).Number);
     }
 }

@@ -72,7 +72,7 @@ public sealed class VoterCodecTests
     }
 
     [Fact]
-    public void Damage_is_malformed_or_another_message()
+    public void A_corrupt_message_is_malformed_or_another_message()
     {
         foreach (byte[] bytes in Messages.Select(Bytes))
         {
@@ -81,9 +81,9 @@ public sealed class VoterCodecTests
                 Assert.Throws<MalformedException>(() => Read(bytes[..at]));
                 foreach (byte value in (byte[])[0, 1, 0x7F, 0x80, 0xFF])
                 {
-                    byte[] damaged = [.. bytes];
-                    damaged[at] = value;
-                    Assert.True(Record.Exception(() => Read(damaged)) is null or MalformedException);
+                    byte[] corrupt = [.. bytes];
+                    corrupt[at] = value;
+                    Assert.True(Record.Exception(() => Read(corrupt)) is null or MalformedException);
                 }
             }
         }

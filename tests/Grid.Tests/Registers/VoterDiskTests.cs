@@ -60,7 +60,7 @@ public sealed class VoterDiskTests : IDisposable
     }
 
     [Fact]
-    public void The_files_take_turns_and_do_not_grow_beyond_what_they_say()
+    public void The_files_rotate_and_stay_within_their_stated_size()
     {
         byte[] large = new byte[100_000];
         using (VoterDisk disk = Open())

@@ -77,13 +77,13 @@ public sealed class VoterHandOverTests : IAsyncLifetime
     public async Task A_new_voter_that_starts_to_leave_during_the_change_is_replaced_too()
     {
         RegisterNode late = Node(3);
-        late.Peers.Greeted = _ => late.IsDraining = late.Voter.Set is not null;
+        late.Peers.HandshakeReceived = _ => late.IsDraining = late.Voter.Set is not null;
         foreach (int silo in (int[])[1, 2, 4])
             Node(silo).IsDraining = true;
 
         // Only silos 3 and 5 seem to stay, so one of them becomes the only voter. Make that silo 3.
         Node(5).IsDraining = true;
-        Node(5).Peers.Greeted = _ => Node(5).IsDraining = late.Voter.Set is null;
+        Node(5).Peers.HandshakeReceived = _ => Node(5).IsDraining = late.Voter.Set is null;
         await DrainAsync(0);
         await AssertOnlyVotersAsync(5);
     }
@@ -99,7 +99,7 @@ public sealed class VoterHandOverTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task If_all_silos_stop_the_voters_stay_and_nobody_waits()
+    public async Task If_all_silos_stop_the_voters_stay_and_no_silo_waits()
     {
         VoterSet before = Node(0).Set!;
         foreach (ListeningNode silo in _silos)

@@ -24,7 +24,7 @@ public sealed class VoterLingerTests
 
         member.IsLeaving = true;
         using SemaphoreSlim polls = new(0);
-        member.Peers.Greeted = _ => polls.Release();
+        member.Peers.HandshakeReceived = _ => polls.Release();
         Task waiting = linger.WaitAsync(Cancellation);
         await polls.WaitAsync(Cancellation).WaitAsync(ListeningNode.Timeout, Cancellation);
         Assert.NotSame(waiting, await Task.WhenAny(waiting, polls.WaitAsync(Cancellation)));

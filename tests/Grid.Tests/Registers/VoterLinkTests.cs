@@ -13,42 +13,42 @@ namespace Grid.Tests.Registers;
 /// <summary>Tests cluster metadata calls between silos.</summary>
 public sealed class VoterLinkTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(2);
 
     private readonly TcpListener _silo = new(IPAddress.Loopback, 0);
-    private readonly CancellationTokenSource _patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+    private readonly CancellationTokenSource _timeout = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
 
     public VoterLinkTests()
     {
         _silo.Start();
-        _patience.CancelAfter(Patience);
+        _timeout.CancelAfter(WaitLimit);
     }
 
     public void Dispose()
     {
         _silo.Dispose();
-        _patience.Dispose();
+        _timeout.Dispose();
     }
 
     /// <summary>After a partition or a machine failure, the old connection would otherwise be used for minutes.</summary>
     [Fact]
-    public async Task A_connection_on_which_nothing_is_heard_is_given_up_for_a_new_one()
+    public async Task A_silent_connection_is_replaced()
     {
-        using VoterLink link = new(At(_silo)) { ConnectTime = Patience, SilenceMax = TimeSpan.Zero };
+        using VoterLink link = new(At(_silo)) { ConnectTime = WaitLimit, SilenceMax = TimeSpan.Zero };
         using CancellationTokenSource enough = new();
         Task<byte[]> lost = link.CallAsync(VoterFrameKind.Vote, static _ => { }, enough.Token);
-        using TcpClient silent = await _silo.AcceptTcpClientAsync(_patience.Token);
+        using TcpClient silent = await _silo.AcceptTcpClientAsync(_timeout.Token);
         await ReadAsync(silent);
         await enough.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => lost);
 
-        Task<byte[]> asked = link.CallAsync(VoterFrameKind.Vote, static _ => { }, _patience.Token);
-        using TcpClient heard = await _silo.AcceptTcpClientAsync(_patience.Token);
-        VoterFrame frame = await ReadAsync(heard);
+        Task<byte[]> asked = link.CallAsync(VoterFrameKind.Vote, static _ => { }, _timeout.Token);
+        using TcpClient received = await _silo.AcceptTcpClientAsync(_timeout.Token);
+        VoterFrame frame = await ReadAsync(received);
         PooledBuffer answer = VoterFrame.Begin(frame.Call, frame.Kind);
         answer.WriteByte(7);
         VoterFrame.End(answer);
-        await heard.GetStream().WriteAsync(answer.Memory, _patience.Token);
+        await received.GetStream().WriteAsync(answer.Memory, _timeout.Token);
         answer.Release();
         Assert.Equal([7], await asked);
     }
@@ -58,17 +58,17 @@ public sealed class VoterLinkTests : IDisposable
     public async Task A_silo_that_cannot_be_reached_is_not_tried_by_every_caller()
     {
         await using VoterHost voter = new(null, NullLogger<VoterHost>.Instance);
-        Greeting greeting = new() { ClusterId = "grid", ServiceId = "grid", Voter = new Voter(voter.Id, "127.0.0.1:1") };
-        using VoterPeers peers = new(voter, () => greeting) { AnswerTime = Patience, RestTime = TimeSpan.FromHours(1) };
+        VoterHandshake handshake = new() { ClusterId = "grid", ServiceId = "grid", Voter = new Voter(voter.Id, "127.0.0.1:1") };
+        using VoterPeers peers = new(voter, () => handshake) { AnswerTime = WaitLimit, RestTime = TimeSpan.FromHours(1) };
 
         // Keep the port bound while not listening, so that no other process takes it.
         using Socket silo = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silo.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         HostPort address = new("127.0.0.1", ((IPEndPoint)silo.LocalEndPoint!).Port);
-        Assert.Null(await peers.GreetAsync(address, _patience.Token));
+        Assert.Null(await peers.GreetAsync(address, _timeout.Token));
         Assert.False(peers.IsOpen(address));
         silo.Listen();
-        Assert.Null(await peers.GreetAsync(address, _patience.Token));
+        Assert.Null(await peers.GreetAsync(address, _timeout.Token));
         Assert.False(silo.Poll(0, SelectMode.SelectRead));
     }
 
@@ -76,7 +76,7 @@ public sealed class VoterLinkTests : IDisposable
 
     private async Task<VoterFrame> ReadAsync(TcpClient client)
     {
-        await client.GetStream().ReadExactlyAsync(new byte[VoterFrame.Opening.Length], _patience.Token);
-        return (await VoterFrame.ReadAsync(client.GetStream(), _patience.Token))!.Value;
+        await client.GetStream().ReadExactlyAsync(new byte[VoterFrame.Opening.Length], _timeout.Token);
+        return (await VoterFrame.ReadAsync(client.GetStream(), _timeout.Token))!.Value;
     }
 }

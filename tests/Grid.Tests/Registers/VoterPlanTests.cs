@@ -18,7 +18,7 @@ public sealed class VoterPlanTests
     }
 
     [Fact]
-    public void One_becomes_three_becomes_five_and_goes_back()
+    public void The_voter_set_grows_from_one_to_three_to_five_and_shrinks_again()
     {
         Assert.Equal([1, 2, 3], Plan([1], able: [1, 2, 3]));
         Assert.Null(Plan([1, 2, 3], able: [1, 2, 3, 4, 5]));
@@ -28,7 +28,7 @@ public sealed class VoterPlanTests
     }
 
     [Fact]
-    public void Of_three_one_may_leave_and_when_the_last_but_one_does_the_last_one_votes_alone()
+    public void One_of_three_voters_may_leave_and_the_last_one_then_votes_alone()
     {
         Assert.Null(Plan([1, 2, 3], able: [1, 2]));
         Assert.Equal([2], Plan([1, 2, 3], able: [2]));
@@ -36,7 +36,7 @@ public sealed class VoterPlanTests
     }
 
     [Fact]
-    public void A_voter_that_may_come_back_keeps_its_vote_and_one_without_its_memory_is_somebody_else()
+    public void A_voter_that_may_return_keeps_its_vote_and_one_that_lost_its_state_is_a_new_voter()
     {
         Assert.Null(Plan([1, 2, 3], able: [1, 2, 4], expected: [3]));
         Assert.Equal([1, 2, 4], Plan([1, 2, 3], able: [1, 2, 4]));

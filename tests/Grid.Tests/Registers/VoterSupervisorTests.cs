@@ -44,7 +44,7 @@ public sealed class VoterSupervisorTests : IAsyncDisposable
     [Fact]
     public void A_leaving_silo_or_one_with_a_failed_disk_cannot_vote()
     {
-        Greeting silo = _node.Greeting;
+        VoterHandshake silo = _node.VoterHandshake;
         Assert.Equal([silo.Voter], VoterSupervisor.Able([silo]));
         Assert.Empty(VoterSupervisor.Able([silo with { IsLeaving = true }, silo with { Trouble = "No space left on device" }]));
     }

@@ -20,7 +20,7 @@ public sealed class BacklogAgeTests
     }
 
     [Fact]
-    public void Old_mutations_go_although_there_is_room_and_a_replica_at_the_end_still_goes_on()
+    public void Old_mutations_are_trimmed_despite_free_capacity_and_a_current_replica_continues()
     {
         PrimaryRig rig = new(new PrimaryOptions { Replicas = 2, BacklogMsMax = 1600, ReplicaTimeoutMs = 60_000 });
         for (int i = 0; i < 200; i++)

@@ -58,7 +58,7 @@ public sealed class ClientOrderTests
     }
 
     [Fact]
-    public void A_number_of_another_epoch_is_told_the_epoch_and_not_applied()
+    public void A_number_from_another_epoch_is_rejected_with_the_current_epoch()
     {
         Ticket old = _rig.DoInOrder(1, Op.Set("k"), epoch: 0);
         Assert.Equal((BatchStatus.EpochChanged, 1L), (old.Done.Status, old.Done.Epoch));
@@ -74,7 +74,7 @@ public sealed class ClientOrderTests
     }
 
     [Fact]
-    public void A_client_whose_batches_may_be_under_way_is_not_forgotten()
+    public void A_client_with_batches_that_may_be_in_flight_is_not_forgotten()
     {
         _rig.DoInOrder(1, Op.Add("c", 1), client: 1);
         _rig.DoInOrder(1, Op.Set("k"), client: 2);

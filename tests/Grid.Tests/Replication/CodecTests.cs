@@ -41,9 +41,9 @@ public sealed class CodecTests
         byte[] item = Item();
         for (int bit = 0; bit < item.Length * 8; bit++)
         {
-            byte[] damaged = [.. item];
-            damaged[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.Throws<MalformedException>(() => LinkItem.Read(damaged, out _));
+            byte[] corrupt = [.. item];
+            corrupt[bit / 8] ^= (byte)(1 << (bit % 8));
+            Assert.Throws<MalformedException>(() => LinkItem.Read(corrupt, out _));
         }
 
         for (int length = 0; length < item.Length; length++)
@@ -62,7 +62,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void An_announcement_comes_out_as_it_went_in()
+    public void An_announcement_round_trips()
     {
         LinkItem head = LinkItem.Read(Item(), out ReadOnlySpan<byte> body);
         SyncAnnouncement read = SyncAnnouncement.Read(head, body);
@@ -73,11 +73,11 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void A_damaged_announcement_is_malformed_or_another_valid_one()
+    public void A_corrupt_announcement_is_malformed_or_another_valid_one()
     {
         LinkItem head = LinkItem.Read(Item(), out ReadOnlySpan<byte> span);
         byte[] body = span.ToArray();
-        Damage(body, damaged => SyncAnnouncement.Read(head, damaged), cutsFail: true);
+        Damage(body, corrupt => SyncAnnouncement.Read(head, corrupt), cutsFail: true);
         SyncAnnouncement unordered = Announced with { History = [new(3, 50), new(1, 1)] };
         LinkItem bad = LinkItem.Read(Bytes(unordered.ToItem(1, 0, 3, 9)), out ReadOnlySpan<byte> badBody);
         byte[] copied = badBody.ToArray();
@@ -104,7 +104,7 @@ public sealed class CodecTests
     [InlineData(127)]
     [InlineData(128)]
     [InlineData(65_536)]
-    public void A_removal_says_why_whatever_the_length_of_its_key(int length)
+    public void A_removal_records_its_reason_for_any_key_length(int length)
     {
         byte[] key = new byte[length];
         byte[] room = new byte[Mutation.LengthMax(length, 0)];
@@ -135,7 +135,7 @@ public sealed class CodecTests
     [InlineData(-1)]
     [InlineData(0)]
     [InlineData(long.MaxValue)]
-    public void An_operations_mutation_comes_out_as_it_went_in_and_damage_is_malformed(long result)
+    public void The_mutation_of_an_operation_round_trips_and_a_corrupt_one_is_malformed(long result)
     {
         byte[] room = new byte[Mutation.LengthMax(1, 1)];
         MutationOrigin origin = new(int.MaxValue, long.MaxValue, result & 1);
@@ -143,7 +143,7 @@ public sealed class CodecTests
         Mutation read = Mutation.Read(bytes);
         Assert.Equal((origin, result, bytes.Length, long.MaxValue), (read.Origin, read.Result, read.Length, read.ExpiryUnixMs));
         Assert.True(read.Key.SequenceEqual("k"u8) && read.Value.SequenceEqual("v"u8));
-        Damage(bytes, damaged => _ = Mutation.Read(damaged).Length, cutsFail: true);
+        Damage(bytes, corrupt => _ = Mutation.Read(corrupt).Length, cutsFail: true);
     }
 
     [Theory]
@@ -158,7 +158,7 @@ public sealed class CodecTests
         Assert.Throws<MalformedException>(() => Mutation.Read(Convert.FromHexString(hex)).Length);
 
     [Fact]
-    public void A_set_comes_out_as_it_went_in_and_damage_is_malformed() =>
+    public void A_set_round_trips_and_a_corrupt_one_is_malformed() =>
         Gen.Select(Gen.Byte.Array[0, 300], Gen.Byte.Array[0, 300], Gen.Int[0, int.MaxValue], Gen.Long[0, long.MaxValue]).Sample(
             (key, value, keyspace, expiry) =>
             {
@@ -167,19 +167,19 @@ public sealed class CodecTests
                 Mutation read = Mutation.Read(bytes);
                 Assert.True(read.Key.SequenceEqual(key) && read.Value.SequenceEqual(value));
                 Assert.Equal((keyspace, expiry, bytes.Length), (read.Keyspace, read.ExpiryUnixMs, read.Length));
-                Damage(bytes, damaged => _ = Mutation.Read(damaged).Length, cutsFail: true);
+                Damage(bytes, corrupt => _ = Mutation.Read(corrupt).Length, cutsFail: true);
             },
             iter: 50);
 
     [Fact]
-    public void A_request_comes_out_as_it_went_in_and_damage_is_malformed()
+    public void A_request_round_trips_and_a_corrupt_one_is_malformed()
     {
         Op[] operations = [Op.Set("k", "v"), Op.Get("g") with { Keyspace = "other" }, Op.Set("c") with { Condition = WriteCondition.IfVersion, Version = 99, TimeToLiveMs = 5 }, Op.Add("n", -3), Op.Scan("p") with { Cursor = 12, EntriesMax = 3 }, Op.Clear(), Op.Count(), Op.Expire("e", 4), Op.Delete("d")];
         byte[] blob = Bytes(Requests.Build(operations, number: 3, epoch: 4));
         List<Op> read = [];
         ReadAll(blob, read);
         Assert.Equal(operations, read);
-        Damage(blob, damaged => ReadAll(damaged, []), cutsFail: true);
+        Damage(blob, corrupt => ReadAll(corrupt, []), cutsFail: true);
     }
 
     [Fact]
@@ -203,21 +203,21 @@ public sealed class CodecTests
         (byte[] gaps, read) = Numbered(7, 9, 200);
         Assert.Equal(plain.Length + 2 + 3, gaps.Length);
         Assert.Equal([7, 9, 200], read);
-        Damage(gaps, damaged => ReadAll(damaged, []), cutsFail: true);
+        Damage(gaps, corrupt => ReadAll(corrupt, []), cutsFail: true);
     }
 
     [Theory]
     [InlineData(0, 5, 5, true)]
     [InlineData(1, 0, 0, true)]
     [InlineData(1, 5, 6, false)]
-    public void Numbers_without_a_place_in_the_order_and_settled_ones_are_malformed(long number, long firstOperation, long settledBelow, bool repeats)
+    public void Unordered_and_settled_numbers_are_malformed(long number, long firstOperation, long settledBelow, bool repeats)
     {
         byte[] blob = Bytes(Requests.Build([Op.Set("k")], number: number, firstOperation: firstOperation, settledBelow: settledBelow, repeats: repeats));
         Assert.Throws<MalformedException>(() => RequestHeader.Read(blob, out _));
     }
 
     [Fact]
-    public void A_reply_comes_out_as_it_went_in_and_damage_is_malformed()
+    public void A_reply_round_trips_and_a_corrupt_one_is_malformed()
     {
         PooledBuffer reply = PooledBuffer.Rent(100);
         new ReplyHeader(BatchStatus.Ok, 3, 0, 2).Write(reply);
@@ -236,7 +236,7 @@ public sealed class CodecTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_page_comes_out_as_it_went_in_and_damage_is_malformed(bool keysOnly)
+    public void A_page_round_trips_and_a_corrupt_one_is_malformed(bool keysOnly)
     {
         PooledBuffer buffer = PooledBuffer.Rent(100);
         ScanPageWriter writer = new(buffer, keysOnly);
@@ -245,7 +245,7 @@ public sealed class CodecTests
         writer.End(42, done: false);
         byte[] page = Bytes(buffer);
         Assert.Equal(keysOnly ? "k1==1/0 k2==3/0 @42" : "k1=v1=1/2 k2=v2=3/0 @42", Show(page));
-        Damage(page, damaged => Show(damaged), cutsFail: true);
+        Damage(page, corrupt => Show(corrupt), cutsFail: true);
     }
 
     /// <summary>
@@ -259,11 +259,11 @@ public sealed class CodecTests
         {
             foreach (byte value in (byte[])[0, 1, 0x7F, 0x80, 0xFF])
             {
-                byte[] damaged = [.. bytes];
-                damaged[at] = value;
+                byte[] corrupt = [.. bytes];
+                corrupt[at] = value;
                 try
                 {
-                    read(damaged);
+                    read(corrupt);
                 }
                 catch (MalformedException)
                 {

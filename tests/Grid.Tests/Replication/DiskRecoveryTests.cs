@@ -17,7 +17,7 @@ public sealed class DiskRecoveryTests
         ShardRecord.Fresh(0, Guid.NewGuid(), Guid.NewGuid()).WithPrimary(A, 4, [B, C], Guid.NewGuid()) with { OnDisk = [A, B, C] };
 
     [Fact]
-    public void Once_all_are_back_the_one_that_reaches_furthest_is_adopted_alone_in_an_epoch_above_all_seen()
+    public void Once_all_copies_are_back_the_furthest_is_adopted_alone_in_an_epoch_above_all_seen()
     {
         TakeoverPlan plan = Decide(Record, Back(A, 4, 10), Back(B, 4, 12, epochSeen: 6), Back(C, 3, 90));
         Assert.Equal((TakeoverVerdict.Adopt, new CopyName("b2", B.CopyId), 7L), (plan.Verdict, plan.Copy, plan.Epoch));
@@ -28,7 +28,7 @@ public sealed class DiskRecoveryTests
     }
 
     [Fact]
-    public void While_one_is_missing_the_shard_waits_and_says_for_whom()
+    public void The_shard_waits_for_a_missing_copy_and_names_its_silo()
     {
         TakeoverPlan plan = Decide(Record, Back(A, 4, 10), Back(C, 4, 10));
         Assert.Equal((TakeoverVerdict.Unavailable, false), (plan.Verdict, plan.IsLost));
@@ -37,10 +37,10 @@ public sealed class DiskRecoveryTests
     }
 
     [Fact]
-    public void While_a_member_lives_in_memory_no_copy_from_disk_is_adopted()
+    public void No_copy_from_disk_is_adopted_while_a_member_is_in_memory()
     {
-        PolledCopy living = new(B, CopyState.Complete, new LogPosition(4, 5), 4, Reigns: false);
-        Assert.Equal(B, Decide(Record, Back(A, 4, 10), living, Back(C, 4, 10)).Copy);
+        PolledCopy live = new(B, CopyState.Complete, new LogPosition(4, 5), 4, Reigns: false);
+        Assert.Equal(B, Decide(Record, Back(A, 4, 10), live, Back(C, 4, 10)).Copy);
 
         // The silo is alive but does not respond.
         TakeoverPlan plan = TakeoverPlan.Decide(Record, [Back(A, 4, 10), Back(C, 4, 10)], ["a2", "b1", "c2"], ["a2", "b1", "c2"]);
@@ -49,7 +49,7 @@ public sealed class DiskRecoveryTests
     }
 
     [Fact]
-    public void A_flaw_is_no_reason_to_wait_but_only_a_whole_copy_is_adopted()
+    public void A_flaw_causes_no_wait_but_only_an_intact_copy_is_adopted()
     {
         PolledCopy a = Flawed(A, 4, 10), b = Flawed(B, 4, 8);
         Assert.Equal(C.CopyId, Decide(Record, a, b, Back(C, 4, 9)).Copy.CopyId);
@@ -59,7 +59,7 @@ public sealed class DiskRecoveryTests
     }
 
     [Fact]
-    public void One_of_which_nothing_can_be_used_is_not_waited_for_either()
+    public void A_silo_without_usable_copies_is_not_awaited()
     {
         PolledCopy a = Flawed(A, 0, 0) with { State = CopyState.Empty };
         TakeoverPlan plan = Decide(Record, a, Back(B, 4, 8), Back(C, 4, 9));
@@ -94,7 +94,7 @@ public sealed class DiskRecoveryTests
     }
 
     [Fact]
-    public void A_loss_is_not_accepted_of_a_shard_that_can_go_on_from_disk_and_otherwise_goes_on_with_what_is_there()
+    public void A_loss_is_rejected_for_a_shard_that_can_recover_from_disk_and_otherwise_keeps_the_remaining_data()
     {
         Dictionary<string, PolledCopy?> answers = new() { ["a2"] = Back(A, 4, 10), ["b2"] = Back(B, 4, 12), ["c2"] = Back(C, 4, 10) };
         Assert.Contains("b2 can take over", LossPlan.Decide(Record, answers, answers.Keys).Obstacle);
@@ -106,7 +106,7 @@ public sealed class DiskRecoveryTests
     }
 
     [Fact]
-    public void What_a_restored_copy_may_have_granted_before_is_waited_out()
+    public void Earlier_grants_of_a_restored_copy_are_waited_out()
     {
         ShardCopy copy = new(0, new CopyName("b2", B.CopyId), new PagePool()) { State = CopyState.Complete };
         copy.NoteRestored(new DiskOrigin(B.CopyId), leaseMs: 1000, nowMs: 50_000);

@@ -65,7 +65,7 @@ public sealed class FullStoreTests
     [InlineData(Limit.LoweredMemory)]
     [InlineData(Limit.Bytes)]
     [InlineData(Limit.LoweredBytes)]
-    public void The_excess_is_bounded_and_lower_levels_leave_room_for_claims(Limit limit)
+    public void The_excess_is_bounded_and_lower_levels_leave_capacity_for_claims(Limit limit)
     {
         PrimaryRig rig = Fill(limit);
         long before = rig.Copy.Store.Find("ks")!.EntryBytes;

@@ -17,7 +17,7 @@ public sealed class InSyncSetTests
     public InSyncSetTests() => _targets = new ReplicaTargets(shard: 0, own: "a", _links);
 
     [Fact]
-    public void While_a_change_is_under_way_the_members_of_both_sets_are_required()
+    public void While_a_change_is_in_flight_the_members_of_both_sets_are_required()
     {
         InSyncSet set = Begin(Options, "b");
         Online("c", acknowledged: 10);
@@ -70,7 +70,7 @@ public sealed class InSyncSetTests
     }
 
     [Fact]
-    public void Of_silent_members_as_many_stay_as_a_write_needs()
+    public void As_many_silent_members_stay_as_a_write_needs()
     {
         InSyncSet set = Begin(Options with { MinInSync = 1 }, "b", "c");
         Assert.True(set.IsWritable(At(999)));

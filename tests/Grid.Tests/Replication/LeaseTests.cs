@@ -28,7 +28,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
-    public void A_primary_alone_in_its_set_needs_no_grant_but_to_be_heard_of()
+    public void A_primary_alone_in_its_set_needs_no_grant_but_contact_with_a_quorum()
     {
         PrimaryRig rig = new(Options);
         rig.Wait(100_000);
@@ -98,7 +98,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
-    public void A_copy_that_has_seen_a_higher_epoch_or_is_not_whole_never_grants()
+    public void A_copy_that_has_seen_a_higher_epoch_or_is_incomplete_never_grants()
     {
         using ShardCopy copy = PrimaryRig.NewCopy("b");
         Assert.True(copy.TryGrant(3, 7, 1000, 5000));
@@ -123,33 +123,33 @@ public sealed class LeaseTests
     }
 
     [Fact]
-    public void A_primary_vouches_for_its_copy_until_its_lease_or_its_term_ends()
+    public void A_primary_confirms_its_copy_until_its_lease_or_its_term_ends()
     {
         PrimaryRig rig = new PrimaryRig(Options).With("b");
         rig.Wait(50, "b");
-        Assert.InRange(rig.Copy.VouchedUntilMs, rig.Ms + 1, rig.Ms + Options.LeaseMs);
+        Assert.InRange(rig.Copy.FreshUntilMs, rig.Ms + 1, rig.Ms + Options.LeaseMs);
         rig.CopiesGrant = false;
-        long until = rig.Copy.VouchedUntilMs;
+        long until = rig.Copy.FreshUntilMs;
         rig.Wait(until - rig.Ms, "b");
-        Assert.Equal(long.MinValue, rig.Copy.VouchedUntilMs);
+        Assert.Equal(long.MinValue, rig.Copy.FreshUntilMs);
         rig.CopiesGrant = true;
         rig.Wait(350, "b");
-        Assert.True(rig.Copy.VouchedUntilMs > rig.Ms);
+        Assert.True(rig.Copy.FreshUntilMs > rig.Ms);
         Assert.Null(rig.Core.HandOver("b", rig.Now));
         Assert.True(Assert.Single(rig.HandedOver).Surrendered);
-        Assert.Equal(long.MinValue, rig.Copy.VouchedUntilMs);
+        Assert.Equal(long.MinValue, rig.Copy.FreshUntilMs);
     }
 
     [Fact]
-    public void A_primary_that_was_alone_vouches_no_longer_than_the_first_member_has_granted()
+    public void A_primary_that_was_alone_confirms_freshness_no_longer_than_its_first_grant()
     {
         PrimaryRig rig = new(Options);
         rig.Wait(50);
-        Assert.True(rig.Copy.VouchedUntilMs > rig.Ms + Options.LeaseMs);
+        Assert.True(rig.Copy.FreshUntilMs > rig.Ms + Options.LeaseMs);
         rig.Attach("b");
         rig.Acknowledge("b");
         Assert.NotNull(rig.Writing);
-        Assert.InRange(rig.Copy.VouchedUntilMs, rig.Ms + 1, rig.Ms + Options.LeaseMs);
+        Assert.InRange(rig.Copy.FreshUntilMs, rig.Ms + 1, rig.Ms + Options.LeaseMs);
     }
 
     [Fact]

@@ -42,7 +42,7 @@ public sealed class LogRetentionTests : IDisposable
     }
 
     [Fact]
-    public void The_backlog_goes_when_it_is_old()
+    public void The_backlog_is_trimmed_by_age()
     {
         LogRetention retention = Keep(new PrimaryOptions { BacklogMsMax = 1000 });
         _log.Readers.NotePosition(0);

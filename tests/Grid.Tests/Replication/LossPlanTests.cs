@@ -16,7 +16,7 @@ public sealed class LossPlanTests
     private static readonly ShardRecord Record = ShardRecord.Fresh(0, Guid.NewGuid(), Guid.NewGuid()).WithPrimary(A, 4, [B], Guid.NewGuid());
 
     [Fact]
-    public void The_best_whole_copy_goes_on_in_an_epoch_above_all_that_were_seen()
+    public void The_best_complete_copy_continues_in_an_epoch_above_all_that_were_seen()
     {
         LossPlan plan = Decide(["c", "d", "e"], Copy(C, 3, 50, epochSeen: 9), Copy(D, 3, 40), new PolledCopy(new CopyName("e", Guid.NewGuid()), CopyState.Loading, new LogPosition(4, 90), 4, Reigns: false));
         Assert.Null(plan.Obstacle);
@@ -25,7 +25,7 @@ public sealed class LossPlanTests
     }
 
     [Fact]
-    public void Where_no_copy_has_survived_it_begins_anew()
+    public void A_shard_without_a_surviving_copy_restarts_empty()
     {
         LossPlan plan = Decide(["c"], new PolledCopy(C, CopyState.Empty, default, 0, Reigns: false));
         Assert.Null(plan.Obstacle);
@@ -34,7 +34,7 @@ public sealed class LossPlanTests
     }
 
     [Fact]
-    public void As_long_as_an_in_sync_copy_may_come_back_the_loss_is_not_accepted()
+    public void A_loss_is_not_accepted_while_an_in_sync_copy_may_return()
     {
         Assert.Contains("not declared dead", LossPlan.Decide(Record, Answers(Copy(C, 4, 1)), ["a", "c"]).Obstacle);
         Assert.Contains("may have the best copy", LossPlan.Decide(Record, Answers(Copy(C, 4, 1)), ["c", "d"]).Obstacle);
@@ -44,7 +44,7 @@ public sealed class LossPlanTests
     }
 
     [Fact]
-    public void A_silo_that_lives_but_has_lost_its_copy_is_no_obstacle() =>
+    public void A_live_silo_that_has_lost_its_copy_does_not_block_the_operation() =>
         Assert.Null(LossPlan.Decide(Record, new Dictionary<string, PolledCopy?> { ["a"] = null, ["b"] = Copy(new CopyName("b", Guid.NewGuid()), 4, 3) }, ["a", "b"]).Obstacle);
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class LossPlanTests
     }
 
     [Fact]
-    public void Where_the_record_has_lost_a_version_that_a_copy_has_seen_whom_it_names_is_no_obstacle_and_the_next_one_is_above_all()
+    public void A_record_that_lost_a_version_does_not_block_on_its_members_and_the_next_version_is_the_highest()
     {
         LossPlan plan = Decide(["b", "c"], Copy(B, 4, 10), Copy(C, 4, 12) with { RecordVersionSeen = Record.Version + 3 });
         Assert.Equal((null, C), (plan.Obstacle, plan.Best!.Value.Name));
@@ -69,7 +69,7 @@ public sealed class LossPlanTests
     }
 
     [Fact]
-    public void Where_the_record_is_lost_the_next_one_is_above_what_a_silo_may_have_seen_that_comes_back_later()
+    public void A_recreated_record_is_above_any_version_that_a_returning_silo_may_have_seen()
     {
         PolledCopy here = Copy(B, 4, 10) with { RecordVersionSeen = 20 };
         PolledCopy later = Copy(C, 90, 70, epochSeen: 91) with { RecordVersionSeen = 500 };

@@ -13,7 +13,7 @@ internal sealed class PairNetwork(int seed)
 {
     private const int Links = 8;
     private const int ItemBytesMax = 900;
-    private const long TroubleUs = 100_000;
+    private const long FaultPeriodUs = 100_000;
 
     private static readonly PairBounds Bounds = new()
     {
@@ -29,16 +29,16 @@ internal sealed class PairNetwork(int seed)
     private readonly PairQueue _queue = new(Bounds);
     private readonly PriorityQueue<Action, (long AtUs, long Order)> _events = new();
     private readonly Link[] _links = new Link[Links];
-    private readonly HashSet<PairLink> _underWay = [];
+    private readonly HashSet<PairLink> _inFlight = [];
     private readonly List<PooledBuffer> _sent = [];
-    private readonly HashSet<PooledBuffer> _doubtful = [];
+    private readonly HashSet<PooledBuffer> _uncertain = [];
     private long _nowUs;
     private long _order;
     private long _attach;
 
     private TimeSpan Now => TimeSpan.FromMicroseconds(_nowUs);
 
-    private bool IsCalm => _nowUs >= TroubleUs;
+    private bool IsQuiet => _nowUs >= FaultPeriodUs;
 
     /// <summary>Writes for a while with faults enabled, then waits until everything has arrived.</summary>
     public void Run()
@@ -55,7 +55,7 @@ internal sealed class PairNetwork(int seed)
 
         Assert.All(_links, static link => Assert.Equal(link.Sent, link.Received));
         Assert.Equal((0L, 0), (_queue.Bytes, _queue.CallsOut));
-        Assert.All(_sent, item => Assert.Equal(!_doubtful.Contains(item), IsReturned(item)));
+        Assert.All(_sent, item => Assert.Equal(!_uncertain.Contains(item), IsReturned(item)));
     }
 
     private void After(long us, Action what) => _events.Enqueue(what, (_nowUs + us, _order++));
@@ -70,7 +70,7 @@ internal sealed class PairNetwork(int seed)
         {
             Link ended = _links[shard];
             _queue.End(ended);
-            _underWay.Remove(ended);
+            _inFlight.Remove(ended);
             Assert.False(ended.IsBlocked);
             Attach(shard);
         }
@@ -87,7 +87,7 @@ internal sealed class PairNetwork(int seed)
         }
 
         Assert.InRange(_queue.Bytes, 0, Bounds.BytesMax + (Links * ItemBytesMax));
-        if (!IsCalm)
+        if (!IsQuiet)
             After(_random.Next(200), Write);
     }
 
@@ -95,7 +95,7 @@ internal sealed class PairNetwork(int seed)
     {
         while (_queue.TryBegin(Now) is { } call)
         {
-            Assert.All(call.Links, link => Assert.True(_underWay.Add(link), "A link is in two calls at a time."));
+            Assert.All(call.Links, link => Assert.True(_inFlight.Add(link), "A link is in two calls at a time."));
             Assert.True(call.Items.Count == 1 || call.Bytes <= Bounds.LargeCallBytesMax);
             Carry(call);
         }
@@ -103,8 +103,8 @@ internal sealed class PairNetwork(int seed)
 
     private void Carry(PairCall call)
     {
-        long there = _random.Next(50, 3000), back = _random.Next(50, 500), patience = 10_000;
-        int fate = IsCalm ? 0 : _random.Next(20);
+        long there = _random.Next(50, 3000), back = _random.Next(50, 500), timeout = 10_000;
+        int fate = IsQuiet ? 0 : _random.Next(20);
         switch (fate)
         {
             case 0 or > 4:
@@ -113,18 +113,18 @@ internal sealed class PairNetwork(int seed)
                 break;
             case 1:
                 After(there, () => Arrive(call));
-                After(patience, () => Failed(call));
+                After(timeout, () => Failed(call));
                 break;
             case 2:
                 After(back, () => Failed(call));
                 break;
             case 3:
-                After(patience, () => Failed(call));
+                After(timeout, () => Failed(call));
                 break;
             default:
                 // The call sat in a queue until it timed out.
-                After(patience, () => Failed(call));
-                After(patience + _random.Next(30_000), () => Arrive(call));
+                After(timeout, () => Failed(call));
+                After(timeout + _random.Next(30_000), () => Arrive(call));
                 break;
         }
     }
@@ -137,18 +137,18 @@ internal sealed class PairNetwork(int seed)
 
     private void Answered(PairCall call)
     {
-        _underWay.ExceptWith(call.Links);
+        _inFlight.ExceptWith(call.Links);
         _queue.OnAnswered(call);
     }
 
     private void Failed(PairCall call)
     {
-        _doubtful.UnionWith(call.Items.Select(static item => item.Item));
+        _uncertain.UnionWith(call.Items.Select(static item => item.Item));
         if (_queue.OnFailed(call) is not { } pause)
             return;
         After((long)pause.TotalMicroseconds, () =>
         {
-            _underWay.ExceptWith(call.Links);
+            _inFlight.ExceptWith(call.Links);
             _queue.Repeat(call);
         });
     }
@@ -176,7 +176,7 @@ internal sealed class PairNetwork(int seed)
 
         public bool IsBlocked { get; set; }
 
-        public override void OnRoom() => IsBlocked = false;
+        public override void OnCapacity() => IsBlocked = false;
 
         public void Receive(long itsAttach, long number)
         {

@@ -45,7 +45,7 @@ public sealed class PairQueueTests
     }
 
     [Fact]
-    public void A_call_that_hangs_holds_up_its_own_links_only()
+    public void A_hung_call_delays_only_its_own_links()
     {
         Link hung = new(1), other = new(2), third = new(3);
         Add(hung, 1);
@@ -93,7 +93,7 @@ public sealed class PairQueueTests
     }
 
     [Fact]
-    public void A_call_that_failed_goes_again_after_a_pause_before_what_came_later()
+    public void A_failed_call_is_retried_after_a_delay_and_before_later_ones()
     {
         Link link = new(1);
         PooledBuffer item = Add(link, 1);
@@ -126,12 +126,12 @@ public sealed class PairQueueTests
     public void Nothing_is_left_of_a_link_that_has_ended()
     {
         Link link = new(1);
-        PooledBuffer underWay = Add(link, 1);
+        PooledBuffer inFlight = Add(link, 1);
         PairCall call = Begins("1:1");
         PooledBuffer waiting = Add(link, 2);
         _queue.End(link);
         Assert.True(QueueBench.IsReturned(waiting));
-        Assert.False(QueueBench.IsReturned(underWay));
+        Assert.False(QueueBench.IsReturned(inFlight));
         Assert.Equal((0L, 0), (_queue.Bytes, _queue.CallsOut));
 
         // The next link gets the slot immediately, and the outcome of the old call is ignored.
@@ -139,7 +139,7 @@ public sealed class PairQueueTests
         Add(next, 1);
         PairCall another = Begins("1:1");
         _queue.OnAnswered(call);
-        Assert.True(QueueBench.IsReturned(underWay));
+        Assert.True(QueueBench.IsReturned(inFlight));
         Assert.Equal(1, _queue.CallsOut);
         _queue.OnAnswered(another);
 
@@ -149,7 +149,7 @@ public sealed class PairQueueTests
     }
 
     [Fact]
-    public void A_call_that_fails_when_its_links_have_ended_does_not_go_again()
+    public void A_call_that_fails_after_its_links_have_ended_is_not_retried()
     {
         Link link = new(1), other = new(2);
         Add(link, 1);
@@ -211,6 +211,6 @@ public sealed class PairQueueTests
     {
         public int Relieved { get; private set; }
 
-        public override void OnRoom() => Relieved++;
+        public override void OnCapacity() => Relieved++;
     }
 }

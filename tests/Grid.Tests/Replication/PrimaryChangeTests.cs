@@ -25,9 +25,9 @@ public sealed class PrimaryChangeTests
         rig.Do(WriteDurability.Primary, Op.Set("k", "new"));
         Assert.True(question.IsWaiting);
         rig.Acknowledge("b");
-        Told told = Assert.Single(_watcher.Read(question)!.Changes);
-        Assert.Equal((MutationKind.Set, "k", "new"), (told.Kind, told.Key, told.Value));
-        Assert.Equal(rig.Do(Op.Get("k")).Done.Only.Version, told.Version);
+        Reported reported = Assert.Single(_watcher.Read(question)!.Changes);
+        Assert.Equal((MutationKind.Set, "k", "new"), (reported.Kind, reported.Key, reported.Value));
+        Assert.Equal(rig.Do(Op.Get("k")).Done.Only.Version, reported.Version);
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class PrimaryChangeTests
     }
 
     [Fact]
-    public void A_delete_says_why()
+    public void A_delete_records_its_reason()
     {
         PrimaryOptions options = new() { Replicas = 0, Keyspaces = new Dictionary<string, KeyspaceBounds> { ["ks"] = new() { EntriesMax = 2, Eviction = EvictionPolicy.LeastRecentlyUsed } } };
         PrimaryRig rig = new(options);
@@ -93,7 +93,7 @@ public sealed class PrimaryChangeTests
     }
 
     [Fact]
-    public void A_successor_goes_on_from_the_position_and_has_nothing_to_take_back()
+    public void A_successor_continues_from_the_position_without_a_rollback()
     {
         PrimaryRig rig = new PrimaryRig().With("b");
         _watcher.Ask(rig);
@@ -130,7 +130,7 @@ public sealed class PrimaryChangeTests
 
     /// <summary>Both recoveries resume in the same epoch and write the same offsets, so only the branch tells their positions apart.</summary>
     [Fact]
-    public void A_watcher_follows_a_restart_from_disk_and_is_told_of_a_rollback()
+    public void A_watcher_follows_a_restart_from_disk_and_is_notified_of_a_rollback()
     {
         PrimaryOptions alone = new() { Replicas = 0 };
         PrimaryRig rig = new(alone);
@@ -207,7 +207,7 @@ public sealed class PrimaryChangeTests
                         rig = log.Successor(rig, rig.Core.Committed, options).With("b");
                         break;
                     default:
-                        Look(watchers[random.Next(watchers.Length)]);
+                        Poll(watchers[random.Next(watchers.Length)]);
                         break;
                 }
 
@@ -219,7 +219,7 @@ public sealed class PrimaryChangeTests
             foreach (ChangeWatcher watcher in watchers)
             {
                 while (watcher.Next < committed[^1])
-                    Look(watcher);
+                    Poll(watcher);
             }
 
             void Note()
@@ -235,7 +235,7 @@ public sealed class PrimaryChangeTests
                 }
             }
 
-            void Look(ChangeWatcher watcher)
+            void Poll(ChangeWatcher watcher)
             {
                 ulong before = watcher.Next;
                 if (watcher.Ask(rig) is not { } answer)

@@ -67,7 +67,7 @@ public sealed class PrimaryCommandTests
         rig.Do(Op.Set("a"), Op.Set("b"));
         watcher.Ask(rig);
         ulong version = rig.Do(Write("DEL", "a", "b", "missing")).Done.Only.Version;
-        Assert.Equal([new Told(MutationKind.Delete, "a", version), new Told(MutationKind.Delete, "b", version)], watcher.Ask(rig)!.Changes);
+        Assert.Equal([new Reported(MutationKind.Delete, "a", version), new Reported(MutationKind.Delete, "b", version)], watcher.Ask(rig)!.Changes);
     }
 
     [Fact]

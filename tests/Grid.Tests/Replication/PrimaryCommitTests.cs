@@ -74,7 +74,7 @@ public sealed class PrimaryCommitTests
     }
 
     [Fact]
-    public void Outside_of_a_turn_an_acknowledgement_is_taken_only_if_it_can_do_no_more_than_let_replies_go()
+    public void Outside_a_turn_an_acknowledgement_is_handled_only_if_it_merely_releases_replies()
     {
         PrimaryRig rig = new PrimaryRig().With("b");
         rig.Attach("c");
@@ -101,7 +101,7 @@ public sealed class PrimaryCommitTests
     }
 
     [Fact]
-    public void An_older_acknowledgement_that_comes_late_changes_nothing()
+    public void A_late_older_acknowledgement_changes_nothing()
     {
         PrimaryRig rig = new PrimaryRig().With("b");
         rig.Do(Op.Set("k"));

@@ -26,7 +26,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_member_that_leaves_is_required_until_the_record_is_known_to_have_let_it_go()
+    public void A_leaving_member_is_required_until_its_removal_from_the_record_is_confirmed()
     {
         PrimaryRig rig = new PrimaryRig().With("b");
         rig.SilosAre("a");
@@ -38,7 +38,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_replica_joins_only_once_it_has_all_that_is_committed_and_the_reigns_beginning()
+    public void A_replica_joins_only_when_it_has_all_committed_writes_and_the_barrier_of_the_term()
     {
         PrimaryRig rig = new();
         rig.Do(Op.Set("k"));
@@ -50,7 +50,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void Only_one_change_of_the_record_is_under_way_at_a_time()
+    public void Only_one_change_of_the_record_is_in_flight_at_a_time()
     {
         PrimaryRig rig = new();
         rig.Attach("b");
@@ -64,7 +64,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_silo_that_hears_too_few_others_leaves_out_nobody_but_the_dead()
+    public void A_silo_without_contact_to_a_quorum_removes_only_dead_members()
     {
         PrimaryRig rig = new PrimaryRig().With("b", "c");
         rig.InTouch = false;
@@ -76,7 +76,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_proposed_member_does_not_vouch_for_a_primary_that_may_have_been_abandoned()
+    public void A_proposed_member_does_not_confirm_a_primary_that_may_have_been_abandoned()
     {
         PrimaryRig rig = new() { InTouch = false };
         rig.Wait(2 * rig.Options.ReplicaTimeoutMs);
@@ -92,7 +92,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void Once_it_hears_most_others_again_the_silent_have_their_time_anew()
+    public void Silent_members_get_a_new_timeout_when_contact_to_a_quorum_returns()
     {
         PrimaryRig rig = new PrimaryRig().With("b", "c");
         rig.InTouch = false;
@@ -106,7 +106,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_silo_that_hears_too_few_others_moves_no_copy_away_but_takes_new_ones()
+    public void A_silo_without_contact_to_a_quorum_removes_no_copy_but_adds_new_ones()
     {
         PrimaryRig rig = new PrimaryRig(new PrimaryOptions { Replicas = 1 }).With("b");
         rig.InTouch = false;
@@ -121,7 +121,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_record_of_a_higher_epoch_ends_the_reign()
+    public void A_record_of_a_higher_epoch_ends_the_term()
     {
         PrimaryRig rig = new();
         rig.Attach("b");
@@ -146,7 +146,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_member_on_a_silo_that_lives_is_waited_for_as_long_as_the_time_out()
+    public void A_member_on_a_live_silo_is_awaited_until_the_timeout()
     {
         PrimaryRig rig = new PrimaryRig().With("b");
         rig.Core.OnLinkFailed("b", rig.Request("b").Attach, "broken", rig.Now);
@@ -175,7 +175,7 @@ public sealed class PrimaryInSyncTests
     }
 
     [Fact]
-    public void A_member_gets_a_full_sync_only_after_the_record_has_let_it_go()
+    public void A_member_gets_a_full_sync_only_after_it_is_removed_from_the_record()
     {
         PrimaryRig rig = new PrimaryRig().With("b");
         CopyName old = rig.CopyOn("b");

@@ -51,11 +51,11 @@ public sealed class PrimaryKeyspaceTests
     [Fact]
     public void All_copies_forget_the_same_and_older_ones_are_not_confused()
     {
-        Random dice = new(5);
+        Random rng = new(5);
         for (int i = 0; i < 300; i++)
         {
-            string name = $"ks{dice.Next(3 * Max)}";
-            Do(dice.Next(3) == 0 ? Op.Set("k") with { Keyspace = name } : Op.Delete("k") with { Keyspace = name });
+            string name = $"ks{rng.Next(3 * Max)}";
+            Do(rng.Next(3) == 0 ? Op.Set("k") with { Keyspace = name } : Op.Delete("k") with { Keyspace = name });
         }
 
         PagePool pages = new();
@@ -83,7 +83,7 @@ public sealed class PrimaryKeyspaceTests
     }
 
     [Fact]
-    public void A_snapshot_under_way_reads_what_was_there()
+    public void A_snapshot_in_progress_reads_the_original_values()
     {
         Do(Op.Set("k") with { Keyspace = "a" });
         Do(Op.Set("k") with { Keyspace = "b" });

@@ -44,7 +44,7 @@ public sealed class PrimaryLargeValueTests
         Result copied = rig.Do(Write("COPY", "list", "copy")).Done.Only;
         Assert.Equal((":1\r\n", ":690\r\n"), (copied.Value, rig.Do(Write("LLEN", "copy")).Done.Only.Value));
         Assert.Equal((0, 2), (rig.Copy.Store.Staging!.Entries, rig.Copy.Store.Entries));
-        List<Told> changes = [];
+        List<Reported> changes = [];
         while (watcher.Next < copied.Version)
             changes.AddRange(watcher.Ask(rig)!.Changes);
         Assert.Equal([("copy", copied.Version)], changes.Select(static change => (change.Key, change.Version)));
@@ -66,7 +66,7 @@ public sealed class PrimaryLargeValueTests
     }
 
     [Fact]
-    public void A_watcher_gets_the_whole_value_of_every_change_or_is_told_that_it_missed_one()
+    public void A_watcher_gets_the_full_value_of_every_change_or_a_notice_that_it_missed_one()
     {
         (PrimaryRig rig, string text) = (new(Alone), new('x', 2000));
         ulong start = rig.Do(Op.Set("a", text), Op.Set("b", text)).Done.Results[1].Version;
@@ -137,13 +137,13 @@ public sealed class PrimaryLargeValueTests
     [Theory]
     [InlineData(null, "-TRYAGAIN Loading a large collection needs format level 3")]
     [InlineData("a silo is too old", "+OK")]
-    public void A_command_stops_waiting_for_a_format_level_that_does_not_come(string? obstacle, string reply)
+    public void A_command_stops_waiting_for_a_format_level_that_does_not_come(string? problem, string reply)
     {
         (PrimaryRig rig, string? reported) = (new(Alone), null);
         rig.Core.CommandHost = new() { FormatLevel = static () => FormatLevels.Commands, RequestFormatLevel = _ => reported };
         Ticket load = rig.Do(FirstPiece());
-        reported = obstacle;
-        rig.Wait(obstacle is null ? 6000 : 50);
+        reported = problem;
+        rig.Wait(problem is null ? 6000 : 50);
         Assert.StartsWith(reply, load.Done.Only.Value);
     }
 

@@ -170,7 +170,7 @@ public sealed class PrimaryLimitTests
     }
 
     [Fact]
-    public void When_a_silo_is_full_caches_give_way_and_then_writes_are_refused_that_need_memory()
+    public void A_full_silo_evicts_from_caches_and_then_rejects_writes_that_need_memory()
     {
         PrimaryRig rig = new(Options);
         for (int i = 0; i < EntriesMax; i++)
@@ -206,7 +206,7 @@ public sealed class PrimaryLimitTests
     }
 
     [Fact]
-    public void A_large_value_is_accepted_if_evictions_can_make_room_for_it()
+    public void A_large_value_is_accepted_if_evictions_can_free_enough_memory()
     {
         PrimaryRig rig = new(Options with { BacklogBytesMax = 64 << 10 });
         for (int i = 0; i < 20; i++)
@@ -220,7 +220,7 @@ public sealed class PrimaryLimitTests
     }
 
     [Fact]
-    public void A_larger_keyspace_of_which_nothing_may_go_does_not_spare_the_others()
+    public void A_larger_keyspace_without_evictable_entries_does_not_spare_the_others()
     {
         const string Lasting = "lasting";
         PrimaryRig rig = new(new PrimaryOptions
@@ -305,17 +305,17 @@ public sealed class PrimaryLimitTests
     public void A_full_silo_of_an_in_sync_replica_counts_like_the_primarys_own()
     {
         PrimaryRig rig = new PrimaryRig(new PrimaryOptions { Replicas = 1 }).With("b");
-        Tell(MemoryPressure.Full);
+        Announce(MemoryPressure.Full);
         Ticket refused = rig.Do(Op.Set("k"));
         rig.Acknowledge("b");
         Assert.Equal(OperationStatus.Overloaded, refused.Done.Only.Status);
         Assert.Contains("silo b has reached its memory limit", refused.Done.Only.Value, StringComparison.Ordinal);
-        Tell(MemoryPressure.None);
+        Announce(MemoryPressure.None);
         Ticket taken = rig.Do(Op.Set("k"));
         rig.Acknowledge("b");
         Assert.Equal(OperationStatus.Ok, taken.Done.Only.Status);
 
-        void Tell(MemoryPressure memory) => rig.Core.OnAcknowledged(
+        void Announce(MemoryPressure memory) => rig.Core.OnAcknowledged(
             new Acknowledgement(0, rig.CopyOn("b"), rig.Core.Epoch, rig.Request("b").Attach, rig.Copy.Log.EndOffset, 0, 0) { Memory = memory }, rig.Now);
     }
 

@@ -70,7 +70,7 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
-    public void An_empty_copy_says_nothing_of_the_backlog()
+    public void An_empty_copy_reports_no_backlog()
     {
         PrimaryRig rig = new(new PrimaryOptions { Replicas = 1, BacklogBytesMax = 1000 });
         for (int i = 0; i < 100; i++)
@@ -94,7 +94,7 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
-    public void A_replica_that_saw_a_higher_epoch_ends_the_reign()
+    public void A_replica_that_saw_a_higher_epoch_ends_the_term()
     {
         PrimaryRig rig = new();
         Assert.Equal(AttachAnswer.NotPrimary, rig.Attach("b", change: request => request with { EpochSeen = 2 }));
@@ -102,7 +102,7 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
-    public void A_primary_whose_silo_hears_of_a_higher_epoch_steps_down_though_it_has_nothing_to_write_to_the_record()
+    public void A_primary_whose_silo_sees_a_higher_epoch_steps_down_without_a_record_write()
     {
         PrimaryRig rig = new();
         rig.Copy.Observe(2, 0);
@@ -119,7 +119,7 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
-    public void A_new_copy_on_a_members_silo_is_no_surplus_but_takes_the_members_place()
+    public void A_new_copy_on_the_silo_of_a_member_replaces_that_member()
     {
         PrimaryRig rig = new PrimaryRig(new PrimaryOptions { Replicas = 1 }).With("b");
         CopyName gone = rig.CopyOn("b");
@@ -140,7 +140,7 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
-    public void A_primary_that_stood_still_does_not_blame_its_replicas()
+    public void A_primary_that_stalled_does_not_remove_its_replicas()
     {
         PrimaryRig rig = new PrimaryRig().With("b", "c");
         rig.PassTime(10_000);
@@ -150,7 +150,7 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
-    public void A_stream_that_takes_nothing_is_not_fed_beyond_its_bound()
+    public void A_stalled_stream_is_not_fed_beyond_its_limit()
     {
         PrimaryRig rig = new PrimaryRig(new PrimaryOptions { ItemsUnsentMax = 3 }).With("b");
         rig.StreamsTake = false;
@@ -235,7 +235,7 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
-    public void A_laggard_outside_of_the_set_is_dropped_before_any_write_is_refused()
+    public void A_lagging_replica_outside_the_set_is_dropped_before_any_write_is_rejected()
     {
         PrimaryRig rig = new PrimaryRig(new PrimaryOptions { Replicas = 2, BacklogBytesMax = 1000, UncommittedBytesMax = 200_000, SyncPinBytes = 200_000 }).With("b");
         rig.Attach("c");

@@ -20,7 +20,7 @@ public sealed class PrimaryMemoryTests
 
     /// <summary>A write produces several mutations if its client has no session or its keyspace does not exist.</summary>
     [Fact]
-    public void A_first_write_for_which_the_log_has_no_memory_is_refused_and_the_term_goes_on()
+    public void A_first_write_without_log_memory_is_rejected_and_the_term_continues()
     {
         const string Empty = "empty";
         ShardCopy copy = CopyWithin(SlabsOfAllSizes, out PagePool pages);

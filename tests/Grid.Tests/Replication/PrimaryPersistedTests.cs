@@ -33,7 +33,7 @@ public sealed class PrimaryPersistedTests
     }
 
     [Fact]
-    public void Nobody_else_waits_for_a_disk_or_has_one_flushed()
+    public void Other_writes_neither_wait_for_a_disk_nor_cause_a_flush()
     {
         PrimaryRig rig = WithDisks("b");
         int asked = rig.PersistsAsked;
@@ -73,7 +73,7 @@ public sealed class PrimaryPersistedTests
     }
 
     [Fact]
-    public void Outside_of_a_turn_the_disk_lets_replies_go_unless_the_primary_is_about_to_leave()
+    public void Outside_a_turn_the_disk_releases_replies_unless_the_primary_is_about_to_leave()
     {
         PrimaryRig rig = WithDisks("b");
         Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));
@@ -101,7 +101,7 @@ public sealed class PrimaryPersistedTests
     }
 
     [Fact]
-    public void Where_a_copy_in_sync_is_on_no_disk_the_write_is_refused_before_it_is_applied()
+    public void A_persisted_write_is_rejected_before_it_is_applied_if_an_in_sync_copy_has_no_disk()
     {
         PrimaryRig rig = WithDisks("b");
         long end = rig.Core.LogEnd;
@@ -120,7 +120,7 @@ public sealed class PrimaryPersistedTests
     }
 
     [Fact]
-    public void One_that_takes_longer_than_the_replica_time_out_is_indeterminate_and_the_next_is_refused_until_the_disk_has_caught_up()
+    public void One_that_exceeds_the_replica_timeout_is_indeterminate_and_the_next_is_rejected_until_the_disk_catches_up()
     {
         PrimaryRig rig = WithDisks("b");
         Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));

@@ -52,7 +52,7 @@ public sealed class PrimaryReadTests
     }
 
     [Fact]
-    public void The_clear_itself_tells_its_count_once_all_that_it_counted_is_committed()
+    public void A_clear_returns_its_count_once_everything_that_it_counted_is_committed()
     {
         Level(Op.Set("k"), Op.Set("l"));
         Assert.Equal(2, Waits(Op.Clear()).Number);
@@ -76,7 +76,7 @@ public sealed class PrimaryReadTests
     }
 
     [Fact]
-    public void Get_or_add_shows_the_entry_that_is_there_once_it_is_committed()
+    public void Get_or_add_returns_the_existing_entry_once_it_is_committed()
     {
         _rig.Do(Op.Set("k", "first"));
         Result result = Waits(Op.Set("k", "second") with { Condition = WriteCondition.IfAbsent, Flags = OperationFlags.ReturnExisting });

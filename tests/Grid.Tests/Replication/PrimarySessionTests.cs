@@ -20,7 +20,7 @@ public sealed class PrimarySessionTests
     private SessionTable Sessions => _rig.Copy.Sessions;
 
     [Fact]
-    public void A_repeated_increment_counts_once_and_tells_the_first_result()
+    public void A_repeated_increment_counts_once_and_returns_the_first_result()
     {
         Result first = Do(1, Op.Add("c", 5)).Only;
         Assert.Equal(7, Do(2, Op.Add("c", 2)).Only.Number);
@@ -79,7 +79,7 @@ public sealed class PrimarySessionTests
     }
 
     [Fact]
-    public void The_first_result_is_not_told_before_it_is_committed()
+    public void The_first_result_is_not_returned_before_it_is_committed()
     {
         _rig.With("b");
         Do(1, Op.Set("k", "1"));
@@ -113,7 +113,7 @@ public sealed class PrimarySessionTests
     }
 
     [Fact]
-    public void A_new_reign_remembers_what_the_old_one_did_and_waits_for_its_barrier()
+    public void A_new_term_keeps_the_sessions_of_the_old_one_and_waits_for_its_barrier()
     {
         Result first = Do(1, Op.Add("c", 5)).Only;
         BeginTerm(2);
@@ -138,7 +138,7 @@ public sealed class PrimarySessionTests
     }
 
     [Fact]
-    public void A_numbered_write_in_vain_is_known_not_to_be_applied_when_the_reign_ends()
+    public void A_numbered_write_without_effect_is_known_not_to_be_applied_when_the_term_ends()
     {
         _rig.With("b");
         Do(1, Op.Set("k"), Op.Delete("k"));
@@ -162,7 +162,7 @@ public sealed class PrimarySessionTests
     }
 
     [Fact]
-    public void A_client_that_was_evicted_and_comes_again_repeats_nothing_from_before()
+    public void An_evicted_client_that_returns_repeats_no_earlier_operation()
     {
         _rig = new PrimaryRig(new PrimaryOptions { Replicas = 1, SessionsMax = 1 });
         Do(WriteDurability.Replicated, 21, 1, false, 0, Op.Add("c", 1));
@@ -195,7 +195,7 @@ public sealed class PrimarySessionTests
     }
 
     [Fact]
-    public void A_snapshot_has_what_is_remembered_at_its_base()
+    public void A_snapshot_has_the_sessions_as_of_its_offset()
     {
         Do(1, Op.Set("k"), Op.Delete("k"));
         ulong atBase = Sessions.Digest();

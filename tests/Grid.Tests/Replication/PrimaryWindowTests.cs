@@ -30,7 +30,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void What_was_decided_names_everybody_who_cannot_decode()
+    public void The_decision_names_every_member_that_cannot_decode()
     {
         WindowDecision decided = Decided(MixedCohort.And).Core.LastWindow!;
         Assert.Equal(CodecReason.MemberCannotDecode, decided.Reason);
@@ -41,7 +41,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void What_was_decided_names_everybody_who_was_left_for_the_next_snapshot()
+    public void The_decision_names_every_member_that_was_left_for_the_next_snapshot()
     {
         PrimaryRig rig = Decided(MixedCohort.Split);
         WindowDecision first = rig.Core.LastWindow!;
@@ -93,7 +93,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void No_cohort_is_larger_than_allowed_and_who_came_first_goes_first()
+    public void No_cohort_exceeds_the_limit_and_members_are_served_in_order_of_arrival()
     {
         PrimaryRig rig = new(new PrimaryOptions { Replicas = 4, MaxCohort = 2 }, others: ["b", "c", "d", "e", "f"]);
         rig.AttachEmpty("f");
@@ -169,7 +169,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void The_last_member_that_goes_ends_the_snapshot_and_one_that_is_done_does_not_keep_it()
+    public void The_last_member_to_leave_ends_the_snapshot_and_a_finished_one_does_not_retain_it()
     {
         PrimaryRig rig = new();
         rig.AttachEmpty("b");
@@ -204,7 +204,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void A_snapshot_that_fails_ends_the_links_of_those_who_still_load_it_and_nobody_elses()
+    public void A_failed_snapshot_ends_only_the_links_of_members_that_are_still_loading_it()
     {
         PrimaryRig rig = new();
         foreach (string silo in (string[])["b", "c", "d"])
@@ -217,7 +217,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void Who_is_left_behind_by_its_snapshot_keeps_its_link_if_it_has_loaded_it()
+    public void A_member_dropped_by_its_snapshot_keeps_its_link_if_it_has_loaded_it()
     {
         PrimaryRig rig = new();
         rig.AttachEmpty("b");
@@ -230,7 +230,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void Word_of_a_place_whose_request_was_taken_back_means_nothing()
+    public void A_grant_for_a_withdrawn_request_is_ignored()
     {
         PrimaryRig rig = new() { HasPlace = false };
         rig.AttachEmpty("b");
@@ -261,7 +261,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void A_snapshot_that_keeps_too_much_is_given_up_and_its_cohort_set_free()
+    public void A_snapshot_that_retains_too_much_is_aborted_and_its_cohort_released()
     {
         PrimaryRig rig = new(new PrimaryOptions { Replicas = 1, SnapshotKeptBytesMax = 1000 });
         for (int i = 0; i < 50; i++)
@@ -276,7 +276,7 @@ public sealed class PrimaryWindowTests
     }
 
     [Fact]
-    public void A_reign_that_ends_cancels_its_snapshot()
+    public void The_end_of_a_term_cancels_its_snapshot()
     {
         PrimaryRig rig = new();
         rig.AttachEmpty("b");

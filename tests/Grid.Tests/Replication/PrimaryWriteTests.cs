@@ -12,7 +12,7 @@ public sealed class PrimaryWriteTests
     private readonly PrimaryRig _rig = new(new PrimaryOptions { Replicas = 1, KeyBytesMax = 20, ValueBytesMax = 100, KeyspacesMax = 2, BacklogBytesMax = 1024, UncommittedBytesMax = 200_000 });
 
     [Fact]
-    public void A_set_only_if_absent_takes_place_once()
+    public void A_set_only_if_absent_succeeds_once()
     {
         Op add = Op.Set("k", "first") with { Condition = WriteCondition.IfAbsent };
         Assert.Equal(OperationStatus.Ok, Do(add).Status);
@@ -22,7 +22,7 @@ public sealed class PrimaryWriteTests
     }
 
     [Fact]
-    public void A_set_only_if_version_takes_place_on_that_version_only()
+    public void A_conditional_set_applies_only_to_its_version()
     {
         ulong version = Do(Op.Set("k", "1")).Version;
         Assert.Equal(OperationStatus.Ok, Do(Op.Set("k", "2") with { Condition = WriteCondition.IfVersion, Version = version }).Status);
@@ -32,7 +32,7 @@ public sealed class PrimaryWriteTests
     }
 
     [Fact]
-    public void A_delete_only_if_version_takes_place_on_that_version_only()
+    public void A_conditional_delete_applies_only_to_its_version()
     {
         ulong version = Do(Op.Set("k", "1")).Version;
         Assert.Equal(OperationStatus.ConditionFailed, Do(Op.Delete("k") with { Condition = WriteCondition.IfVersion, Version = version + 1 }).Status);
@@ -50,7 +50,7 @@ public sealed class PrimaryWriteTests
     [Theory]
     [InlineData(3_600_000)]
     [InlineData(-3_600_000)]
-    public void Moments_that_callers_name_and_are_told_are_those_of_the_wall_clock_after_it_was_set(long aheadMs)
+    public void Times_in_calls_and_replies_follow_the_wall_clock_after_it_was_set(long aheadMs)
     {
         _rig.WallAheadMs = aheadMs;
         long wallMs = _rig.Now.UnixMs + aheadMs;
@@ -116,11 +116,11 @@ public sealed class PrimaryWriteTests
     }
 
     [Fact]
-    public void Expire_of_what_is_not_there_does_nothing() =>
+    public void Expire_of_a_missing_key_does_nothing() =>
         Assert.Equal(OperationStatus.NotFound, Do(Op.Expire("nothing", 10)).Status);
 
     [Fact]
-    public void Clear_removes_what_is_there_and_nothing_of_other_keyspaces()
+    public void Clear_removes_all_entries_and_nothing_of_other_keyspaces()
     {
         Do(Op.Set("k"));
         Do(Op.Set("k") with { Keyspace = "other" });
@@ -189,7 +189,7 @@ public sealed class PrimaryWriteTests
 
     /// <summary>A committed large value no longer counts, although it shares a log chunk with the small writes after it.</summary>
     [Fact]
-    public void A_large_write_that_is_committed_leaves_all_the_room_to_those_behind_it()
+    public void A_committed_large_write_leaves_the_full_capacity_to_later_writes()
     {
         PrimaryRig rig = new PrimaryRig(new PrimaryOptions { Replicas = 1, BacklogBytesMax = 1024, UncommittedBytesMax = 200_000 }).With("b");
         rig.Do(Op.Set("large", new string('v', 600_000)));
@@ -207,7 +207,7 @@ public sealed class PrimaryWriteTests
     }
 
     [Fact]
-    public void A_batch_damaged_behind_a_write_is_indeterminate_and_before_one_malformed()
+    public void A_batch_that_is_corrupt_after_a_write_is_indeterminate_and_before_one_is_malformed()
     {
         PooledBuffer request = Requests.Build([Op.Set("k"), Op.Set("l")]);
         request.Truncate(request.Length - 3);

@@ -76,7 +76,7 @@ public sealed class ReplicaFollowTests
     [Theory]
     [InlineData(0)]
     [InlineData(70)]
-    public void A_damaged_item_attaches_again_and_changes_nothing(int at)
+    public void A_corrupt_item_causes_a_reattach_and_changes_nothing(int at)
     {
         Grid.Formats.Buffers.PooledBuffer item = Grid.Formats.Buffers.PooledBuffer.Rent(200);
         new LinkItem(LinkItemKind.Mutations, _rig.LastAttach.Attach, 1, 1, 9, 1, 4, 1).Write(item);
@@ -143,7 +143,7 @@ public sealed class ReplicaFollowTests
     }
 
     [Fact]
-    public void A_silent_primary_is_looked_for_again_with_a_growing_pause()
+    public void A_silent_primary_is_retried_with_backoff()
     {
         _rig.Wait(2100);
         Assert.Equal(2, _rig.Attaches.Count);
@@ -166,7 +166,7 @@ public sealed class ReplicaFollowTests
     }
 
     [Fact]
-    public void A_replica_that_is_not_wanted_goes()
+    public void A_replica_outside_the_desired_placement_is_removed()
     {
         _rig.Core.OnNewEpoch(2, _rig.Now);
         _rig.Core.OnAttachAnswered(_rig.LastAttach.Attach, AttachAnswer.NotWanted, _rig.Now);
@@ -213,7 +213,7 @@ public sealed class ReplicaFollowTests
     }
 
     [Fact]
-    public void A_replica_that_learned_to_unpack_before_its_primary_offered_it_attaches_anew_once_it_does()
+    public void A_replica_that_could_decompress_before_its_primary_offered_it_reattaches_when_it_does()
     {
         ReplicaRig rig = new ReplicaRig(new ReplicaOptions { Capabilities = ReplicaCapabilities.DualChannel }).Attach();
         rig.Continue(0);

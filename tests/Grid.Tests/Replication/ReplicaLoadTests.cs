@@ -36,7 +36,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void A_load_dropped_while_a_piece_is_under_way_is_freed_when_the_piece_is_over()
+    public void A_load_dropped_while_a_piece_is_in_progress_is_freed_when_the_piece_ends()
     {
         long before = _rig.RentedBytes;
         byte[] item = _rig.PieceItem(5, 1, ReplicaRig.Payload(10));
@@ -52,7 +52,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void Damage_found_in_a_piece_under_way_fails_the_load_when_the_piece_is_over()
+    public void Corruption_in_a_piece_in_progress_fails_the_load_when_the_piece_ends()
     {
         byte[] payload = ReplicaRig.Payload(10);
         payload[0] ^= 1;
@@ -79,7 +79,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void A_snapshot_that_is_whole_before_the_command_stream_speaks_is_acknowledged_when_it_does()
+    public void A_snapshot_that_completes_before_the_first_command_item_is_acknowledged_after_it()
     {
         _rig.Announce(5, 3, onCommands: false);
         _rig.Piece(5, ReplicaRig.Payload(3));
@@ -92,7 +92,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void A_snapshot_brings_what_is_remembered_of_clients_and_is_none_without()
+    public void A_snapshot_includes_the_client_sessions_and_is_invalid_without_them()
     {
         SessionTable table = new();
         table.Open(0, 5, 1, 2);
@@ -110,7 +110,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void A_loaded_copy_serves_nothing_before_it_knows_its_base_committed()
+    public void A_loaded_copy_serves_nothing_until_its_snapshot_is_known_to_be_committed()
     {
         _rig.Load(5, 3);
         Assert.False(_rig.Core.MayServe);
@@ -119,7 +119,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void A_lost_end_is_noticed_although_the_command_stream_lives()
+    public void A_lost_end_is_detected_although_the_command_stream_is_alive()
     {
         _rig.Announce(5, 3);
         _rig.Piece(5, ReplicaRig.Payload(3));
@@ -153,7 +153,7 @@ public sealed class ReplicaLoadTests
     [Fact]
     public void Three_corrupt_payloads_in_a_row_ask_for_plaintext_and_a_good_plain_one_does_not_end_that()
     {
-        DamageThreePayloads(_rig);
+        CorruptThreePayloads(_rig);
         Assert.True(_rig.Core.IsFaulted);
         Assert.Contains("checksum does not match", _rig.Core.Fault, StringComparison.Ordinal);
         Assert.False(_rig.LastAttach.Capabilities.HasFlag(ReplicaCapabilities.Lz4));
@@ -170,7 +170,7 @@ public sealed class ReplicaLoadTests
     {
         for (int i = 0; i < 2; i++)
         {
-            DamagePayloads(_rig, 2);
+            CorruptPayloads(_rig, 2);
             _rig.Load(6 + i, 3);
             BeginTerm(_rig, epoch: 2 + i);
         }
@@ -179,7 +179,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void A_fault_ends_once_nothing_damaged_has_come_for_its_time_and_the_link_is_agreed_on_anew()
+    public void A_fault_ends_after_a_period_without_corruption_and_the_link_is_renegotiated()
     {
         ReplicaRig rig = Faulted(forMs: 60_000);
         int attaches = rig.Attaches.Count;
@@ -199,7 +199,7 @@ public sealed class ReplicaLoadTests
 
     /// <summary>Without traffic, there is no evidence that the link is healthy.</summary>
     [Fact]
-    public void A_fault_does_not_end_while_the_replica_follows_nobody()
+    public void A_fault_does_not_end_while_the_replica_has_no_primary()
     {
         ReplicaRig rig = Faulted(forMs: 60_000);
         rig.Wait(200_000);
@@ -208,13 +208,13 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void Damage_during_a_fault_makes_it_last_longer()
+    public void Corruption_during_a_fault_extends_it()
     {
         ReplicaRig rig = Faulted(forMs: 60_000);
         rig.Load(6, 3);
         FollowFor(rig, ms: 50_000);
         BeginTerm(rig, epoch: 2);
-        DamagePayloads(rig, 1);
+        CorruptPayloads(rig, 1);
         rig.Load(7, 4);
         FollowFor(rig, ms: 50_000);
         Assert.True(rig.Core.IsFaulted);
@@ -226,7 +226,7 @@ public sealed class ReplicaLoadTests
     public void A_change_of_what_is_advertised_ends_a_fault_and_other_settings_do_not()
     {
         ReplicaOptions options = new();
-        DamageThreePayloads(_rig);
+        CorruptThreePayloads(_rig);
         _rig.Core.Reconfigure(options with { KeptBytesMax = 5000 }, _rig.Now);
         Assert.True(_rig.Core.IsFaulted);
         _rig.Core.Reconfigure(options with { Capabilities = ReplicaCapabilities.DualChannel }, _rig.Now);
@@ -259,7 +259,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void Kept_mutations_have_a_bound_that_the_primary_is_told_of()
+    public void Retained_mutations_have_a_limit_that_is_reported_to_the_primary()
     {
         Assert.Equal(1000, _rig.LastAttach.KeptBytesMax);
         _rig.Announce(5, 3);
@@ -283,7 +283,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void The_bound_of_a_load_is_the_one_that_was_told_at_the_attach()
+    public void The_limit_of_a_load_is_the_one_sent_with_the_attach()
     {
         _rig.Announce(5, 3);
         _rig.Core.Reconfigure(new ReplicaOptions { KeptBytesMax = 500 }, _rig.Now);
@@ -293,7 +293,7 @@ public sealed class ReplicaLoadTests
     }
 
     [Fact]
-    public void A_new_reign_drops_the_load_and_the_old_copy_is_untouched()
+    public void A_new_term_drops_the_load_and_leaves_the_old_copy_untouched()
     {
         _rig.Load(5, 3);
         ShardCopy old = _rig.Core.Copy;
@@ -339,7 +339,7 @@ public sealed class ReplicaLoadTests
     private static ReplicaRig Faulted(long forMs)
     {
         ReplicaRig rig = new ReplicaRig(new ReplicaOptions { FaultedMs = forMs }).Attach();
-        DamageThreePayloads(rig);
+        CorruptThreePayloads(rig);
         return rig;
     }
 
@@ -350,14 +350,14 @@ public sealed class ReplicaLoadTests
         rig.Accept();
     }
 
-    private static void DamageThreePayloads(ReplicaRig rig)
+    private static void CorruptThreePayloads(ReplicaRig rig)
     {
-        DamagePayloads(rig, 2);
+        CorruptPayloads(rig, 2);
         Assert.True(rig.LastAttach.Capabilities.HasFlag(ReplicaCapabilities.Lz4));
-        DamagePayloads(rig, 1);
+        CorruptPayloads(rig, 1);
     }
 
-    private static void DamagePayloads(ReplicaRig rig, int count)
+    private static void CorruptPayloads(ReplicaRig rig, int count)
     {
         for (int i = 0; i < count; i++)
         {

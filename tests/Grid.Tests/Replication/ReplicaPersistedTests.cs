@@ -16,7 +16,7 @@ public sealed class ReplicaPersistedTests
     }
 
     [Fact]
-    public void A_copy_on_no_disk_says_so_with_each_acknowledgement()
+    public void A_copy_without_a_disk_reports_that_in_each_acknowledgement()
     {
         _rig.Mutations(4, 1);
         Assert.Equal(-1, _rig.Acknowledgements[^1].Persisted);
@@ -32,7 +32,7 @@ public sealed class ReplicaPersistedTests
         _rig.Persisted(4);
         _rig.Persisted(5);
         _rig.Persisted(5);
-        Assert.Equal([4, 5], _rig.Acknowledgements.Skip(acknowledged).Select(told => told.Persisted));
+        Assert.Equal([4, 5], _rig.Acknowledgements.Skip(acknowledged).Select(reported => reported.Persisted));
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public sealed class ReplicaPersistedTests
     }
 
     [Fact]
-    public void A_tail_that_is_cut_away_is_on_disk_no_more()
+    public void A_truncated_tail_is_removed_from_disk()
     {
         _rig.Mutations(4, 3);
         _rig.Persisted(6);

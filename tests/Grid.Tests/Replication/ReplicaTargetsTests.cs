@@ -16,7 +16,7 @@ public sealed class ReplicaTargetsTests
     public ReplicaTargetsTests() => _targets = new ReplicaTargets(shard: 0, own: "a", _links);
 
     [Fact]
-    public void As_long_as_nobody_says_members_stay_and_vacancies_go_to_silos_that_do_not_drain()
+    public void Without_a_desired_placement_members_stay_and_vacancies_go_to_silos_that_are_not_draining()
     {
         _targets.Avoid(["c", "d"]);
         Assert.Equal(["b", "e"], _targets.Choose(Alive, Record("b"), replicas: 2));
@@ -25,7 +25,7 @@ public sealed class ReplicaTargetsTests
     }
 
     [Fact]
-    public void Named_silos_are_asked_beside_those_that_hold_a_replica()
+    public void Named_silos_are_asked_in_addition_to_those_that_hold_a_replica()
     {
         _targets.Name(["e", "a", "d", "e"]);
         Assert.Equal(["d", "e"], _targets.Named);
@@ -45,7 +45,7 @@ public sealed class ReplicaTargetsTests
     }
 
     [Fact]
-    public void Nobody_is_to_be_asked_once_members_and_named_silos_have_their_links()
+    public void No_silo_is_asked_once_members_and_named_silos_have_links()
     {
         Assert.False(_targets.AreAllLinked(Alive, Record("b"), replicas: 1));
         _links.Add(SyncStage.Link("b"));
@@ -76,7 +76,7 @@ public sealed class ReplicaTargetsTests
     }
 
     [Fact]
-    public void Beside_a_silo_that_lives_and_whose_replica_does_not_come_another_one_is_asked_after_a_while()
+    public void If_the_replica_on_a_live_silo_does_not_attach_another_silo_is_eventually_asked()
     {
         for (int i = 0; i < 10; i++)
             Assert.True(_targets.TryAsk("b", nowMs: i, pauseMs: 1));

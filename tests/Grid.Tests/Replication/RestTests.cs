@@ -76,7 +76,7 @@ public sealed class RestTests
     }
 
     [Fact]
-    public void A_replica_rests_while_it_follows_and_nothing_new_comes()
+    public void A_following_replica_is_idle_while_nothing_arrives()
     {
         ReplicaRig rig = new ReplicaRig(new ReplicaOptions { ReplicaTimeoutMs = 3000 }).Attach();
         Assert.False(rig.Core.Rests);

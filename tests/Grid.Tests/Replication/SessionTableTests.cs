@@ -78,7 +78,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void A_table_out_of_a_snapshot_is_the_one_that_went_in_and_has_these_bytes()
+    public void A_table_round_trips_through_a_snapshot_and_has_these_bytes()
     {
         SessionTable table = new();
         table.Open(0, 0x0102030405060708, 5, 10);
@@ -107,7 +107,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void A_damaged_table_is_malformed_or_another_valid_one()
+    public void A_corrupt_table_is_malformed_or_another_valid_one()
     {
         SessionTable table = new();
         table.Open(0, 5, 1, 1);
@@ -121,11 +121,11 @@ public sealed class SessionTableTests
         {
             foreach (byte value in (byte[])[0, 1, 0x7F, 0x80, 0xFF])
             {
-                byte[] damaged = [.. bytes];
-                damaged[at] = value;
+                byte[] corrupt = [.. bytes];
+                corrupt[at] = value;
                 try
                 {
-                    new SessionTable().Load(damaged);
+                    new SessionTable().Load(corrupt);
                 }
                 catch (MalformedException)
                 {
@@ -138,7 +138,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void Ids_are_used_again_and_nobody_has_two_sessions()
+    public void Ids_are_reused_and_no_client_has_two_sessions()
     {
         SessionTable table = new();
         for (int id = 0; id < 3; id++)

@@ -13,7 +13,7 @@ public sealed class ShardHistoryTests
     /// of every mutation.
     /// </summary>
     [Fact]
-    public void The_common_end_is_where_comparing_every_mutation_says() =>
+    public void The_common_end_matches_a_comparison_of_every_mutation() =>
         Gen.Select(Gen.Int[0, 1000], Gen.Int[0, 1000], Gen.Int[1, 5]).Array[1, 12].Sample(
             terms =>
             {
@@ -61,7 +61,7 @@ public sealed class ShardHistoryTests
     }
 
     [Fact]
-    public void The_oldest_epochs_are_forgotten_beyond_the_bound()
+    public void The_oldest_epochs_are_dropped_beyond_the_limit()
     {
         ShardHistory history = new();
         for (int i = 1; i <= ShardHistory.EpochsMax + 5; i++)

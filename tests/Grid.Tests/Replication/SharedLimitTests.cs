@@ -20,7 +20,7 @@ public sealed class SharedLimitTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void Without_eviction_writes_are_refused_only_at_the_whole_limit_and_exceed_it_by_one_for_each_other_silo(int silos)
+    public void Without_eviction_writes_are_rejected_only_at_the_full_limit_and_exceed_it_by_one_for_each_other_silo(int silos)
     {
         for (int seed = 0; seed < 24; seed++)
         {
@@ -45,7 +45,7 @@ public sealed class SharedLimitTests
     }
 
     [Fact]
-    public void One_value_can_fill_the_limit_and_a_delete_on_another_silo_makes_room_at_once()
+    public void One_value_can_fill_the_limit_and_a_delete_on_another_silo_frees_capacity_at_once()
     {
         LimitCluster cluster = Start(silos: 3, new KeyspaceBounds { BytesMax = 100_000 });
         cluster.Set(0, "first", new string('v', 90_000));
@@ -57,7 +57,7 @@ public sealed class SharedLimitTests
 
     [Theory]
     [MemberData(nameof(SilosAndPolicies))]
-    public void Cold_entries_of_all_shards_give_way_to_the_hot_entries_of_one(int silos, EvictionPolicy policy)
+    public void Cold_entries_of_all_shards_are_evicted_for_the_hot_entries_of_one(int silos, EvictionPolicy policy)
     {
         const int Limit = 1200, Hot = 600;
         LimitCluster cluster = Start(silos, new KeyspaceBounds { EntriesMax = Limit, Eviction = policy });
@@ -178,7 +178,7 @@ public sealed class SharedLimitTests
     }
 
     [Fact]
-    public void A_waiting_write_keeps_its_place_among_its_clients_operations_and_holds_up_no_other_client()
+    public void A_waiting_write_keeps_its_order_and_delays_no_other_client()
     {
         LimitCluster cluster = Start(silos: 3, new KeyspaceBounds { EntriesMax = 100 });
         Ticket first = cluster.Send(0, client: 1, Op.Add("n", 1) with { Keyspace = "free" }, Op.Set("k", "first"), Op.Get("k"));
@@ -201,7 +201,7 @@ public sealed class SharedLimitTests
     }
 
     [Fact]
-    public void A_write_that_gets_no_room_is_rejected_after_a_while()
+    public void A_write_that_gets_no_memory_is_rejected_after_a_timeout()
     {
         LimitCluster cluster = Start(silos: 3, new KeyspaceBounds { EntriesMax = 100 });
         Ticket ticket = cluster.Send(0, client: 1, Op.Set("k"));

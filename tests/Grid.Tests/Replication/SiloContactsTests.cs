@@ -9,10 +9,10 @@ public sealed class SiloContactsTests
     private static readonly string[] Five = ["a", "b", "c", "d", "e"];
 
     [Fact]
-    public void A_silo_alone_needs_nobody() => Assert.Equal(700, new SiloContacts().MajorityAtMs(["a"], "a", 700));
+    public void A_single_silo_needs_no_peers() => Assert.Equal(700, new SiloContacts().MajorityAtMs(["a"], "a", 700));
 
     [Fact]
-    public void Of_five_two_others_must_have_answered_and_the_older_answer_counts()
+    public void With_five_silos_two_others_must_respond_and_the_older_response_counts()
     {
         SiloContacts contacts = new();
         contacts.OnAnswer("b", 500);
@@ -43,7 +43,7 @@ public sealed class SiloContactsTests
     }
 
     [Fact]
-    public void An_answer_to_an_older_question_takes_nothing_back()
+    public void A_response_to_an_older_request_reverts_nothing()
     {
         SiloContacts contacts = new();
         contacts.OnAnswer("b", 500);

@@ -15,7 +15,7 @@ public sealed class TakeoverPlanTests
     private static readonly ShardRecord Record = ShardRecord.Fresh(0, Guid.NewGuid(), Guid.NewGuid()).WithPrimary(A, 4, [B, C], Guid.NewGuid());
 
     [Fact]
-    public void A_shard_that_never_had_a_primary_is_made_on_the_same_silo_whoever_asks()
+    public void A_shard_that_never_had_a_primary_is_created_on_the_same_silo_for_every_caller()
     {
         ShardRecord fresh = ShardRecord.Fresh(3, Guid.NewGuid(), Guid.NewGuid());
         TakeoverPlan plan = TakeoverPlan.Decide(fresh, [], ["a", "b", "c"], ["a", "b", "c"]);
@@ -34,11 +34,11 @@ public sealed class TakeoverPlanTests
     }
 
     [Fact]
-    public void A_primary_that_reigns_is_left_alone() =>
+    public void A_serving_primary_is_not_replaced() =>
         Assert.Equal(TakeoverVerdict.Reigned, Decide(["a", "b"], Copy(A, 4, 10) with { Reigns = true }, Copy(B, 4, 10)).Verdict);
 
     [Fact]
-    public void A_primary_that_lives_but_does_not_answer_is_waited_for() =>
+    public void A_live_but_silent_primary_is_awaited() =>
         Assert.Equal(TakeoverVerdict.Unavailable, Decide(["a", "b"], Copy(B, 4, 10)).Verdict);
 
     [Fact]
@@ -62,11 +62,11 @@ public sealed class TakeoverPlanTests
     [Theory]
     [InlineData(CopyState.Empty)]
     [InlineData(CopyState.Loading)]
-    public void A_copy_that_is_not_whole_is_never_adopted(CopyState state) =>
+    public void An_incomplete_copy_is_never_adopted(CopyState state) =>
         Assert.Equal(TakeoverVerdict.Unavailable, Decide(["b"], Copy(B, 4, 10) with { State = state }).Verdict);
 
     [Fact]
-    public void A_shard_is_lost_once_no_silo_that_lives_has_an_in_sync_copy()
+    public void A_shard_is_lost_once_no_live_silo_has_an_in_sync_copy()
     {
         TakeoverPlan lost = Decide(["d"]);
         Assert.True(lost.IsLost);
@@ -83,8 +83,8 @@ public sealed class TakeoverPlanTests
     [Fact]
     public void A_copy_that_the_record_does_not_name_is_never_adopted()
     {
-        CopyName stranger = new("b", Guid.NewGuid());
-        TakeoverPlan plan = Decide(["b"], Copy(stranger, 4, 1000));
+        CopyName foreign = new("b", Guid.NewGuid());
+        TakeoverPlan plan = Decide(["b"], Copy(foreign, 4, 1000));
         Assert.Equal(TakeoverVerdict.Unavailable, plan.Verdict);
         Assert.Contains("accept the loss", plan.Reason);
     }
@@ -106,14 +106,14 @@ public sealed class TakeoverPlanTests
     }
 
     [Fact]
-    public void A_member_whose_silo_has_another_copy_or_not_a_whole_one_leaves_the_set()
+    public void A_member_whose_silo_has_another_or_an_incomplete_copy_leaves_the_set()
     {
         Assert.Equal([B], Decide(["b", "c"], Copy(B, 4, 10), Copy(new CopyName("c", Guid.NewGuid()), 4, 10)).InSync);
         Assert.Equal([B], Decide(["b", "c"], Copy(B, 4, 10), Copy(C, 4, 10) with { State = CopyState.Loading }).InSync);
     }
 
     [Fact]
-    public void No_more_answers_are_needed_once_the_primary_reigns_or_its_receiver_has_answered_too()
+    public void No_more_responses_are_needed_once_the_primary_serves_or_its_receiver_has_responded()
     {
         PolledCopy atWork = Copy(A, 4, 10) with { Reigns = true }, surrendered = Copy(A, 4, 10) with { Surrendered = new SurrenderedReign(4, B) };
         Assert.True(TakeoverPlan.KnowsEnough(Record, [Copy(C, 4, 9), atWork]));
@@ -123,7 +123,7 @@ public sealed class TakeoverPlanTests
     }
 
     [Fact]
-    public void Without_the_word_of_both_every_copy_that_can_answer_is_heard()
+    public void Without_both_responses_every_reachable_copy_is_polled()
     {
         PolledCopy surrendered = Copy(A, 4, 10) with { Surrendered = new SurrenderedReign(4, B) };
         Assert.False(TakeoverPlan.KnowsEnough(Record, []));
@@ -135,7 +135,7 @@ public sealed class TakeoverPlanTests
     }
 
     [Fact]
-    public void Nobody_takes_over_by_a_record_that_is_older_than_one_that_a_copy_has_seen()
+    public void No_takeover_uses_a_record_older_than_one_that_a_copy_has_seen()
     {
         PolledCopy newer = Copy(C, 4, 10) with { RecordVersionSeen = Record.Version + 1 };
         TakeoverPlan plan = Decide(["b", "c"], Copy(B, 4, 12), newer);

@@ -46,7 +46,7 @@ public sealed class ZstdCohortTests
     }
 
     [Fact]
-    public void A_replica_loads_a_Zstandard_snapshot_and_follows_a_Zstandard_stream_beside_one_that_gets_LZ4()
+    public void A_replica_loads_and_follows_with_Zstandard_alongside_one_that_gets_LZ4()
     {
         using Stage stage = new(new StageSettings { Primary = new PrimaryOptions { Replicas = 2, Codec = VcsCodec.Zstd, MixedCohort = MixedCohort.Split } });
         stage.Write(30);

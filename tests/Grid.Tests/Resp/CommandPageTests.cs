@@ -45,7 +45,7 @@ public sealed class CommandPageTests : IDisposable
     }
 
     private static string PermissionsOf(RespCommand command) =>
-        $"{command.Spec?.Access as object ?? command.Rights}".Replace("None", "", StringComparison.Ordinal).ToLowerInvariant();
+        $"{command.Spec?.Access as object ?? command.Permissions}".Replace("None", "", StringComparison.Ordinal).ToLowerInvariant();
 
     private static string ShardsOf(RespCommand command) => command switch
     {

@@ -9,7 +9,7 @@ namespace Grid.Tests.Security;
 /// <summary>Tests the contents of the audit log, including attempts to inject entries.</summary>
 public sealed class AuditLogTests
 {
-    private static readonly IPEndPoint Stranger = new(IPAddress.Parse("10.0.0.7"), 1);
+    private static readonly IPEndPoint UnknownPeer = new(IPAddress.Parse("10.0.0.7"), 1);
 
     [Fact]
     public void Unauthenticated_callers_cannot_suppress_the_entries_of_users()
@@ -17,7 +17,7 @@ public sealed class AuditLogTests
         Lines lines = new();
         AuditLog audit = new(lines) { RejectionLogPeriod = TimeSpan.MaxValue };
         for (int i = 0; i < 1000; i++)
-            audit.Refused($"name {i}", Stranger, "wrong");
+            audit.Refused($"name {i}", UnknownPeer, "wrong");
         audit.Denied("eve", "run Set on keyspace 'orders'");
         audit.Denied("eve", "run Set on keyspace 'orders'");
         Assert.Equal(101, lines.All.Count);
@@ -28,7 +28,7 @@ public sealed class AuditLogTests
     public void Untrusted_text_is_limited_to_one_short_line()
     {
         Lines lines = new();
-        new AuditLog(lines).Refused("eve\r\nUser 'boss'\u2028", Stranger, $"it calls '{new string('x', 1 << 20)}'");
+        new AuditLog(lines).Refused("eve\r\nUser 'boss'\u2028", UnknownPeer, $"it calls '{new string('x', 1 << 20)}'");
         Assert.StartsWith("User 'eve??User 'boss'?' from 10.0.0.7 was rejected: it calls 'xxx", lines.All.Single(), StringComparison.Ordinal);
         Assert.InRange(lines.All.Single().Length, 300, 400);
     }

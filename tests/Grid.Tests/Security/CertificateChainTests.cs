@@ -102,7 +102,7 @@ public sealed class CertificateChainTests : IDisposable
     {
         string file = Join(_grid.Issue("silo"), _grid.Root);
         GridSecurityOptions options = new() { Certificate = file, Authority = _root.Root, Name = "silo" };
-        CertificateReloader certificates = new(options, NullLogger.Instance) { LookPeriod = TimeSpan.Zero, IsSilo = isSilo };
+        CertificateReloader certificates = new(options, NullLogger.Instance) { PollPeriod = TimeSpan.Zero, IsSilo = isSilo };
         ClusterCertificates first = certificates.Current;
         string next = _grid.Issue(change == "another name" ? "other" : "silo", isSilo: change != "for clients");
         File.Copy(change == "no intermediate" ? next : Join(next, _grid.Root), file, overwrite: true);

@@ -13,7 +13,7 @@ public sealed class ClientLimitsTests
     private static readonly IdSpan Reports = IdSpan.Create("reports");
 
     [Fact]
-    public void Each_client_has_a_bound_of_its_own()
+    public void Each_client_has_its_own_limit()
     {
         ClientLimits limits = Make(new GridOptions { ClientRequestsMax = 10, ClientBytesMax = 1000 });
         Assert.Null(limits.Enter(Shop, new ClientWork(6, 100)));
@@ -28,7 +28,7 @@ public sealed class ClientLimitsTests
 
     /// <summary>Otherwise the call could never be admitted.</summary>
     [Fact]
-    public void One_call_alone_is_never_too_much()
+    public void A_single_call_is_never_over_the_limit()
     {
         ClientLimits limits = Make(new GridOptions { ClientRequestsMax = 10, ClientBytesMax = 1000 });
         Assert.Null(limits.Enter(Shop, new ClientWork(4096, 1 << 20)));

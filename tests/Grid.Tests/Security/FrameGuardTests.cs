@@ -20,7 +20,7 @@ public sealed class FrameGuardTests
     private const string Client = "0123456789abcdef";
     private const int Request = 1, Answer = 2;
     private const uint DirectoryUpdate = 1 << 7;
-    private static readonly byte[] Greeting = [1, 2, 3];
+    private static readonly byte[] VoterHandshake = [1, 2, 3];
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -85,9 +85,9 @@ public sealed class FrameGuardTests
     private static async Task<byte[]> FilterAsync(Caller caller, byte[] messages, Action<string> onBroken)
     {
         Pipe pipe = new();
-        FrameGuard guard = new(pipe.Reader, caller, Greeting.Length, Rules(), onBroken);
+        FrameGuard guard = new(pipe.Reader, caller, VoterHandshake.Length, Rules(), onBroken);
         List<byte> passed = [];
-        foreach (byte[] piece in Greeting.Concat(messages).Chunk(7))
+        foreach (byte[] piece in VoterHandshake.Concat(messages).Chunk(7))
         {
             await pipe.Writer.WriteAsync(piece, Ending);
             if (!guard.TryRead(out ReadResult read))
@@ -98,7 +98,7 @@ public sealed class FrameGuardTests
 
         await pipe.Writer.CompleteAsync();
         Assert.True((await guard.ReadAsync(Ending)).IsCompleted);
-        return [.. passed.Skip(Greeting.Length)];
+        return [.. passed.Skip(VoterHandshake.Length)];
     }
 
     internal static TargetRules Rules()

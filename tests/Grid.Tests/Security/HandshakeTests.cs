@@ -36,9 +36,9 @@ public sealed class HandshakeTests : IDisposable
         await using Stream there = await other.ConnectAsync(theirs, "silo", Ending);
         await using Stream here = await accepted;
         await there.WriteAsync("hello"u8.ToArray(), Ending);
-        byte[] heard = new byte[5];
-        await here.ReadExactlyAsync(heard, Ending);
-        Assert.Equal("hello"u8.ToArray(), heard);
+        byte[] received = new byte[5];
+        await here.ReadExactlyAsync(received, Ending);
+        Assert.Equal("hello"u8.ToArray(), received);
         Assert.Empty(_log.Lines);
     }
 
@@ -53,8 +53,8 @@ public sealed class HandshakeTests : IDisposable
     {
         (Stream ours, Stream theirs) = await ConnectAsync();
         ClusterSecurity silo = Of(_authority.Issue("silo"), name: "silo");
-        await using SslStream stranger = new(theirs, leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
-        Task coming = stranger.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "silo", ClientCertificateContext = what == "none" ? null : Context(Make(what)) }, Ending);
+        await using SslStream foreign = new(theirs, leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
+        Task coming = foreign.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "silo", ClientCertificateContext = what == "none" ? null : Context(Make(what)) }, Ending);
         IOException refusal = await Assert.ThrowsAsync<IOException>(() => silo.AcceptAsync(ours, new IPEndPoint(IPAddress.Parse("10.0.0.7"), 1), isSilo: true));
         await coming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
@@ -70,8 +70,8 @@ public sealed class HandshakeTests : IDisposable
     {
         (Stream ours, Stream theirs) = await ConnectAsync();
         ClusterSecurity client = Of(_authority.Issue("client", isSilo: false), name: "silo");
-        await using SslStream stranger = new(theirs, leaveInnerStreamOpen: false);
-        Task taking = stranger.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = Context(Make(what)) }, Ending);
+        await using SslStream foreign = new(theirs, leaveInnerStreamOpen: false);
+        Task taking = foreign.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = Context(Make(what)) }, Ending);
         IOException refusal = await Assert.ThrowsAsync<IOException>(() => client.ConnectAsync(ours, "10.0.0.7:30000", Ending));
         await taking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);

@@ -32,7 +32,7 @@ public sealed class PasswordChecksTests
     }
 
     [Fact]
-    public async Task Wrong_ones_wait_in_few_places_of_their_own()
+    public async Task Wrong_ones_wait_in_a_few_separate_slots()
     {
         FakeTimeProvider time = new();
         using PasswordChecks checks = new(time);

@@ -38,7 +38,7 @@ public sealed class PendingConnectionsTests
     }
 
     [Fact]
-    public void Without_a_bound_nobody_is_closed()
+    public void Without_a_limit_no_connection_is_closed()
     {
         PendingConnections pending = Make(0);
         Assert.All(Enumerable.Range(0, 10_000).Select(_ => Connect(pending, 1)), static connection => Assert.False(connection.IsClosed));

@@ -25,7 +25,7 @@ public sealed class RenewalTests : IDisposable
     public void A_certificate_that_was_renewed_is_taken_and_one_that_cannot_be_used_is_not()
     {
         string file = _authority.Issue("silo");
-        CertificateReloader certificates = new(new GridSecurityOptions { Certificate = file, Authority = _authority.Root }, NullLogger.Instance) { LookPeriod = TimeSpan.Zero };
+        CertificateReloader certificates = new(new GridSecurityOptions { Certificate = file, Authority = _authority.Root }, NullLogger.Instance) { PollPeriod = TimeSpan.Zero };
         ClusterCertificates first = certificates.Current;
         Assert.Same(first, certificates.Current);
 
@@ -48,7 +48,7 @@ public sealed class RenewalTests : IDisposable
         Directory.CreateSymbolicLink(data, first);
         foreach (string name in new[] { "tls.crt", "tls.key", "ca.crt" })
             File.CreateSymbolicLink(Path.Combine(_home.FullName, name), Path.Combine("..data", name));
-        CertificateReloader certificates = new(new GridSecurityOptions { Certificate = Path.Combine(_home.FullName, "tls.crt") }, NullLogger.Instance) { LookPeriod = TimeSpan.Zero };
+        CertificateReloader certificates = new(new GridSecurityOptions { Certificate = Path.Combine(_home.FullName, "tls.crt") }, NullLogger.Instance) { PollPeriod = TimeSpan.Zero };
         string serial = certificates.Current.Own.SerialNumber;
 
         File.Delete(data);
@@ -90,7 +90,7 @@ public sealed class RenewalTests : IDisposable
             using X509Certificate2 old = X509Certificate2.CreateFromPemFile(_authority.Issue("silo", days: 10)), other = X509Certificate2.CreateFromPemFile(_authority.Issue("other"));
             store.AddRange([old, other]);
             GridSecurityOptions options = new() { Certificate = $"store:CurrentUser/{name}/silo", Authority = _authority.Root };
-            CertificateReloader certificates = new(options, NullLogger.Instance) { LookPeriod = TimeSpan.Zero };
+            CertificateReloader certificates = new(options, NullLogger.Instance) { PollPeriod = TimeSpan.Zero };
             Assert.Equal((old.SerialNumber, true), (certificates.Current.Own.SerialNumber, certificates.Current.Own.HasPrivateKey));
             using X509Certificate2 renewed = X509Certificate2.CreateFromPemFile(_authority.Issue("silo", days: 20));
             store.Add(renewed);

@@ -109,8 +109,8 @@ public sealed class ServiceTokenTests : IDisposable
 
         // One caller's unknown key must not make others wait for an unresponsive server.
         _time.Skip(TimeSpan.FromSeconds(10));
-        using TestIssuer stranger = new();
-        Task<TokenVerdict?> unknown = tokens.JudgeAsync(stranger.Issue(Subject), Token);
+        using TestIssuer foreign = new();
+        Task<TokenVerdict?> unknown = tokens.JudgeAsync(foreign.Issue(Subject), Token);
         using TcpClient asking = await server.AcceptTcpClientAsync(Token);
         Assert.Null((await tokens.JudgeAsync(_issuer.Issue(Subject), Token))!.Value.Refusal);
         Assert.False(unknown.IsCompleted);

@@ -38,13 +38,13 @@ public sealed class UserRulesTests
     }
 
     [Fact]
-    public void Rights_add_up_over_names_and_beginnings()
+    public void Permissions_combine_across_names_and_prefixes()
     {
         KnownUser user = User("*=scan", "orders*=read", "orders-eu=write");
-        Assert.Equal(GridRights.Scan | GridRights.Read | GridRights.Write, user.On("orders-eu"u8));
-        Assert.Equal(GridRights.Scan | GridRights.Read, user.On("orders"u8));
-        Assert.Equal(GridRights.Scan, user.On("order"u8));
-        Assert.Equal(GridRights.Scan, user.On("orders-eu-old"u8) & ~GridRights.Read);
+        Assert.Equal(GridPermissions.Scan | GridPermissions.Read | GridPermissions.Write, user.On("orders-eu"u8));
+        Assert.Equal(GridPermissions.Scan | GridPermissions.Read, user.On("orders"u8));
+        Assert.Equal(GridPermissions.Scan, user.On("order"u8));
+        Assert.Equal(GridPermissions.Scan, user.On("orders-eu-old"u8) & ~GridPermissions.Read);
     }
 
     /// <summary>The first silo to start after a loss may have been down when a user was removed.</summary>
@@ -82,7 +82,7 @@ public sealed class UserRulesTests
     }
 
     [Fact]
-    public void Other_rights_leave_the_password_as_it_is()
+    public void Changing_permissions_keeps_the_password()
     {
         string hash = PasswordHash.Of("secret");
         UserRecord[] users = UserRules.Set([], new UserRecord { Name = "boss", Password = hash, Grants = ["*=all"] }, isNew: true).Next;

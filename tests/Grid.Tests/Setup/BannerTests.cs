@@ -10,7 +10,7 @@ namespace Grid.Tests.Setup;
 public sealed class BannerTests
 {
     [Fact]
-    public void It_says_where_everything_is_in_a_few_lines()
+    public void It_summarizes_the_placement_in_a_few_lines()
     {
         Banner banner = new()
         {

@@ -18,7 +18,7 @@ public sealed class ListenersTests
     [InlineData("::1", null)]
     [InlineData("0.0.0.0", null)]
     [InlineData("::", null)]
-    public void A_silo_listens_at_the_loopback_address_beside_its_own(string address, string? expected) =>
+    public void A_silo_also_listens_on_the_loopback_address(string address, string? expected) =>
         Assert.Equal(expected, Listeners.Forwarded(new IPEndPoint(IPAddress.Parse(address), 8080))?.ToString());
 
     [Fact]

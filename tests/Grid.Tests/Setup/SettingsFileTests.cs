@@ -92,7 +92,7 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("""{ "Grid": { "ShardCount": {} } }""", "Grid:ShardCount must be a single value, not a section.")]
     [InlineData("""{ "Grid": { "ShardCount": [ 5 ] } }""", "Grid:ShardCount must be a single value, not a section.")]
     [InlineData("""{ "Grid": 5 }""", "Grid is '5'; expected a JSON object with keys.")]
-    public void A_section_in_the_place_of_a_value_is_refused_and_the_other_way_round(string content, string expected)
+    public void A_section_in_place_of_a_value_is_rejected_and_vice_versa(string content, string expected)
     {
         File.WriteAllText(_path, content);
 

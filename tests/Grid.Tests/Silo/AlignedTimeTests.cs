@@ -28,7 +28,7 @@ public sealed class AlignedTimeTests
         Assert.Equal(dueMs, (int?)AlignedTime.Realign(TimeSpan.FromMilliseconds(periodMs), nowMs)?.TotalMilliseconds);
 
     [Fact]
-    public void A_clock_of_somebody_else_is_left_as_it_is()
+    public void A_third_party_clock_is_not_wrapped()
     {
         VirtualTime time = new();
         Assert.Same(time, AlignedTime.Of(time));

@@ -30,7 +30,7 @@ public sealed class AwaitedSilosTests
     [Fact]
     public void A_silo_that_has_left_with_its_copies_on_disk_is_awaited_for_a_while()
     {
-        Tell(At(2, 1), returns: true);
+        Announce(At(2, 1), returns: true);
         Assert.False(_awaited.IsAny(0));
         _members.Set(At(2, 1), SiloStatus.Dead);
         Assert.True(_awaited.IsAny(1000));
@@ -39,30 +39,30 @@ public sealed class AwaitedSilosTests
     }
 
     [Fact]
-    public void One_that_is_back_is_awaited_until_its_copies_have_found_their_primaries()
+    public void A_returned_silo_is_awaited_until_its_copies_have_attached()
     {
-        Tell(At(2, 1), returns: true);
+        Announce(At(2, 1), returns: true);
         _members.Set(At(2, 1), SiloStatus.Dead);
         Assert.True(_awaited.IsAny(0));
         _members.Set(At(2, 2), SiloStatus.Active);
         Assert.True(_awaited.IsAny(1000));
-        Tell(At(2, 2), returns: true, offered: 3);
+        Announce(At(2, 2), returns: true, offered: 3);
         Assert.True(_awaited.IsAny(30_000));
-        Tell(At(2, 2), returns: true);
+        Announce(At(2, 2), returns: true);
         Assert.False(_awaited.IsAny(31_000));
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_silo_that_was_still_joining_is_awaited_as_its_first_report_says(bool returns)
+    public void A_silo_that_was_still_joining_is_awaited_according_to_its_first_report(bool returns)
     {
         _members.Set(At(3, 1), SiloStatus.Joining);
         _awaited.ExpectOthers(null, lastHere: null);
-        Tell(At(2, 1), returns: true);
+        Announce(At(2, 1), returns: true);
         Assert.True(_awaited.IsAny(0));
         _members.Set(At(3, 1), SiloStatus.Active);
-        Tell(At(3, 1), returns);
+        Announce(At(3, 1), returns);
         Assert.False(_awaited.IsAny(1000));
         _members.Set(At(3, 1), SiloStatus.Dead);
         Assert.Equal(returns, _awaited.IsAny(2000));
@@ -72,8 +72,8 @@ public sealed class AwaitedSilosTests
     public void A_shard_does_not_do_without_copies_for_as_long_as_silos_leave_one_after_the_other()
     {
         _members.Set(At(3, 1), SiloStatus.Active);
-        Tell(At(2, 1), returns: true);
-        Tell(At(3, 1), returns: true);
+        Announce(At(2, 1), returns: true);
+        Announce(At(3, 1), returns: true);
         _members.Set(At(2, 1), SiloStatus.Dead);
         Assert.True(_awaited.IsAnyFor(lacksSinceMs: 0, nowMs: 0));
         _members.Set(At(3, 1), SiloStatus.Dead);
@@ -84,16 +84,16 @@ public sealed class AwaitedSilosTests
     }
 
     [Fact]
-    public void Nobody_waits_for_one_that_brings_nothing_back()
+    public void A_silo_that_returns_without_copies_is_not_awaited()
     {
-        Tell(At(2, 1), returns: true);
-        Tell(At(2, 1), returns: false);
+        Announce(At(2, 1), returns: true);
+        Announce(At(2, 1), returns: false);
         _members.Set(At(2, 1), SiloStatus.Dead);
         Assert.False(_awaited.IsAny(0));
     }
 
     [Fact]
-    public void After_a_stop_of_all_silos_those_are_awaited_that_were_there_at_its_time_and_not_who_had_been_awaited_in_vain()
+    public void After_a_full_stop_only_the_silos_that_were_present_at_that_time_are_awaited()
     {
         DateTime stopped = new(2026, 5, 1, 12, 0, 0, DateTimeKind.Utc);
         MembershipEntry old = Dead(At(2, 1), stopped.AddHours(-1));
@@ -137,7 +137,7 @@ public sealed class AwaitedSilosTests
         Assert.False(_awaited.IsAny(1));
     }
 
-    private void Tell(SiloAddress silo, bool returns, int offered = 0) => _awaited.Note(new SiloFacts(silo.ToParsableString(), "", 100, false, false, 0) { Returns = returns, Offered = offered });
+    private void Announce(SiloAddress silo, bool returns, int offered = 0) => _awaited.Note(new SiloFacts(silo.ToParsableString(), "", 100, false, false, 0) { Returns = returns, Offered = offered });
 
     private static SiloAddress At(int port, int generation) => SiloAddress.New(new IPEndPoint(IPAddress.Loopback, port), generation);
 }

@@ -40,7 +40,7 @@ public sealed class BatchedCallsTests : IDisposable
     }
 
     [Fact]
-    public async Task After_a_call_that_failed_the_next_one_goes_out()
+    public async Task After_a_failed_call_the_next_one_is_sent()
     {
         _calls.Add("a", 1, "one");
         await BeginsAsync("one");

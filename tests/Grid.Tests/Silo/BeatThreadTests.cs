@@ -46,15 +46,15 @@ public sealed class BeatThreadTests
     }
 
     [Fact]
-    public async Task Looks_after_the_pool_come_again_and_again_and_what_comes_seldom_is_left_to_it()
+    public async Task Pool_checks_repeat_and_infrequent_timers_stay_on_the_pool()
     {
         PoolWatchTime time = new(TimeProvider.System);
-        int looks = 0;
+        int polls = 0;
         TaskCompletionSource some = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using ITimer often = time.CreateTimer(
             _ =>
             {
-                if (Interlocked.Increment(ref looks) == 5)
+                if (Interlocked.Increment(ref polls) == 5)
                     some.SetResult();
             },
             null,

@@ -20,7 +20,7 @@ public sealed class ClockTests
     [Theory]
     [InlineData(HourMs)]
     [InlineData(-HourMs)]
-    public void An_entry_lives_as_long_as_it_was_to_give_or_take_a_tenth_when_the_clock_is_set(long jumpMs)
+    public void An_entry_keeps_its_lifetime_within_a_tenth_when_the_clock_is_set(long jumpMs)
     {
         GridTime time = new(monotonicMs: 5000, wallUnixMs: 1_000_000_000_000);
         long endsAtMs = time.At(5000).UnixMs + (HourMs / 2);
@@ -35,7 +35,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void It_is_what_the_wall_clock_shows_again_after_ten_times_the_jump_and_never_goes_back() =>
+    public void It_matches_the_wall_clock_again_after_ten_times_the_jump_and_never_decreases() =>
         Gen.Select(Gen.Long[-HourMs, HourMs], Gen.Int[1, 5000]).Sample((jumpMs, periodMs) =>
         {
             GridTime time = new(0, HourMs * 100);
@@ -72,7 +72,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void A_silo_that_joins_goes_by_the_time_of_most_others()
+    public void A_joining_silo_adopts_the_time_of_the_majority()
     {
         GridTime time = new(0, HourMs);
         Assert.Equal(0, time.Join([]));
@@ -94,7 +94,7 @@ public sealed class ClockTests
     [InlineData(HourMs, 0, false, HourMs)]
     [InlineData(HourMs, -5 * HourMs, false, 0)]
     [InlineData(HourMs, 5 * HourMs, false, 6 * HourMs)]
-    public void After_a_full_stop_time_goes_on_by_what_cannot_have_been_set(long awayMs, long setMs, bool isSameRun, long passedMs)
+    public void After_a_full_stop_time_continues_by_the_uptime_clock(long awayMs, long setMs, bool isSameRun, long passedMs)
     {
         // The wall clock was two hours ahead of the expiry clock.
         Guid run = Guid.NewGuid();
@@ -109,20 +109,20 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void A_jump_is_told_once_with_its_way_and_size_and_small_corrections_are_not()
+    public void A_jump_is_reported_once_with_its_direction_and_size_and_small_corrections_are_not()
     {
         EventRing ring = new("127.0.0.1:11111@1", new FakeTimeProvider());
         using ClockWatch watch = new(null!, null!, ring, new FakeTimeProvider(), NullLogger<ClockWatch>.Instance);
-        watch.Look(new Instant(1000, 501_000), 0);
-        watch.Look(new Instant(2000, 502_900), 0);
-        watch.Look(new Instant(3000, 503_900), 0);
+        watch.Poll(new Instant(1000, 501_000), 0);
+        watch.Poll(new Instant(2000, 502_900), 0);
+        watch.Poll(new Instant(3000, 503_900), 0);
         Assert.Empty(ring.Get(new EventQuery()));
-        watch.Look(new Instant(4000, 504_900 - HourMs), -HourMs);
-        watch.Look(new Instant(5000, 505_900 - HourMs), -HourMs);
-        ClusterEvent told = Assert.Single(ring.Get(new EventQuery()));
-        Assert.Contains("set back by 01:00:00", told.Text);
-        Assert.Contains("10:00:00", told.Text);
-        watch.Look(new Instant(6000, 506_900), 0);
+        watch.Poll(new Instant(4000, 504_900 - HourMs), -HourMs);
+        watch.Poll(new Instant(5000, 505_900 - HourMs), -HourMs);
+        ClusterEvent reported = Assert.Single(ring.Get(new EventQuery()));
+        Assert.Contains("set back by 01:00:00", reported.Text);
+        Assert.Contains("10:00:00", reported.Text);
+        watch.Poll(new Instant(6000, 506_900), 0);
         Assert.Contains("set forward by 01:00:00", ring.Get(new EventQuery())[1].Text);
     }
 

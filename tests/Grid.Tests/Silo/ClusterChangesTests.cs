@@ -28,7 +28,7 @@ public sealed class ClusterChangesTests : IDisposable
     private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
     private readonly SiloRole _role = new();
     private readonly NotedTurns _turns = new();
-    private readonly SiloBook _book;
+    private readonly SiloFactsCache _siloFacts;
     private readonly PeerHeartbeat _heartbeat;
     private readonly ClusterChanges _changes;
     private readonly ShardPrimary _primary;
@@ -40,11 +40,11 @@ public sealed class ClusterChangesTests : IDisposable
         SiloMembership membership = new(_members, new FakeSilo());
         GridSettings settings = new(Options.Create(new GridOptions { Replicas = 1, NodeLeftDelayMs = 60_000 }));
         AwaitedSilos awaited = new(membership, settings, NullLogger<AwaitedSilos>.Instance);
-        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
+        CopyDisk disk = new(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
-        _book = new SiloBook(null!, membership, _host, _role, settings, stalls, awaited, disk, Options.Create(new GridZoneOptions()), NullLogger<SiloBook>.Instance, TimeProvider.System);
+        _siloFacts = new SiloFactsCache(null!, membership, _host, _role, settings, stalls, awaited, disk, Options.Create(new GridZoneOptions()), NullLogger<SiloFactsCache>.Instance, TimeProvider.System);
         _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, null!, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
-        _changes = new ClusterChanges(membership, _heartbeat, _book, awaited, _role, settings, TimeProvider.System);
+        _changes = new ClusterChanges(membership, _heartbeat, _siloFacts, awaited, _role, settings, TimeProvider.System);
         _primary = new PrimaryRig(copy: PrimaryRig.NewCopy(_host.Silo)).Core;
     }
 
@@ -59,16 +59,16 @@ public sealed class ClusterChangesTests : IDisposable
     {
         string other = Other.ToParsableString();
         _changes.Start(_primary, _turns);
-        Assert.Equal([_host.Silo, other], Assert.IsType<IReadOnlyList<string>>(Assert.Single(_turns.Told), exactMatch: false));
-        Assert.Equal([_heartbeat], ToldByTick());
+        Assert.Equal([_host.Silo, other], Assert.IsType<IReadOnlyList<string>>(Assert.Single(_turns.Reported), exactMatch: false));
+        Assert.Equal([_heartbeat], DeliveredByTick());
 
-        _book.Note(Facts() with { Draining = true, Returns = true });
-        Assert.Equal([new[] { other }, _heartbeat], ToldByTick());
-        Assert.Equal([_heartbeat], ToldByTick());
+        _siloFacts.Note(Facts() with { Draining = true, Returns = true });
+        Assert.Equal([new[] { other }, _heartbeat], DeliveredByTick());
+        Assert.Equal([_heartbeat], DeliveredByTick());
 
         _members.Set(Other, SiloStatus.Dead);
-        Assert.Equal([true, new[] { _host.Silo }, _heartbeat], ToldByTick());
-        Assert.Equal([_heartbeat], ToldByTick());
+        Assert.Equal([true, new[] { _host.Silo }, _heartbeat], DeliveredByTick());
+        Assert.Equal([_heartbeat], DeliveredByTick());
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class ClusterChangesTests : IDisposable
         Assert.False(_changes.WouldBeLost(_primary));
         _role.Leave();
         Assert.True(_changes.WouldBeLost(_primary));
-        _book.Note(Facts() with { Draining = true, Leaving = true });
+        _siloFacts.Note(Facts() with { Draining = true, Leaving = true });
         Assert.False(_changes.WouldBeLost(_primary));
     }
 
@@ -89,11 +89,11 @@ public sealed class ClusterChangesTests : IDisposable
         Assert.NotNull(_changes.WhyInactive);
     }
 
-    private List<object?> ToldByTick()
+    private List<object?> DeliveredByTick()
     {
-        _turns.Told.Clear();
+        _turns.Reported.Clear();
         _changes.Tick(_primary, _turns);
-        return [.. _turns.Told];
+        return [.. _turns.Reported];
     }
 
     private static SiloFacts Facts() => new(Other.ToParsableString(), "", 100, false, false, 0);

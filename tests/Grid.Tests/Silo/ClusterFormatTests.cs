@@ -97,12 +97,12 @@ public sealed class ClusterFormatTests : IDisposable
         _roster.OnRead = null;
         ServiceProvider other = await StartAsync();
         ClusterWatch watch = ActivatorUtilities.CreateInstance<ClusterWatch>(other);
-        await watch.LookAsync(Token);
+        await watch.InspectAsync(Token);
         Assert.Equal((2, 1), (Stored.PendingFormatLevel, FormatOf(other).Level));
         if (isUsed)
             Assert.Null(await RaiseAsync(other));
         _time.Advance(TimeSpan.FromSeconds(10));
-        await watch.LookAsync(Token);
+        await watch.InspectAsync(Token);
         Assert.Equal((isUsed ? 2 : 0, 0, isUsed, isUsed), (Stored.FormatLevel, Stored.PendingFormatLevel, Stored.ClusterId != "c", File.Exists(Fence)));
     }
 
@@ -116,7 +116,7 @@ public sealed class ClusterFormatTests : IDisposable
         ServiceProvider restarted = await StartAsync();
         if (isStateLost)
             _storage.Value = null;
-        await ActivatorUtilities.CreateInstance<ClusterWatch>(restarted).LookAsync(Token);
+        await ActivatorUtilities.CreateInstance<ClusterWatch>(restarted).InspectAsync(Token);
         Assert.Equal(2, Stored.FormatLevel);
         Assert.StartsWith("c (format level 2", Stored.ClusterId, StringComparison.Ordinal);
     }
@@ -168,7 +168,7 @@ public sealed class ClusterFormatTests : IDisposable
             .AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _storage)
             .AddSingleton(options).AddSingleton(new EventRing("127.0.0.1:1@1", _time)).AddSingleton<TimeProvider>(_time)
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
-            .AddSingleton<Troubles>().AddSingleton<ShardRecordStore>().AddSingleton<DevelopmentTable>().AddSingleton<PagePool>()
+            .AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>().AddSingleton<DevelopmentTable>().AddSingleton<PagePool>()
             .AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>().AddSingleton<ISiloRoster>(_roster).AddSingleton<ClusterFormat>()
             .BuildServiceProvider();
         _silos.Add(services);

@@ -33,7 +33,7 @@ public sealed class ClusterMarkTests : IDisposable
     }
 
     [Fact]
-    public void A_cluster_that_was_founded_without_the_copies_is_another_one()
+    public void A_cluster_that_was_bootstrapped_without_the_copies_is_a_different_cluster()
     {
         ClusterMark mark = new(Options, Silo);
         mark.Keep(Cluster);
@@ -48,7 +48,7 @@ public sealed class ClusterMarkTests : IDisposable
     [InlineData("")]
     [InlineData("grid-cluster 2 first 64")]
     [InlineData("grid-cluster 1 first many")]
-    public void One_that_cannot_be_read_is_refused_and_left_as_it_is(string text)
+    public void An_unreadable_one_is_rejected_and_left_unchanged(string text)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(File)!);
         System.IO.File.WriteAllText(File, text);

@@ -23,7 +23,7 @@ public sealed class ClusterWatchTests
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_silo_without_a_primary_tells_that_the_store_cannot_be_read_and_that_it_can_again()
+    public async Task A_silo_without_a_primary_reports_store_failures_and_recoveries()
     {
         FakeMembership members = new();
         members.Set(new FakeSilo().SiloAddress, SiloStatus.Active);
@@ -32,23 +32,23 @@ public sealed class ClusterWatchTests
         await using ServiceProvider services = new ServiceCollection()
             .AddLogging().AddOptions()
             .AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _storage)
-            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<Troubles>().AddSingleton<ShardRecordStore>()
+            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>()
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
             .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();
         services.GetRequiredService<ClusterBootstrap>().Known = _storage.State;
         ClusterWatch watch = ActivatorUtilities.CreateInstance<ClusterWatch>(services);
-        await watch.LookAsync(Ending);
+        await watch.InspectAsync(Ending);
         Assert.Empty(events.Get(new EventQuery()));
 
         _storage.Failure = new TimeoutException("it is gone");
-        for (int look = 0; look < 2; look++)
-            await Assert.ThrowsAsync<TimeoutException>(() => watch.LookAsync(Ending));
-        ClusterEvent told = Assert.Single(events.Get(new EventQuery()));
-        Assert.Equal((EventSeverity.Error, "the metadata store cannot be read, so takeovers are blocked: it is gone"), (told.Severity, told.Text));
+        for (int poll = 0; poll < 2; poll++)
+            await Assert.ThrowsAsync<TimeoutException>(() => watch.InspectAsync(Ending));
+        ClusterEvent reported = Assert.Single(events.Get(new EventQuery()));
+        Assert.Equal((EventSeverity.Error, "the metadata store cannot be read, so takeovers are blocked: it is gone"), (reported.Severity, reported.Text));
 
         _storage.Failure = null;
-        await watch.LookAsync(Ending);
+        await watch.InspectAsync(Ending);
         Assert.StartsWith("the metadata store can be read again", events.Get(new EventQuery())[^1].Text);
     }
 

@@ -110,7 +110,7 @@ public sealed class CohortSenderTests
     }
 
     [Fact]
-    public async Task Two_that_are_equally_slow_hold_up_nobody()
+    public async Task Two_equally_slow_members_delay_no_other()
     {
         await SendAsync([new("a", _time, 600), new("b", _time, 600)], chunks: 30);
         Assert.Empty(_leftBehind);
@@ -124,7 +124,7 @@ public sealed class CohortSenderTests
     }
 
     [Fact]
-    public async Task A_member_whose_stream_fails_is_left_behind_at_once_and_told_of_with_the_reason()
+    public async Task A_member_whose_stream_fails_is_dropped_at_once_and_reported_with_the_reason()
     {
         Taker survivor = new("a", _time, 5);
         await SendAsync([survivor, new("b", _time, 5) { FailsAfter = 4 }], chunks: 20);
@@ -159,7 +159,7 @@ public sealed class CohortSenderTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Cancelled_while_a_member_is_late_it_ends_at_once_and_nobody_is_left_behind(bool atTheEnd)
+    public async Task Cancellation_while_a_member_is_late_ends_it_at_once_and_leaves_no_member_waiting(bool atTheEnd)
     {
         using CancellationTokenSource cancel = new();
         Taker stalls = new("b", _time, 5) { StallsAtEnd = atTheEnd, StallsAfter = atTheEnd ? int.MaxValue : 3 };
@@ -195,7 +195,7 @@ public sealed class CohortSenderTests
     }
 
     [Fact]
-    public async Task Under_a_slow_pace_the_members_hear_that_the_primary_lives()
+    public async Task Members_get_heartbeats_under_a_slow_pace()
     {
         Taker[] takers = [new("a", _time, 5), new("b", _time, 5)];
         await _time.RunAsync(() => SendAllAsync(NewSender(takers, ChunkBytes / 4), 3, TestContext.Current.CancellationToken));
@@ -232,7 +232,7 @@ public sealed class CohortSenderTests
     [InlineData(256 << 10)]
     [InlineData(1 << 20)]
     [InlineData(4 << 20)]
-    public async Task Two_chunks_are_under_way_whatever_their_size(int chunkBytes)
+    public async Task Two_chunks_are_in_flight_regardless_of_their_size(int chunkBytes)
     {
         Taker slow = new("a", _time, 100);
         await _time.RunAsync(() => SendAllAsync(NewSender([slow]), 10, TestContext.Current.CancellationToken, chunkBytes));
@@ -241,12 +241,12 @@ public sealed class CohortSenderTests
     }
 
     [Fact]
-    public async Task While_the_next_piece_is_being_made_the_members_hear_that_the_primary_lives()
+    public async Task Members_get_heartbeats_while_the_next_piece_is_produced()
     {
         Taker taker = new("a", _time, 5);
         CohortSender sender = NewSender([taker]);
         int made = 0;
-        await _time.RunAsync(async () => made = await sender.WhileMakingAsync(MakeAsync()));
+        await _time.RunAsync(async () => made = await sender.WhileProducingAsync(MakeAsync()));
         Assert.Equal(7, made);
         Assert.Equal(9, taker.Signs);
         Assert.InRange(taker.LongestSilenceMs, 1, StallMs / 2);

@@ -31,7 +31,7 @@ public sealed class CopyBasesTests : IAsyncLifetime
     {
         _folder = FileFolder.Open(_home.FullName);
         _bases = new CopyBases(_host, _settings, NullLogger<CopyBases>.Instance, TimeProvider.System) { RetryMs = 10 };
-        CopyDisk disk = new(new FakeSilo(), _settings, new Troubles(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
+        CopyDisk disk = new(new FakeSilo(), _settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, _settings, NullLogger<CopyWriter>.Instance);
     }
 
@@ -53,7 +53,7 @@ public sealed class CopyBasesTests : IAsyncLifetime
     [Theory]
     [InlineData(20)]
     [InlineData(50)]
-    public void Its_first_base_counts_although_more_was_written_meanwhile_than_the_backlog_holds(int values)
+    public void Its_first_checkpoint_is_valid_although_concurrent_writes_overran_the_backlog(int values)
     {
         HostedCopy hosted = _host.GetOrCreate(Shard);
         hosted.Use(BeginLoaded);

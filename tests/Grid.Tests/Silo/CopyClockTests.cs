@@ -45,7 +45,7 @@ public sealed class CopyClockTests
     }
 
     [Fact]
-    public void Of_a_copy_that_gets_no_turn_one_waits_and_no_more()
+    public void A_copy_that_gets_no_turn_has_at_most_one_pending_tick()
     {
         using CopyClock clock = new(_time, _log);
         Turns held = new() { Holds = true };
@@ -151,7 +151,7 @@ public sealed class CopyClockTests
     }
 
     [Fact]
-    public void A_turn_that_fails_is_told_and_the_next_one_comes()
+    public void A_failed_turn_is_reported_and_the_next_one_runs()
     {
         using CopyClock clock = new(_time, _log);
         int woken = 0;

@@ -12,7 +12,7 @@ namespace Grid.Tests.Silo;
 public sealed class CopyTurnsTests
 {
     [Fact]
-    public async Task A_step_runs_under_the_gate_of_the_copy_that_it_reads_whatever_is_in_its_place_by_then()
+    public async Task A_step_runs_under_the_lock_of_the_copy_that_it_reads_even_after_a_replacement()
     {
         PagePool pages = new();
         using ShardCopy before = new(0, new CopyName("a", Guid.NewGuid()), pages), after = new(0, new CopyName("a", Guid.NewGuid()), pages);
@@ -20,8 +20,8 @@ public sealed class CopyTurnsTests
         LaterTurns turns = new();
         CopyTurns steps = new(place.Copy, turns);
         ShardSnapshot scan = before.Store.BeginSnapshot(EntryVersion.Pack(1, 1));
-        bool underGate = false;
-        Task<bool> gated = steps.RunAsync(() => underGate = before.Gate.IsHeldByCurrentThread);
+        bool underLock = false;
+        Task<bool> locked = steps.RunAsync(() => underLock = before.Gate.IsHeldByCurrentThread);
         Task<bool> slice = steps.RunAsync(() => scan.Next(new NoSink(), 1, 1));
 
         // A load installs another copy and disposes of the old one before the steps run.
@@ -29,8 +29,8 @@ public sealed class CopyTurnsTests
             place.Install(after);
         turns.RunAll();
 
-        Assert.True(await gated);
-        Assert.True(underGate);
+        Assert.True(await locked);
+        Assert.True(underLock);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => slice);
     }
 

@@ -32,7 +32,7 @@ public sealed class CopyWriterTests : IDisposable
     {
         // After the first round the next one is half a minute away. The memory limit leaves a backlog of 64 KiB for each of 64 shards.
         GridSettings settings = new(Options.Create(new GridOptions { FlushMs = 60_000, MemoryMax = "32MiB", ShardCount = 64 }));
-        CopyDisk disk = new(new FakeSilo(), settings, new Troubles(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
+        CopyDisk disk = new(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _bases = new CopyBases(_host, settings, NullLogger<CopyBases>.Instance, TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, settings, NullLogger<CopyWriter>.Instance);
     }
@@ -64,9 +64,9 @@ public sealed class CopyWriterTests : IDisposable
     [InlineData(true)]
     public async Task A_corrupt_copy_stays_on_disk_until_the_shard_has_a_primary(bool hasPrimary)
     {
-        Guid damaged = Guid.NewGuid();
+        Guid corrupt = Guid.NewGuid();
         using (CopyJournal before = Open())
-        using (ShardCopy copy = _host.MakeCopy(Shard, damaged))
+        using (ShardCopy copy = _host.MakeCopy(Shard, corrupt))
         {
             Assert.True(before.Take(Fill(copy)));
             before.Write(flush: true);
@@ -75,7 +75,7 @@ public sealed class CopyWriterTests : IDisposable
         HostedCopy hosted = _host.GetOrCreate(Shard);
         hosted.Use(copy =>
         {
-            Fill(copy).NoteRestored(new DiskOrigin(damaged, "it is damaged"), leaseMs: 1000, nowMs: 0);
+            Fill(copy).NoteRestored(new DiskOrigin(corrupt, "it is damaged"), leaseMs: 1000, nowMs: 0);
             ShardRecord record = ShardRecord.Fresh(Shard, Guid.NewGuid(), Guid.NewGuid()).WithPrimary(copy.Name, 4, [], Guid.NewGuid());
             hosted.Primary = hasPrimary ? new ShardPrimary(copy, copy.TakeOwnership(), record, new PrimaryOptions(), new SimRandom(2), null!) : null;
             return true;
@@ -141,11 +141,11 @@ public sealed class CopyWriterTests : IDisposable
         (HostedCopy busy, HostedCopy other) = (_host.GetOrCreate(Shard), _host.GetOrCreate(Shard + 1));
         other.Use(Fill);
         using CopyJournal journal = Open();
-        using ManualResetEventSlim told = new();
+        using ManualResetEventSlim reported = new();
         busy.Persisted = () =>
         {
             if (busy.Copy.Persisted == 1)
-                told.Set();
+                reported.Set();
         };
         lock (busy.Use(Fill).Gate)
         {
@@ -154,7 +154,7 @@ public sealed class CopyWriterTests : IDisposable
             Assert.True(SpinWait.SpinUntil(() => other.Copy.Persisted == 1, TimeSpan.FromMinutes(1)));
         }
 
-        Assert.True(told.Wait(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
+        Assert.True(reported.Wait(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
         _writer.End();
     }
 

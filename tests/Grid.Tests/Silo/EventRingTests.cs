@@ -7,7 +7,7 @@ namespace Grid.Tests.Silo;
 public sealed class EventRingTests
 {
     [Fact]
-    public void The_oldest_go_when_it_is_full()
+    public void The_oldest_are_evicted_when_it_is_full()
     {
         EventRing ring = new("silo", TimeProvider.System);
         for (int i = 0; i < EventRing.EventsMax + 10; i++)

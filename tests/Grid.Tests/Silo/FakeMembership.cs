@@ -12,9 +12,9 @@ internal sealed class FakeMembership : IClusterMembershipService
     public ClusterMembershipSnapshot CurrentSnapshot { get; private set; } = new(ImmutableDictionary<SiloAddress, ClusterMember>.Empty, default);
 
     /// <summary>The snapshots that a subscriber to updates receives first.</summary>
-    public List<ClusterMembershipSnapshot> Told { get; } = [];
+    public List<ClusterMembershipSnapshot> Reported { get; } = [];
 
-    public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => TellAsync();
+    public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => AnnounceAsync();
 
     public void Set(SiloAddress silo, SiloStatus status) =>
         CurrentSnapshot = new(CurrentSnapshot.Members.SetItem(silo, new ClusterMember(silo, status, "")), new MembershipVersion(CurrentSnapshot.Version.Value + 1));
@@ -26,9 +26,9 @@ internal sealed class FakeMembership : IClusterMembershipService
 
     public Task<bool> TryKill(SiloAddress siloAddress) => throw new NotSupportedException();
 
-    private async IAsyncEnumerable<ClusterMembershipSnapshot> TellAsync([EnumeratorCancellation] CancellationToken cancellation = default)
+    private async IAsyncEnumerable<ClusterMembershipSnapshot> AnnounceAsync([EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        foreach (ClusterMembershipSnapshot snapshot in Told)
+        foreach (ClusterMembershipSnapshot snapshot in Reported)
             yield return snapshot;
         await foreach (ClusterMembershipSnapshot snapshot in _published.Reader.ReadAllAsync(cancellation))
             yield return snapshot;

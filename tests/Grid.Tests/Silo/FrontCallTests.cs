@@ -65,7 +65,7 @@ public sealed class FrontCallTests : IDisposable
 
     /// <summary>A stopping host waits for its calls, and their timers no longer fire.</summary>
     [Fact]
-    public void When_the_silo_ends_who_waits_gets_what_is_there_and_nobody_comes_in_any_more()
+    public void When_the_silo_stops_waiters_get_the_available_data_and_new_callers_are_rejected()
     {
         (Task<BatchBundle> waiting, ReplyToken[] tokens) = Open(2);
         (Task<BatchBundle> uncollected, ReplyToken[] later) = Open(2);
@@ -86,7 +86,7 @@ public sealed class FrontCallTests : IDisposable
     }
 
     [Fact]
-    public void The_first_answer_comes_soon_be_it_empty_and_the_next_waits_for_something()
+    public void The_first_response_is_prompt_even_if_empty_and_the_next_waits_for_a_change()
     {
         (Task<BatchBundle> answer, ReplyToken[] tokens) = Open(3);
         Pass(FrontCall.PartialMs * 2);

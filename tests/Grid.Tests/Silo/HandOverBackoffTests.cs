@@ -10,7 +10,7 @@ public sealed class HandOverBackoffTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public void Each_failure_doubles_the_pause_of_that_shard_and_silo_up_to_a_bound_and_a_success_ends_it()
+    public void Each_failure_doubles_the_delay_of_that_shard_and_silo_up_to_a_limit_and_a_success_resets_it()
     {
         HandOverBackoff pauses = new(_time);
         double[] seconds = [2, 4, 8, 16, 32, 64, 120, 120];
@@ -41,7 +41,7 @@ public sealed class HandOverBackoffTests
     }
 
     [Fact]
-    public void No_more_pairs_are_kept_than_the_bound()
+    public void No_more_pairs_are_kept_than_the_limit()
     {
         HandOverBackoff pauses = new(_time);
         for (int shard = 0; shard < 5000; shard++)

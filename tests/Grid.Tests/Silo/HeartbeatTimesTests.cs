@@ -48,25 +48,25 @@ public sealed class HeartbeatTimesTests
     [Theory]
     [InlineData(3600)]
     [InlineData(-3600)]
-    public void One_that_goes_on_telling_lives_and_one_that_stops_is_gone_whatever_its_clock_shows(int aheadSeconds)
+    public void A_silo_is_alive_while_it_sends_heartbeats_regardless_of_its_clock(int aheadSeconds)
     {
-        DateTime told = Begin + TimeSpan.FromSeconds(aheadSeconds);
-        Alive(told);
+        DateTime reported = Begin + TimeSpan.FromSeconds(aheadSeconds);
+        Alive(reported);
         for (int i = 0; i < 10; i++)
         {
             _monotonic.Advance(TimeSpan.FromSeconds(5));
-            told += TimeSpan.FromSeconds(5);
-            Assert.InRange(Wall - Alive(told), TimeSpan.Zero, TimeSpan.FromSeconds(5));
+            reported += TimeSpan.FromSeconds(5);
+            Assert.InRange(Wall - Alive(reported), TimeSpan.Zero, TimeSpan.FromSeconds(5));
         }
 
         _monotonic.Advance(TimeSpan.FromSeconds(60));
-        Assert.InRange(Wall - Alive(told), TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(65));
+        Assert.InRange(Wall - Alive(reported), TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(65));
     }
 
     [Theory]
     [InlineData(3600)]
     [InlineData(-3600)]
-    public void Nobody_is_gone_because_this_silos_clock_was_set(int bySeconds)
+    public void No_silo_is_declared_dead_because_the_local_clock_was_set(int bySeconds)
     {
         Alive(Begin);
         _monotonic.Advance(TimeSpan.FromSeconds(2));
@@ -81,7 +81,7 @@ public sealed class HeartbeatTimesTests
     [InlineData(0)]
     [InlineData(3600)]
     [InlineData(-3600)]
-    public void One_that_joins_has_been_at_it_for_as_long_as_it_was_seen_whatever_its_clock_shows(int aheadSeconds)
+    public void The_join_time_of_a_silo_is_measured_locally_regardless_of_its_clock(int aheadSeconds)
     {
         SiloAddress first = SiloAddress.New(IPAddress.Loopback, 1, 1), later = SiloAddress.New(IPAddress.Loopback, 2, 1);
         MembershipEntry[] rows = [Joining(first)];
@@ -95,8 +95,8 @@ public sealed class HeartbeatTimesTests
 
         MembershipEntry Joining(SiloAddress silo)
         {
-            DateTime told = Wall.AddSeconds(aheadSeconds);
-            return new MembershipEntry { SiloAddress = silo, Status = SiloStatus.Joining, StartTime = told.AddSeconds(-2), IAmAliveTime = told };
+            DateTime reported = Wall.AddSeconds(aheadSeconds);
+            return new MembershipEntry { SiloAddress = silo, Status = SiloStatus.Joining, StartTime = reported.AddSeconds(-2), IAmAliveTime = reported };
         }
 
         TimeSpan JoiningFor(SiloAddress silo) =>
@@ -104,22 +104,22 @@ public sealed class HeartbeatTimesTests
     }
 
     [Fact]
-    public void A_vote_is_written_with_what_the_silo_itself_has_told()
+    public void A_vote_is_written_with_the_heartbeat_that_the_silo_itself_reported()
     {
-        DateTime told = Begin + TimeSpan.FromHours(1);
-        MembershipEntry shown = Read(told);
+        DateTime reported = Begin + TimeSpan.FromHours(1);
+        MembershipEntry shown = Read(reported);
         shown.Status = SiloStatus.Dead;
         MembershipEntry written = _signs.Write(shown);
-        Assert.Equal((told, told, SiloStatus.Dead), (written.IAmAliveTime, written.StartTime, written.Status));
+        Assert.Equal((reported, reported, SiloStatus.Dead), (written.IAmAliveTime, written.StartTime, written.Status));
     }
 
-    private DateTime Alive(DateTime told)
+    private DateTime Alive(DateTime reported)
     {
-        MembershipEntry row = Read(told);
+        MembershipEntry row = Read(reported);
         Assert.True(row.StartTime <= row.IAmAliveTime);
         return row.IAmAliveTime;
     }
 
-    private MembershipEntry Read(DateTime told) => _signs.Read(new MembershipTableData(
-        [Tuple.Create(new MembershipEntry { SiloAddress = Silo, Status = SiloStatus.Active, StartTime = told, IAmAliveTime = told }, "tag")], new TableVersion(1, "tag"))).Members[0].Item1;
+    private MembershipEntry Read(DateTime reported) => _signs.Read(new MembershipTableData(
+        [Tuple.Create(new MembershipEntry { SiloAddress = Silo, Status = SiloStatus.Active, StartTime = reported, IAmAliveTime = reported }, "tag")], new TableVersion(1, "tag"))).Members[0].Item1;
 }

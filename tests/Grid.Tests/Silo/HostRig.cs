@@ -63,7 +63,7 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
 
     public Acknowledgement LastAcknowledgement { get; private set; }
 
-    public Exception? Defect { get; private set; }
+    public Exception? InternalError { get; private set; }
 
     public string? EndReason { get; private set; }
 
@@ -129,7 +129,7 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
     {
     }
 
-    void IShardOwner.OnDefect(Exception defect, Instant now) => Defect = defect;
+    void IShardOwner.OnInternalError(Exception internalError, Instant now) => InternalError = internalError;
 
     void IShardOwner.OnTermEnded(string reason)
     {
@@ -202,7 +202,7 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
 
         Host.Run(static (primary, _, now) => primary.Tick(now), 0);
         Turns.RunAll();
-        Assert.Null(Defect);
+        Assert.Null(InternalError);
     }
 }
 

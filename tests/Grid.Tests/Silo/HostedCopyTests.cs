@@ -15,7 +15,7 @@ public sealed class HostedCopyTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [Fact]
-    public async Task A_copy_put_in_place_belongs_to_who_put_it_there_until_his_step_ends()
+    public async Task An_installed_copy_belongs_to_its_installer_until_the_step_ends()
     {
         HostedCopy hosted = _host.GetOrCreate(3);
         ShardCopy old = hosted.Copy;
@@ -50,7 +50,7 @@ public sealed class HostedCopyTests : IDisposable
     }
 
     [Fact]
-    public void A_step_within_a_step_leaves_the_outer_ones_gates()
+    public void A_nested_step_keeps_the_locks_of_the_outer_step()
     {
         HostedCopy hosted = _host.GetOrCreate(3);
         ShardCopy loaded = _host.MakeCopy(3, Guid.NewGuid());
@@ -65,7 +65,7 @@ public sealed class HostedCopyTests : IDisposable
     }
 
     [Fact]
-    public void A_step_that_fails_leaves_no_gate_behind()
+    public void A_failed_step_leaves_no_lock_held()
     {
         HostedCopy hosted = _host.GetOrCreate(3);
         ShardCopy loaded = _host.MakeCopy(3, Guid.NewGuid());

@@ -30,7 +30,7 @@ public sealed class KeyspaceLimitsTests
     public void Amounts_of_memory_are_read_as_people_write_them(string text, long? bytes) => Assert.Equal(bytes, MemoryAmount.Parse(text, 1000));
 
     [Fact]
-    public void A_keyspace_may_have_colons_in_its_name_and_all_that_is_wrong_is_told_with_its_key()
+    public void A_keyspace_name_may_contain_colons_and_each_error_names_its_key()
     {
         SectionReader reader = new(new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
         {
@@ -53,7 +53,7 @@ public sealed class KeyspaceLimitsTests
     }
 
     [Fact]
-    public void Primaries_get_the_whole_limit_and_a_change_leaves_the_settings_before_as_they_were()
+    public void Primaries_get_the_full_limit_and_a_change_leaves_the_previous_settings_unchanged()
     {
         GridSettings settings = new(Options.Create(new GridOptions { ShardCount = 64, Keyspaces = { ["carts"] = new() { EntriesMax = 65 } } }));
         GridOptions before = settings.Current;
@@ -65,7 +65,7 @@ public sealed class KeyspaceLimitsTests
     }
 
     [Fact]
-    public void Without_a_bound_backlogs_are_as_set_and_with_one_they_take_an_eighth_of_it_at_most()
+    public void Backlogs_are_as_configured_without_a_memory_limit_and_take_at_most_an_eighth_of_one()
     {
         GridOptions options = new() { ShardCount = 64 };
         Assert.Equal((0, options.BacklogBytesMax), (options.MemoryBytesMax, options.ToReplicaOptions().BacklogBytesMax));
@@ -79,32 +79,32 @@ public sealed class KeyspaceLimitsTests
     }
 
     [Fact]
-    public void A_silo_warns_once_before_it_is_full_and_again_after_there_was_room()
+    public void A_silo_warns_once_before_it_is_full_and_again_after_memory_was_freed()
     {
         PagePool pages = new();
         using MemoryWarning warning = new(pages, TimeProvider.System, NullLogger<MemoryWarning>.Instance);
         pages.Memory.BytesMax = 1000;
-        foreach ((int bytes, bool told) in ((int, bool)[])[(890, false), (20, true), (80, false), (-150, false), (100, false), (-200, false), (200, true)])
+        foreach ((int bytes, bool reported) in ((int, bool)[])[(890, false), (20, true), (80, false), (-150, false), (100, false), (-200, false), (200, true)])
         {
             pages.Memory.Take(bytes);
-            Assert.Equal(told, warning.Look());
+            Assert.Equal(reported, warning.Poll());
         }
     }
 
     /// <summary>The condition is reported once, and memory becomes available again after a few checks.</summary>
     [Fact]
-    public void A_process_without_memory_for_more_has_a_bound_until_there_is_some()
+    public void A_process_that_is_out_of_memory_has_a_limit_until_memory_is_available()
     {
         PagePool pages = new();
         using MemoryWarning warning = new(pages, TimeProvider.System, NullLogger<MemoryWarning>.Instance);
         pages.Memory.Take(1000);
         pages.Memory.NoteExhausted();
         Assert.Equal((MemoryPressure.Full, 1000), (pages.Memory.Pressure, pages.Memory.LimitBytes));
-        Assert.True(warning.Look());
-        for (int looks = 1; pages.Memory.IsExhausted; looks++)
+        Assert.True(warning.Poll());
+        for (int polls = 1; pages.Memory.IsExhausted; polls++)
         {
-            Assert.True(looks < 10);
-            Assert.False(warning.Look());
+            Assert.True(polls < 10);
+            Assert.False(warning.Poll());
         }
 
         Assert.Equal((MemoryPressure.None, 0), (pages.Memory.Pressure, pages.Memory.LimitBytes));

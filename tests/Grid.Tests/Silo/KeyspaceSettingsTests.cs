@@ -108,7 +108,7 @@ public sealed class KeyspaceSettingsTests
     }
 
     [Fact]
-    public async Task A_silo_that_starts_goes_by_what_is_kept_and_one_that_runs_writes_back_what_the_store_has_lost()
+    public async Task A_starting_silo_uses_the_stored_settings_and_a_running_one_restores_lost_ones()
     {
         LosingStorage store = new();
         (ClusterKeyspaces first, GridSettings itsSettings) = KeyspacesOver(store);
@@ -122,14 +122,14 @@ public sealed class KeyspaceSettingsTests
             (ClusterKeyspaces second, GridSettings others) = KeyspacesOver(store);
             using (second)
             {
-                await second.LookAsync();
+                await second.InspectAsync();
                 Assert.Equal(answer.Settings, second.SettingsOf(Pages));
                 Assert.Equal(6400, others.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
                 Assert.True((await second.ChangeAsync(Pages, Small with { Version = 0 })).IsConflict);
             }
 
             store.Value = null;
-            await first.LookAsync();
+            await first.InspectAsync();
             Assert.Equal(6400, Assert.IsType<KeyspacesState>(store.Value).Keyspaces[Pages].EntriesMax);
             Assert.Equal(0UL, (await first.ChangeAsync(Pages, null)).Settings.Version);
             Assert.Equal(64, itsSettings.Current.ToPrimaryOptions().Keyspaces[Pages].EntriesMax);
@@ -137,7 +137,7 @@ public sealed class KeyspaceSettingsTests
     }
 
     [Fact]
-    public async Task They_move_to_another_store_with_the_other_records_and_go_on_there()
+    public async Task They_migrate_with_the_other_records_and_continue_in_the_new_store()
     {
         LosingStorage present = new(), next = new();
         NextRecords there = new("Redis", "Embedded", null!, new(() => next));
@@ -149,7 +149,7 @@ public sealed class KeyspaceSettingsTests
         using (restarted)
         {
             KeyspaceSettings made = (await mover.ChangeAsync(Pages, Small)).Settings;
-            await other.LookAsync();
+            await other.InspectAsync();
             await mover.MoveAsync();
             await mover.MoveAsync();
             Assert.Equal(Small.EntriesMax, Assert.IsType<KeyspacesState>(next.Value).Keyspaces[Pages].EntriesMax);
@@ -160,7 +160,7 @@ public sealed class KeyspaceSettingsTests
             Assert.Null(changed.Problem);
             foreach (ClusterKeyspaces keyspaces in (ClusterKeyspaces[])[mover, restarted])
             {
-                await keyspaces.LookAsync();
+                await keyspaces.InspectAsync();
                 Assert.Equal(changed.Settings, keyspaces.SettingsOf(Pages));
             }
 
@@ -184,7 +184,7 @@ public sealed class KeyspaceSettingsTests
     }
 
     [Fact]
-    public void The_status_shows_the_clusters_settings_where_a_silo_has_not_heard_of_them()
+    public void The_status_shows_the_cluster_settings_that_a_silo_has_not_loaded()
     {
         LimitedKeyspace old = new() { Name = Pages, Entries = 3, EntriesMax = 64, Eviction = "None" };
         LimitedKeyspace kept = new() { Name = Pages, Entries = 4, EntriesMax = 100, Eviction = "LeastRecentlyUsed", SettingsVersion = 7 };

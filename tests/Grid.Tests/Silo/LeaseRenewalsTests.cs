@@ -29,7 +29,7 @@ public sealed class LeaseRenewalsTests : IDisposable
     private readonly EventRing _events = new(Local.ToParsableString(), TimeProvider.System);
     private readonly LeaseRenewals _renewals;
 
-    public LeaseRenewalsTests() => _renewals = new LeaseRenewals(_silos, _host, new Troubles(_events, new VirtualTime()), _log);
+    public LeaseRenewalsTests() => _renewals = new LeaseRenewals(_silos, _host, new FailureReporter(_events, new VirtualTime()), _log);
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -47,7 +47,7 @@ public sealed class LeaseRenewalsTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Failures))]
-    public async Task After_a_call_that_failed_in_whatever_way_the_silo_is_asked_again(string failure, bool unexpected)
+    public async Task A_silo_is_called_again_after_any_failure(string failure, bool unexpected)
     {
         _silos.Answer = _ => failure switch
         {
@@ -75,15 +75,15 @@ public sealed class LeaseRenewalsTests : IDisposable
         Assert.Equal(unexpected ? 1 : 0, _log.Errors);
 
         // The recovery is reported after the grants.
-        EventSeverity[] told = unexpected ? [EventSeverity.Error, EventSeverity.Info] : [];
-        await UntilAsync(() => Told().Length >= told.Length);
-        Assert.Equal(told, Told());
+        EventSeverity[] reported = unexpected ? [EventSeverity.Error, EventSeverity.Info] : [];
+        await UntilAsync(() => Reported().Length >= reported.Length);
+        Assert.Equal(reported, Reported());
 
-        EventSeverity[] Told() => [.. _events.Get(new EventQuery { Most = 10 }).Select(e => e.Severity)];
+        EventSeverity[] Reported() => [.. _events.Get(new EventQuery { Most = 10 }).Select(e => e.Severity)];
     }
 
     [Fact]
-    public async Task A_primary_that_cannot_be_told_keeps_the_grants_from_no_other()
+    public async Task An_unreachable_primary_does_not_delay_the_grants_of_others()
     {
         TaskCompletionSource first = new();
         _silos.Answer = calls =>

@@ -49,7 +49,7 @@ public sealed class LocalCopiesTests : IDisposable
     }
 
     [Fact]
-    public void Only_as_far_as_the_bound_allows()
+    public void Only_up_to_the_limit()
     {
         ShardCopy copy = Put("a"u8, [1], offset: 5);
         Assert.Equal(LocalReadOutcome.Stale, Read("a"u8, out _, out _));
@@ -59,10 +59,10 @@ public sealed class LocalCopiesTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_is_not_old_while_its_primary_vouches_for_it()
+    public void A_copy_is_not_stale_while_its_primary_confirms_it()
     {
         ShardCopy copy = Put("a"u8, [1], offset: 5);
-        copy.VouchedUntilMs = TimeProvider.System.Now.MonotonicMs + BoundMs;
+        copy.FreshUntilMs = TimeProvider.System.Now.MonotonicMs + BoundMs;
         Assert.Equal(LocalReadOutcome.Answered, Read("a"u8, out _, out _, boundMs: 1));
         copy.TakeOwnership();
         Assert.Equal(LocalReadOutcome.Stale, Read("a"u8, out _, out _, boundMs: 1));
@@ -106,7 +106,7 @@ public sealed class LocalCopiesTests : IDisposable
     }
 
     [Fact]
-    public void An_absence_that_rests_on_an_uncommitted_delete_is_not_told()
+    public void An_absence_that_depends_on_an_uncommitted_delete_is_not_returned()
     {
         ShardCopy copy = Put("a"u8, [1], offset: 5);
         Fresh(copy);
@@ -119,7 +119,7 @@ public sealed class LocalCopiesTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_given_up_does_not_answer_and_one_put_in_its_place_only_when_it_is_fresh()
+    public void A_released_copy_does_not_answer_and_its_replacement_answers_only_when_fresh()
     {
         int shard = ShardHash.Shard("a"u8, Shards);
         Fresh(Put("a"u8, [1], offset: 5));
@@ -183,7 +183,7 @@ public sealed class LocalCopiesTests : IDisposable
     }
 
     [Fact]
-    public async Task Readers_see_whole_copies_while_loads_replace_and_free_them()
+    public async Task Readers_see_complete_copies_while_loads_replace_and_free_them()
     {
         const int keys = 500;
         using CancellationTokenSource done = new();

@@ -211,7 +211,7 @@ public sealed class LongCallTests : IDisposable
         _rig.Turns.RunAll();
         Assert.Equal((BatchStatus.Indeterminate, logEnd), (blocked.Call.Done.Status, _rig.Copy.Log.EndOffset));
         Assert.NotNull(_rig.EndReason);
-        Assert.Null(_rig.Defect);
+        Assert.Null(_rig.InternalError);
         Assert.False(_rig.Copy.HasOpenCall);
     }
 

@@ -59,5 +59,5 @@ internal sealed class PresentPrimary : IRecordWitness
 {
     public long PrimaryEpoch { get; set; }
 
-    public bool Vouches(ShardRecord record) => record.Epoch == PrimaryEpoch;
+    public bool Confirms(ShardRecord record) => record.Epoch == PrimaryEpoch;
 }

@@ -29,7 +29,7 @@ public sealed class LostRecordTests
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_present_primary_writes_a_missing_record_back_as_it_knows_it()
+    public async Task The_current_primary_restores_a_missing_record()
     {
         ShardRecordStore store = Store();
         Assert.Equal(default, await store.KeepAsync(Known));
@@ -72,7 +72,7 @@ public sealed class LostRecordTests
     }
 
     [Fact]
-    public async Task A_change_of_the_in_sync_set_goes_on_though_the_store_has_lost_what_it_changes()
+    public async Task A_change_of_the_in_sync_set_continues_although_the_store_has_lost_the_record()
     {
         ShardRecordStore store = Store();
         _witness.PrimaryEpoch = Known.Epoch;
@@ -82,7 +82,7 @@ public sealed class LostRecordTests
     }
 
     [Fact]
-    public async Task Nobody_takes_a_shard_over_whose_record_is_lost()
+    public async Task A_shard_whose_record_is_lost_is_not_taken_over()
     {
         GridRecordMissingException missing = await Assert.ThrowsAsync<GridRecordMissingException>(() => Store().WriteAsync(Known.WithPrimary(Primary, 5, [], Guid.NewGuid()), "lost", Ending));
         Assert.Equal(3, missing.Shard);
@@ -90,7 +90,7 @@ public sealed class LostRecordTests
     }
 
     [Fact]
-    public async Task A_store_that_does_not_answer_is_given_up_and_a_write_is_settled_by_the_next_attempt()
+    public async Task A_silent_store_times_out_and_the_next_attempt_settles_the_write()
     {
         ShardRecordStore store = Store(TimeSpan.FromMilliseconds(20));
         _storage.Hangs = 1;
@@ -106,6 +106,6 @@ public sealed class LostRecordTests
     {
         GridOptions options = new();
         ServiceProvider services = new ServiceCollection().AddKeyedSingleton<IGrainStorage>(options.RecordStorage, _storage).AddSingleton<IRecordWitness>(_witness).BuildServiceProvider();
-        return new ShardRecordStore(services, Options.Create(options), new Troubles(_events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System) { AttemptTimeMax = attempt ?? TimeSpan.FromSeconds(5) };
+        return new ShardRecordStore(services, Options.Create(options), new FailureReporter(_events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System) { AttemptTimeMax = attempt ?? TimeSpan.FromSeconds(5) };
     }
 }

@@ -17,20 +17,20 @@ public sealed class MembershipMemoryTests
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Every_row_comes_back_above_the_version_that_the_silos_know()
+    public async Task Every_row_is_restored_above_the_version_that_the_silos_know()
     {
         foreach (SiloAddress silo in Silos)
             _table.Add(silo, silo == Silos[2] ? SiloStatus.Dead : SiloStatus.Active);
         Assert.Equal(3, _table.Version);
         MembershipMemory[] memories = [Memory(0), Memory(1)];
         foreach (MembershipMemory memory in memories)
-            Assert.False(await memory.LookAsync(isLost: false, Ending));
+            Assert.False(await memory.InspectAsync(isLost: false, Ending));
 
         _table.Clear();
-        Assert.True(await memories[0].LookAsync(isLost: true, Ending));
+        Assert.True(await memories[0].InspectAsync(isLost: true, Ending));
         Assert.Equal([SiloStatus.Active, SiloStatus.Active, SiloStatus.Dead], _table.Rows.Select(static row => row.Status));
         Assert.Equal(4, _table.Version);
-        Assert.False(await memories[1].LookAsync(isLost: true, Ending));
+        Assert.False(await memories[1].InspectAsync(isLost: true, Ending));
     }
 
     [Fact]
@@ -39,11 +39,11 @@ public sealed class MembershipMemoryTests
         _table.Add(Silos[0], SiloStatus.Active);
         _table.Add(Silos[1], SiloStatus.Active);
         MembershipMemory memory = Memory(0, 1);
-        await memory.LookAsync(isLost: false, Ending);
+        await memory.InspectAsync(isLost: false, Ending);
         _table.Clear();
         await _table.InitializeMembershipTable(tryInitTableVersion: true);
         _table.Add(Silos[2], SiloStatus.Joining);
-        Assert.True(await memory.LookAsync(isLost: true, Ending));
+        Assert.True(await memory.InspectAsync(isLost: true, Ending));
         Assert.Equal([SiloStatus.Active, SiloStatus.Active, SiloStatus.Joining], _table.Rows.Select(static row => row.Status));
     }
 
@@ -52,28 +52,28 @@ public sealed class MembershipMemoryTests
     {
         _table.Add(Silos[0], SiloStatus.Active);
         MembershipMemory memory = Memory(0);
-        await memory.LookAsync(isLost: false, Ending);
+        await memory.InspectAsync(isLost: false, Ending);
         _table.Clear();
         _table.Seen = [Silos[0], Silos[1]];
         _table.SeenVersion = 9;
-        Assert.False(await memory.LookAsync(isLost: true, Ending));
+        Assert.False(await memory.InspectAsync(isLost: true, Ending));
         Assert.True(_table.Version < 9);
         _table.Add(Silos[1], SiloStatus.Active);
-        Assert.True(await memory.LookAsync(isLost: false, Ending));
+        Assert.True(await memory.InspectAsync(isLost: false, Ending));
         Assert.Equal(10, _table.Version);
     }
 
     [Fact]
-    public async Task A_table_that_does_not_answer_is_given_up_and_looked_at_again()
+    public async Task A_silent_table_times_out_and_is_read_again()
     {
         _table.Add(Silos[0], SiloStatus.Active);
         MembershipMemory memory = Memory(0);
-        await memory.LookAsync(isLost: false, Ending);
+        await memory.InspectAsync(isLost: false, Ending);
         _table.Answers = false;
-        await Assert.ThrowsAsync<TimeoutException>(() => memory.LookAsync(isLost: true, Ending));
+        await Assert.ThrowsAsync<TimeoutException>(() => memory.InspectAsync(isLost: true, Ending));
         _table.Answers = true;
         _table.Clear();
-        Assert.True(await memory.LookAsync(isLost: true, Ending));
+        Assert.True(await memory.InspectAsync(isLost: true, Ending));
     }
 
     private MembershipMemory Memory(int silo, params int[] others)
@@ -82,7 +82,7 @@ public sealed class MembershipMemoryTests
         _table.Seen = [.. Silos.Where(seen => _table.Rows.Any(row => row.SiloAddress.Equals(seen)))];
         _table.SeenVersion = _table.Version;
         Assert.All(others, other => Assert.Contains(Silos[other], _table.Seen));
-        return new MembershipMemory(services, _table, new Local(Silos[silo]), NullLogger<MembershipMemory>.Instance, TimeProvider.System) { AttemptTimeMax = _table.Patience };
+        return new MembershipMemory(services, _table, new Local(Silos[silo]), NullLogger<MembershipMemory>.Instance, TimeProvider.System) { AttemptTimeMax = _table.WaitLimit };
     }
 
     /// <summary>
@@ -104,7 +104,7 @@ public sealed class MembershipMemoryTests
         public bool Answers { get; set; } = true;
 
         /// <summary>The call timeout. The table responds immediately or never.</summary>
-        public TimeSpan Patience { get; } = TimeSpan.FromMilliseconds(20);
+        public TimeSpan WaitLimit { get; } = TimeSpan.FromMilliseconds(20);
 
         public ClusterMembershipSnapshot CurrentSnapshot => new(Seen.ToImmutableDictionary(static silo => silo, static silo => new ClusterMember(silo, SiloStatus.Active, "")), new MembershipVersion(SeenVersion));
 

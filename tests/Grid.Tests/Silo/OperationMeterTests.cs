@@ -20,7 +20,7 @@ public sealed class OperationMeterTests : IDisposable
     public void Dispose() => _services.Dispose();
 
     [Fact]
-    public void A_look_shows_operations_by_kind_and_what_failed_and_two_looks_what_came_in_between()
+    public void One_snapshot_shows_operations_and_failures_by_kind_and_two_show_the_difference()
     {
         Count(BatchStatus.Ok, ("a", OperationKind.Get, OperationStatus.Ok, 7), ("a", OperationKind.Get, OperationStatus.NotFound, 2), ("b", OperationKind.Set, OperationStatus.Overloaded, 1));
         OperationSnapshot first = _meter.Snapshot();
@@ -64,7 +64,7 @@ public sealed class OperationMeterTests : IDisposable
     }
 
     [Fact]
-    public void More_groups_than_a_batch_has_room_for_are_counted_too()
+    public void More_groups_than_fit_in_a_batch_are_counted_too()
     {
         Count(BatchStatus.Ok, [.. Enumerable.Range(0, 9).Select(i => ($"k{i}", OperationKind.Get, OperationStatus.Ok, i + 1)), ("k0", OperationKind.Get, OperationStatus.Ok, 10)]);
         Assert.Equal(55, _meter.Snapshot().Of(OperationKind.Get));
@@ -73,7 +73,7 @@ public sealed class OperationMeterTests : IDisposable
     }
 
     [Fact]
-    public void Names_of_keyspaces_beyond_the_bound_share_one()
+    public void Keyspace_names_beyond_the_limit_share_one()
     {
         for (int i = 0; i < GridTelemetry.KeyspacesNamedMax + 20; i++)
             Count(BatchStatus.Ok, ($"keyspace{i}", OperationKind.Get, OperationStatus.Ok, 1));
@@ -104,8 +104,8 @@ public sealed class OperationMeterTests : IDisposable
     {
         long[] counts = new long[DurationCounts.Buckets];
         counts[DurationCounts.BucketOf(microseconds)] = 1;
-        double told = new DurationCounts(counts).Percentile(0.99).TotalMicroseconds;
-        Assert.InRange(told, microseconds, (microseconds * 1.25) + 1);
+        double reported = new DurationCounts(counts).Percentile(0.99).TotalMicroseconds;
+        Assert.InRange(reported, microseconds, (microseconds * 1.25) + 1);
     }
 
     [Fact]

@@ -64,7 +64,7 @@ public sealed class PairConnectionTests : IDisposable
             new SiloMembership(_members, There),
             NullLogger<PairListener>.Instance)
         {
-            GreetingTime = Limit,
+            HandshakeTimeout = Limit,
         };
         _peers.Port = context => listener.RunAsync(static _ => throw new IOException("it was left to Orleans"), context);
     }
@@ -82,7 +82,7 @@ public sealed class PairConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Once_a_silo_has_said_that_it_takes_them_items_go_on_a_connection_and_as_calls_when_it_was_cut()
+    public async Task Items_use_a_connection_once_the_silo_supports_it_and_calls_after_it_is_cut()
     {
         // A silo of an earlier version does not respond.
         TaskCompletionSource<string> first = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -150,7 +150,7 @@ public sealed class PairConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Batches_that_a_silo_passes_on_go_there_too()
+    public async Task Forwarded_batches_use_it_too()
     {
         await ConnectAsync();
         PooledBuffer reply = await SendBatch().WaitAsync(Limit, Ending);
@@ -186,7 +186,7 @@ public sealed class PairConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task To_a_silo_that_is_not_alive_there_is_none()
+    public async Task There_is_none_to_a_silo_that_is_not_alive()
     {
         _members.Set(There.SiloAddress, SiloStatus.Dead);
         await _connections.Want(Other).WaitAsync(Limit, Ending);
@@ -194,14 +194,14 @@ public sealed class PairConnectionTests : IDisposable
     }
 
     [Fact]
-    public void An_answer_comes_as_it_was_sent_and_damage_is_refused()
+    public void A_response_round_trips_and_a_corrupt_one_is_rejected()
     {
-        AcknowledgeCall told = new(4095, "", Guid.NewGuid(), 1, long.MaxValue, 3, 4, 5, -6) { PersistedBefore = 7, Memory = 2 };
-        PairAnswer answer = PairFrames.ReadAnswer(PairFrames.WriteAnswer(new PairAnswer([told, told with { Shard = 0 }], [5, 300])).Span);
-        Assert.Equal([told, told with { Shard = 0 }], answer.Acknowledgements);
+        AcknowledgeCall reported = new(4095, "", Guid.NewGuid(), 1, long.MaxValue, 3, 4, 5, -6) { PersistedBefore = 7, Memory = 2 };
+        PairAnswer answer = PairFrames.ReadAnswer(PairFrames.WriteAnswer(new PairAnswer([reported, reported with { Shard = 0 }], [5, 300])).Span);
+        Assert.Equal([reported, reported with { Shard = 0 }], answer.Acknowledgements);
         Assert.Equal([5, 300], answer.Absent);
 
-        byte[] bytes = PairFrames.WriteAnswer(new PairAnswer([told], [5])).Span.ToArray();
+        byte[] bytes = PairFrames.WriteAnswer(new PairAnswer([reported], [5])).Span.ToArray();
         for (int length = 0; length < bytes.Length; length++)
             Assert.Throws<MalformedException>(() => PairFrames.ReadAnswer(bytes.AsSpan(0, length)));
         Assert.Throws<MalformedException>(() => PairFrames.ReadAnswer([0xFF, 0xFF, 0xFF, 0xFF, 7]));

@@ -63,13 +63,13 @@ public sealed class PairSenderTests : IDisposable
 
         (BatchBundle items, TaskCompletionSource<PairAnswer> answer) = await _silo.NextAsync();
         Assert.Equal((1, 3), (items.Count, items[0].Place));
-        AcknowledgeCall told = new(3, "", Guid.NewGuid(), 1, 2, 3, 4, 5, 6);
-        answer.SetResult(new PairAnswer([told], []));
+        AcknowledgeCall reported = new(3, "", Guid.NewGuid(), 1, 2, 3, 4, 5, 6);
+        answer.SetResult(new PairAnswer([reported], []));
 
         // A second call shows that the first one has completed.
         _ = Send(link, QueueBench.Item(2));
         (_, answer) = await _silo.NextAsync();
-        Assert.Equal((told with { Silo = Other }).ToAcknowledgement(), primary.LastAcknowledgement);
+        Assert.Equal((reported with { Silo = Other }).ToAcknowledgement(), primary.LastAcknowledgement);
         Assert.True(QueueBench.IsReturned(item));
         answer.SetResult(new PairAnswer([], []));
     }
@@ -119,7 +119,7 @@ public sealed class PairSenderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_link_without_a_replica_is_told_and_the_others_are_not()
+    public async Task Only_a_link_without_a_replica_is_notified()
     {
         TaskCompletionSource<string> refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
         CommandLink link = _sender.Open(Other, 1, refused.SetResult);
@@ -136,7 +136,7 @@ public sealed class PairSenderTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_call_that_fails_in_whatever_way_goes_again(bool isDefect)
+    public async Task A_call_is_retried_after_any_failure(bool isInternalError)
     {
         CommandLink link = _sender.Open(Other, 1, static reason => Assert.Fail(reason));
         _ = Send(link, QueueBench.Item(7));
@@ -144,7 +144,7 @@ public sealed class PairSenderTests : IDisposable
         {
             (BatchBundle failing, TaskCompletionSource<PairAnswer> none) = await _silo.NextAsync();
             Assert.Equal(7, failing[0].Blob.Span[0]);
-            none.SetException(isDefect ? new InvalidCastException("a defect") : new TimeoutException("slow"));
+            none.SetException(isInternalError ? new InvalidCastException("a defect") : new TimeoutException("slow"));
         }
 
         (_, TaskCompletionSource<PairAnswer> answer) = await _silo.NextAsync();

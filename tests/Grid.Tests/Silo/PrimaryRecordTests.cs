@@ -16,40 +16,40 @@ public sealed class PrimaryRecordTests : IDisposable
     private readonly ShardPrimary _primary = new PrimaryRig().Core;
     private readonly PrimaryRecord _record;
 
-    public PrimaryRecordTests() => _record = new PrimaryRecord(_primary, _turns, _services.Records, _services.Store(Known), _services.Reports, TimeProvider.System) { LookMs = int.MaxValue };
+    public PrimaryRecordTests() => _record = new PrimaryRecord(_primary, _turns, _services.Records, _services.Store(Known), _services.Reports, TimeProvider.System) { PollMs = int.MaxValue };
 
     private ShardRecord Known => _primary.Record;
 
     public void Dispose() => _services.Dispose();
 
     [Fact]
-    public async Task Each_change_follows_the_one_before_until_somebody_else_was_first()
+    public async Task Each_change_follows_the_previous_one_until_another_writer_wins()
     {
         ShardRecord first = With("b"), second = With("c"), other = Known.WithPrimary(new CopyName("d", Guid.NewGuid()), Known.Epoch + 1, [], Guid.NewGuid());
         await _record.WriteAsync(first);
         await _record.WriteAsync(second);
-        Assert.Equal([(RecordOutcome.Written, first), (RecordOutcome.Written, second)], _turns.Told.Cast<(RecordOutcome, ShardRecord)>());
+        Assert.Equal([(RecordOutcome.Written, first), (RecordOutcome.Written, second)], _turns.Reported.Cast<(RecordOutcome, ShardRecord)>());
 
         _services.Store(other);
         await _record.WriteAsync(first);
-        (RecordOutcome outcome, ShardRecord found) = ((RecordOutcome, ShardRecord))_turns.Told[^1]!;
+        (RecordOutcome outcome, ShardRecord found) = ((RecordOutcome, ShardRecord))_turns.Reported[^1]!;
         Assert.Equal((RecordOutcome.Conflict, other.Nonce), (outcome, found.Nonce));
     }
 
     [Fact]
-    public async Task A_record_that_the_store_has_lost_is_written_back_once_that_is_noticed_and_changes_go_on()
+    public async Task A_record_that_the_store_has_lost_is_restored_and_changes_continue()
     {
         _services.Witness.PrimaryEpoch = Known.Epoch;
         _services.Storage.Value = null;
-        await _record.LookWhenDueAsync();
+        await _record.PollWhenDueAsync();
         Assert.Null(_services.Storage.Value);
 
         NoticeLoss();
-        await _record.LookWhenDueAsync();
+        await _record.PollWhenDueAsync();
         Assert.Equal(Known.Nonce, (await _services.Records.ReadAsync(Known.Shard))!.Record.Nonce);
         ShardRecord next = With("b");
         await _record.WriteAsync(next);
-        Assert.Equal((RecordOutcome.Written, next), Assert.Single(_turns.Told));
+        Assert.Equal((RecordOutcome.Written, next), Assert.Single(_turns.Reported));
     }
 
     [Fact]
@@ -57,8 +57,8 @@ public sealed class PrimaryRecordTests : IDisposable
     {
         _services.Store(Known.WithPrimary(new CopyName("d", Guid.NewGuid()), Known.Epoch + 1, [], Guid.NewGuid()));
         NoticeLoss();
-        await _record.LookWhenDueAsync();
-        Assert.Contains("has another primary", Assert.IsType<string>(Assert.Single(_turns.Told)));
+        await _record.PollWhenDueAsync();
+        Assert.Contains("has another primary", Assert.IsType<string>(Assert.Single(_turns.Reported)));
     }
 
     /// <summary>Reports a loss after the start of the term, as measured by a millisecond clock.</summary>

@@ -14,7 +14,7 @@ public sealed class PrimaryReportsTests : IDisposable
     public void Dispose() => _services.Dispose();
 
     [Fact]
-    public void An_in_sync_set_is_told_by_its_members_and_warned_of_while_it_is_thin()
+    public void An_in_sync_set_lists_its_members_and_warns_while_it_is_too_small()
     {
         PrimaryRig rig = new();
         _services.Reports.Note(PrimaryEvent.InSyncChanged, 0, rig.Core, "b", "not told");
@@ -30,7 +30,7 @@ public sealed class PrimaryReportsTests : IDisposable
         _services.Reports.OnHandOver(3, 4, receiver, surrendered: true, "", since: 0);
         Assert.Empty(_services.Events.Get(new EventQuery()));
         _services.Reports.OnHandOver(3, 4, receiver, surrendered: false, "it took too long", since: 0);
-        ClusterEvent told = Assert.Single(_services.Events.Get(new EventQuery()));
-        Assert.Equal((EventKind.HandOver, 3, 4, "b"), (told.Kind, told.Shard, told.Epoch, told.About));
+        ClusterEvent reported = Assert.Single(_services.Events.Get(new EventQuery()));
+        Assert.Equal((EventKind.HandOver, 3, 4, "b"), (reported.Kind, reported.Shard, reported.Epoch, reported.About));
     }
 }

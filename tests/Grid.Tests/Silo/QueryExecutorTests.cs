@@ -36,7 +36,7 @@ public sealed class QueryExecutorTests : IDisposable
         _executor = new QueryExecutor(shards, static () => (Shards + 1, KeyspaceRouting.Initial), meter, () => new Instant(_nowMs, _nowMs));
         foreach (HostRig rig in _rigs)
         {
-            rig.Copy.VouchedUntilMs = LeaseMs;
+            rig.Copy.FreshUntilMs = LeaseMs;
             shards.Add(rig.Host);
         }
     }

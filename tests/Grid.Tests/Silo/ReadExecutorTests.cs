@@ -36,7 +36,7 @@ public sealed class ReadExecutorTests : IDisposable
         _executor = new ReadExecutor(shards, static () => (Shards, KeyspaceRouting.Initial), meter, () => _time.Now);
         foreach (HostRig rig in _rigs)
         {
-            rig.Copy.VouchedUntilMs = _time.NowMs + LeaseMs;
+            rig.Copy.FreshUntilMs = _time.NowMs + LeaseMs;
             shards.Add(rig.Host);
         }
     }

@@ -113,7 +113,7 @@ public sealed class RoutingChangesTests : IRoutingParticipants, IDisposable
         _storage.Value = null;
         (ClusterKeyspaces restarted, GridSettings settings) = Start();
         using (restarted)
-            await restarted.LookAsync();
+            await restarted.InspectAsync();
         Assert.Equal((Routing.Version, true), (settings.Current.Routing.Version, settings.Current.Routing.IsSingleShard("a")));
         Assert.NotNull(((KeyspacesState)_storage.Value!).Routing);
     }

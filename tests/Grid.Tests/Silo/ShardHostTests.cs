@@ -68,7 +68,7 @@ public sealed class ShardHostTests
         HostCall call = isQueued ? QueueBatches(rig, 1)[0] : rig.Submit(Op.Set("a"));
         rig.Turns.RunAll();
         Assert.Equal(BatchStatus.Indeterminate, call.Done.Status);
-        Assert.Equal("a bug", rig.Defect?.Message);
+        Assert.Equal("a bug", rig.InternalError?.Message);
         Assert.Contains("a bug", rig.EndReason, StringComparison.Ordinal);
     }
 

@@ -44,7 +44,7 @@ public sealed class ShardPollsTests : IDisposable
         IOptions<GridOptions> options = Options.Create(new GridOptions());
         _events = new EventRing(_host.Silo, new FakeTimeProvider());
         ServiceProvider services = new ServiceCollection().AddOptions().AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _store).BuildServiceProvider();
-        ShardRecordStore records = new(services, options, new Troubles(_events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
+        ShardRecordStore records = new(services, options, new FailureReporter(_events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
         SiloMembership membership = new(_seen, new FakeSilo());
         _bootstrap = new ClusterBootstrap(services, records, membership, _host, new GridSettings(options), _events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System) { WriteBackTime = TimeSpan.FromHours(1) };
 
@@ -56,7 +56,7 @@ public sealed class ShardPollsTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [Fact]
-    public async Task A_record_that_is_missing_is_on_its_way_back_until_the_silo_has_known_the_cluster_for_a_while()
+    public async Task A_missing_record_is_expected_to_return_until_the_silo_has_known_the_cluster_for_a_while()
     {
         Assert.Contains("new cluster", (await _polls.DecideLossAsync(Shard)).Plan.Obstacle);
 
@@ -73,7 +73,7 @@ public sealed class ShardPollsTests : IDisposable
     }
 
     [Fact]
-    public async Task Silos_that_the_membership_does_not_name_may_come_back_and_dead_ones_do_not()
+    public async Task Silos_missing_from_the_membership_may_return_and_dead_ones_may_not()
     {
         _bootstrap.Known = _store.Cluster = new ClusterState { ShardCount = 4, Bootstrapped = true };
         _store.Record = ShardRecordState.From(Elsewhere);
@@ -89,7 +89,7 @@ public sealed class ShardPollsTests : IDisposable
     }
 
     [Fact]
-    public async Task Over_copies_on_disk_whose_records_are_gone_no_empty_cluster_is_made_and_an_operator_goes_on_with_them()
+    public async Task Copies_on_disk_without_metadata_prevent_a_bootstrap_and_an_operator_can_continue_with_them()
     {
         HostedCopy hosted = _host.GetOrCreate(Shard);
         hosted.Use(copy =>
@@ -111,7 +111,7 @@ public sealed class ShardPollsTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_was_primary_here_before_does_not_reign_for_the_one_that_takes_over_also_when_all_silos_are_asked()
+    public async Task A_former_primary_here_is_not_reported_as_serving_during_a_takeover()
     {
         _bootstrap.Known = _store.Cluster = new ClusterState { ShardCount = 4, Bootstrapped = true };
         HostedCopy hosted = _host.GetOrCreate(Shard);

@@ -18,7 +18,7 @@ public sealed class ShardRecordStoreTests
 {
     private static readonly ShardRecord Fresh = ShardRecord.Fresh(3, Guid.NewGuid(), Guid.NewGuid());
 
-    private readonly ForgetfulStorage _storage = new();
+    private readonly LossyStorage _storage = new();
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -45,7 +45,7 @@ public sealed class ShardRecordStoreTests
     }
 
     [Fact]
-    public async Task A_write_behind_somebody_elses_is_a_conflict_and_shows_what_is_there()
+    public async Task A_write_after_a_concurrent_one_conflicts_and_returns_the_current_value()
     {
         (ShardRecordStore store, StoredRecord before) = await WithRecordAsync();
         ShardRecord theirs = Next(before.Record);
@@ -70,11 +70,11 @@ public sealed class ShardRecordStoreTests
         GridOptions options = new();
         ServiceProvider services = new ServiceCollection().AddKeyedSingleton<IGrainStorage>(options.RecordStorage, _storage).BuildServiceProvider();
         FakeTimeProvider time = new();
-        return new ShardRecordStore(services, Options.Create(options), new Troubles(new EventRing("127.0.0.1:11111@1", time), time), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
+        return new ShardRecordStore(services, Options.Create(options), new FailureReporter(new EventRing("127.0.0.1:11111@1", time), time), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
     }
 
     /// <summary>A single-value store that loses writes or their replies.</summary>
-    private sealed class ForgetfulStorage : IGrainStorage
+    private sealed class LossyStorage : IGrainStorage
     {
         private object? _value;
         private int _tag;

@@ -23,7 +23,7 @@ internal sealed class ShardServices : IDisposable
     public ShardServices()
     {
         Provider = new ServiceCollection().AddOptions().AddMetrics().AddKeyedSingleton<IGrainStorage>(Options.Value.RecordStorage, Storage).AddSingleton<IRecordWitness>(Witness).BuildServiceProvider();
-        Records = new ShardRecordStore(Provider, Options, new Troubles(Events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
+        Records = new ShardRecordStore(Provider, Options, new FailureReporter(Events, new FakeTimeProvider()), NullLogger<ShardRecordStore>.Instance, TimeProvider.System);
         IMeterFactory meters = Provider.GetRequiredService<IMeterFactory>();
         Reports = new PrimaryReports(new ReplicationInstruments(meters), new TakeoverInstruments(meters), Events, new GridSettings(Options), NullLogger<ShardGrain>.Instance);
     }
@@ -55,9 +55,9 @@ internal sealed class ShardServices : IDisposable
 /// <summary>Fake grain turns that only record the notifications for the primary.</summary>
 internal sealed class NotedTurns : IPrimaryTurns
 {
-    public List<object?> Told { get; } = [];
+    public List<object?> Reported { get; } = [];
 
-    public void Run<T>(ShardPrimary primary, Action<ShardPrimary, T, Instant> step, T argument) => Told.Add(argument);
+    public void Run<T>(ShardPrimary primary, Action<ShardPrimary, T, Instant> step, T argument) => Reported.Add(argument);
 
     public Task Post(Action turn)
     {

@@ -31,7 +31,7 @@ public sealed class ShardSupervisorTests
         await using ServiceProvider services = new ServiceCollection()
             .AddLogging().AddOptions()
             .AddKeyedSingleton(options.Value.RecordStorage, DispatchProxy.Create<IGrainStorage, MadeCluster>())
-            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<Troubles>().AddSingleton<ShardRecordStore>()
+            .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>()
             .AddSingleton<DevelopmentTable>().AddSingleton<IClusterMembershipService>(seen).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton(membership)
             .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();
@@ -50,12 +50,12 @@ public sealed class ShardSupervisorTests
     }
 
     [Fact]
-    public void A_shard_that_is_served_is_asked_after_once_in_a_round_and_any_other_at_every_look()
+    public void A_served_shard_is_checked_once_per_round_and_any_other_on_every_tick()
     {
-        for (int shard = 0; shard < 2 * ShardSupervisor.LooksPerRound; shard++)
+        for (int shard = 0; shard < 2 * ShardSupervisor.TicksPerRound; shard++)
         {
-            Assert.Single(Enumerable.Range(3, ShardSupervisor.LooksPerRound), look => ShardSupervisor.IsDue(shard, look, isServed: true));
-            Assert.All(Enumerable.Range(3, ShardSupervisor.LooksPerRound), look => Assert.True(ShardSupervisor.IsDue(shard, look, isServed: false)));
+            Assert.Single(Enumerable.Range(3, ShardSupervisor.TicksPerRound), poll => ShardSupervisor.IsDue(shard, poll, isServed: true));
+            Assert.All(Enumerable.Range(3, ShardSupervisor.TicksPerRound), poll => Assert.True(ShardSupervisor.IsDue(shard, poll, isServed: false)));
         }
     }
 

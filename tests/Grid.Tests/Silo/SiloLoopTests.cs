@@ -13,7 +13,7 @@ namespace Grid.Tests.Silo;
 public sealed class SiloLoopTests
 {
     [Fact]
-    public async Task Work_that_fails_ends_its_other_parts_is_told_and_goes_on()
+    public async Task Failed_work_ends_its_other_parts_is_reported_and_restarts()
     {
         FakeTimeProvider time = new();
         EventRing ring = new("127.0.0.1:11111@1", time);
@@ -38,7 +38,7 @@ public sealed class SiloLoopTests
         })
         {
             PauseMin = TimeSpan.FromMilliseconds(1),
-            Failures = new LoopFailures(new Troubles(ring, time), meters),
+            Failures = new LoopFailures(new FailureReporter(ring, time), meters),
         };
         await loop.StartAsync();
         await loop.Ended.Task.WaitAsync(TestContext.Current.CancellationToken);
@@ -46,12 +46,12 @@ public sealed class SiloLoopTests
         Assert.Equal(2, Volatile.Read(ref counted));
         Assert.Equal(
             ["Loop failed with an internal error and will be restarted: the disk is full", "Loop was restarted, after 0.0 s and 1 failures"],
-            ring.Get(new EventQuery()).Select(static told => told.Text));
+            ring.Get(new EventQuery()).Select(static reported => reported.Text));
         await loop.StopAsync();
     }
 
     [Fact]
-    public async Task Work_that_ends_with_the_silo_is_no_defect()
+    public async Task Work_that_ends_with_the_silo_is_not_an_internal_error()
     {
         using Loop loop = new(static (_, stopping) => Task.Delay(Timeout.Infinite, stopping));
         await loop.StartAsync();

@@ -12,18 +12,18 @@ public sealed class SiloMembershipTests
     {
         FakeSilo local = new();
         FakeMembership members = new();
-        members.Told.Add(members.CurrentSnapshot);
+        members.Reported.Add(members.CurrentSnapshot);
         foreach (SiloStatus status in (SiloStatus[])[SiloStatus.Active, SiloStatus.Dead])
         {
             members.Set(local.SiloAddress, status);
-            members.Told.AddRange([members.CurrentSnapshot, members.CurrentSnapshot]);
+            members.Reported.AddRange([members.CurrentSnapshot, members.CurrentSnapshot]);
         }
 
         List<long> versions = [];
-        await foreach (ClusterMembershipSnapshot told in new SiloMembership(members, local).Updates.WithCancellation(TestContext.Current.CancellationToken))
+        await foreach (ClusterMembershipSnapshot reported in new SiloMembership(members, local).Updates.WithCancellation(TestContext.Current.CancellationToken))
         {
-            versions.Add(told.Version.Value);
-            if (told == members.CurrentSnapshot)
+            versions.Add(reported.Version.Value);
+            if (reported == members.CurrentSnapshot)
                 break;
         }
 
@@ -36,7 +36,7 @@ public sealed class SiloMembershipTests
         FakeMembership members = new();
         string other = new FakeSilo(2).SiloAddress.ToParsableString();
         members.Set(SiloAddress.FromParsableString(other), SiloStatus.Active);
-        members.Told.Add(members.CurrentSnapshot);
+        members.Reported.Add(members.CurrentSnapshot);
         SiloMembership membership = new(members, new FakeSilo());
         await using IAsyncEnumerator<ClusterMembershipSnapshot> updates =
             membership.Updates.GetAsyncEnumerator(TestContext.Current.CancellationToken);

@@ -46,7 +46,7 @@ public sealed class SnapshotJobTests : IDisposable
     }
 
     [Fact]
-    public async Task A_cohort_gets_the_whole_snapshot()
+    public async Task A_cohort_gets_the_complete_snapshot()
     {
         SnapshotJob job = Begin(new Taker("b", _time, 5), new Taker("c", _time, 9));
         await _time.RunAsync(async () =>
@@ -62,7 +62,7 @@ public sealed class SnapshotJobTests : IDisposable
     [Theory]
     [InlineData(CompressionEffort.Adaptive, false)]
     [InlineData(CompressionEffort.Full, true)]
-    public async Task Blocks_are_stored_when_the_tuner_says_so_unless_full_effort_is_set(CompressionEffort effort, bool isCompressed)
+    public async Task Blocks_are_stored_at_the_tuners_request_unless_full_effort_is_set(CompressionEffort effort, bool isCompressed)
     {
         (_effort, _capabilities) = (effort, ReplicaCapabilities.DualChannel | ReplicaCapabilities.Lz4);
         SnapshotJob job = Begin(new Taker("b", _time, 0));
@@ -82,7 +82,7 @@ public sealed class SnapshotJobTests : IDisposable
 
     /// <summary>The snapshot is then no longer needed and is canceled, which must not affect online members.</summary>
     [Fact]
-    public async Task The_last_member_that_still_loads_ends_and_whoever_is_online_by_then_keeps_its_link()
+    public async Task When_the_last_loading_member_ends_the_online_members_keep_their_links()
     {
         SnapshotJob job = Begin(new Taker("b", _time, 5), new Taker("c", _time, 5) { StallsAtEnd = true });
         long attach = _rig.Request("b").Attach;
@@ -120,7 +120,7 @@ public sealed class SnapshotJobTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_that_fails_tells_of_nobody_and_ends_the_links_of_those_who_still_load_it()
+    public async Task A_failed_snapshot_names_no_member_and_ends_the_links_of_those_still_loading_it()
     {
         _failsAtSlice = 2;
         SnapshotJob job = Begin(new Taker("b", _time, 5), new Taker("c", _time, 5));
@@ -131,7 +131,7 @@ public sealed class SnapshotJobTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_whose_link_ends_before_its_sender_has_begun_is_sent_nothing_and_holds_up_nobody()
+    public async Task A_member_whose_link_ends_before_its_sender_starts_gets_nothing_and_blocks_no_other()
     {
         SnapshotJob job = Begin(new Taker("b", _time, 5), new Taker("c", _time, 5) { StallsAfter = 0 });
         _rig.SilosAre("a", "b", "d");
@@ -144,7 +144,7 @@ public sealed class SnapshotJobTests : IDisposable
     }
 
     [Fact]
-    public async Task A_slice_that_comes_to_its_turn_when_the_reign_is_over_reads_nothing()
+    public async Task A_slice_that_runs_after_the_term_has_ended_reads_nothing()
     {
         SnapshotJob job = Begin(new Taker("b", _time, 5));
         _holdsSlices = true;
@@ -172,10 +172,10 @@ public sealed class SnapshotJobTests : IDisposable
         (SavedSnapshot saved, SnapshotMember member) = Assert.Single(_rig.SavedSent);
         SyncMember ended = job.Admit(member);
         _rig.Core.OnLinkFailed("b", member.Attach, "gone", _rig.Now);
-        SyncMember anew = job.Admit(member with { Attach = member.Attach + 1 });
+        SyncMember reattached = job.Admit(member with { Attach = member.Attach + 1 });
         Assert.False(await job.SendSavedAsync(saved, ended).WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken));
         Assert.Empty(_takers["b"].Sequences);
-        Assert.False(anew.HasLeft);
+        Assert.False(reattached.HasLeft);
         job.DeleteFile();
     }
 

@@ -19,7 +19,7 @@ public sealed class SuspensionStoreTests
     private readonly LosingStorage _storage = new();
 
     [Fact]
-    public async Task Of_two_silos_that_suspend_each_other_only_the_first_succeeds()
+    public async Task When_two_silos_suspend_each_other_only_the_first_succeeds()
     {
         (SuspensionStore first, _) = Silo();
         (SuspensionStore second, SiloMembership seen) = Silo();

@@ -14,21 +14,21 @@ public sealed class SuspicionsTests
     private static readonly Suspicions.Silence Frozen = new(OwnStallMs: 0, ActiveForMs: 60_000, StallMs: 0, SilentForMs: 1300);
 
     [Fact]
-    public void A_silo_that_was_well_and_is_silent_is_given_up_at_once() => Assert.Null(Suspicions.WhyExcused(Frozen, Defaults));
+    public void A_previously_healthy_silo_that_is_silent_is_declared_dead_at_once() => Assert.Null(Suspicions.WhyExempt(Frozen, Defaults));
 
     [Fact]
     public void A_silo_that_stalled_while_waiting_does_not_vote()
     {
-        Assert.Contains("this silo itself", Suspicions.WhyExcused(Frozen with { OwnStallMs = 325 }, Defaults));
-        Assert.Null(Suspicions.WhyExcused(Frozen with { OwnStallMs = 324 }, Defaults));
+        Assert.Contains("this silo itself", Suspicions.WhyExempt(Frozen with { OwnStallMs = 325 }, Defaults));
+        Assert.Null(Suspicions.WhyExempt(Frozen with { OwnStallMs = 324 }, Defaults));
     }
 
     [Fact]
     public void A_new_silo_gets_time()
     {
-        Assert.Contains("active for only 9999 ms", Suspicions.WhyExcused(Frozen with { ActiveForMs = 9999 }, Defaults));
-        Assert.Null(Suspicions.WhyExcused(Frozen with { ActiveForMs = 10_000 }, Defaults));
-        Assert.Null(Suspicions.WhyExcused(Frozen with { ActiveForMs = 0 }, new GridOptions { JoinGraceMs = 0 }));
+        Assert.Contains("active for only 9999 ms", Suspicions.WhyExempt(Frozen with { ActiveForMs = 9999 }, Defaults));
+        Assert.Null(Suspicions.WhyExempt(Frozen with { ActiveForMs = 10_000 }, Defaults));
+        Assert.Null(Suspicions.WhyExempt(Frozen with { ActiveForMs = 0 }, new GridOptions { JoinGraceMs = 0 }));
     }
 
     /// <summary>
@@ -38,22 +38,22 @@ public sealed class SuspicionsTests
     public void A_joining_silo_votes_only_against_long_silent_silos()
     {
         Suspicions.Silence unknown = new(OwnStallMs: 0, ActiveForMs: 0, StallMs: 0, SilentForMs: long.MaxValue / 2);
-        Assert.Contains("has not joined yet", Suspicions.WhyExcused(unknown with { InTableMs = 9999 }, Defaults));
-        Assert.Null(Suspicions.WhyExcused(unknown with { InTableMs = 10_000 }, Defaults));
+        Assert.Contains("has not joined yet", Suspicions.WhyExempt(unknown with { InTableMs = 9999 }, Defaults));
+        Assert.Null(Suspicions.WhyExempt(unknown with { InTableMs = 10_000 }, Defaults));
     }
 
     [Fact]
-    public void A_silo_that_told_of_standing_still_is_waited_for_three_times_as_long_and_not_for_ever()
+    public void A_silo_that_reported_a_stall_gets_three_times_the_timeout_and_no_more()
     {
-        Assert.NotNull(Suspicions.WhyExcused(Frozen with { StallMs = 1000, SilentForMs = 2999 }, Defaults));
-        Assert.Null(Suspicions.WhyExcused(Frozen with { StallMs = 1000, SilentForMs = 3000 }, Defaults));
-        Assert.NotNull(Suspicions.WhyExcused(Frozen with { StallMs = 60_000, SilentForMs = 9999 }, Defaults));
-        Assert.Null(Suspicions.WhyExcused(Frozen with { StallMs = 60_000, SilentForMs = 10_000 }, Defaults));
-        Assert.Null(Suspicions.WhyExcused(Frozen with { StallMs = 60_000 }, new GridOptions { StallGraceMs = 0 }));
+        Assert.NotNull(Suspicions.WhyExempt(Frozen with { StallMs = 1000, SilentForMs = 2999 }, Defaults));
+        Assert.Null(Suspicions.WhyExempt(Frozen with { StallMs = 1000, SilentForMs = 3000 }, Defaults));
+        Assert.NotNull(Suspicions.WhyExempt(Frozen with { StallMs = 60_000, SilentForMs = 9999 }, Defaults));
+        Assert.Null(Suspicions.WhyExempt(Frozen with { StallMs = 60_000, SilentForMs = 10_000 }, Defaults));
+        Assert.Null(Suspicions.WhyExempt(Frozen with { StallMs = 60_000 }, new GridOptions { StallGraceMs = 0 }));
     }
 
     [Fact]
-    public void A_timer_that_comes_late_is_a_stall_that_is_remembered_for_a_while()
+    public void A_late_timer_counts_as_a_stall_and_is_remembered_for_a_while()
     {
         FakeTimeProvider time = new();
         using SiloStalls stalls = new(time, NullLogger<SiloStalls>.Instance);

@@ -12,7 +12,7 @@ public sealed class SyncServicesTests
     private readonly VirtualTime _time = new();
 
     [Fact]
-    public void A_pace_spreads_bytes_over_time_and_whoever_comes_later_waits_longer()
+    public void A_pace_spreads_bytes_over_time_and_later_callers_wait_longer()
     {
         SyncRateLimiter limiter = new(With(options => options.SyncBytesPerSecondMax = 10 << 20), _time);
         Assert.Equal(TimeSpan.Zero, limiter.Reserve(5 << 20));
@@ -24,7 +24,7 @@ public sealed class SyncServicesTests
     }
 
     [Fact]
-    public void A_pace_without_bound_holds_nobody_and_a_bound_counts_as_soon_as_it_is_set()
+    public void An_unlimited_pace_delays_no_caller_and_a_limit_applies_as_soon_as_it_is_set()
     {
         GridSettings settings = With(_ => { });
         SyncRateLimiter limiter = new(settings, _time);
@@ -36,7 +36,7 @@ public sealed class SyncServicesTests
     }
 
     [Fact]
-    public async Task A_long_wait_is_told_of_so_that_nobody_takes_it_for_death()
+    public async Task A_long_wait_sends_heartbeats_so_that_it_is_not_taken_for_a_failure()
     {
         SyncRateLimiter limiter = new(With(options => options.SyncBytesPerSecondMax = 1 << 20), _time);
         Assert.Equal(TimeSpan.Zero, limiter.Reserve(1 << 20));
@@ -111,15 +111,15 @@ public sealed class SyncServicesTests
     }
 
     [Fact]
-    public void Settings_are_changed_whole_or_not_at_all()
+    public void Settings_are_changed_completely_or_not_at_all()
     {
         GridSettings settings = With(_ => { });
-        int told = 0;
-        settings.Changed += _ => told++;
+        int reported = 0;
+        settings.Changed += _ => reported++;
         Assert.Equal(2, settings.Change(options => (options.SyncWindowMs, options.Replicas, options.RecordStorage) = (5, 77, "other")).Count);
-        Assert.Equal((200, 0), (settings.Current.SyncWindowMs, told));
+        Assert.Equal((200, 0), (settings.Current.SyncWindowMs, reported));
         Assert.Empty(settings.Change(options => options.SyncWindowMs = 5));
-        Assert.Equal((5, 1), (settings.Current.SyncWindowMs, told));
+        Assert.Equal((5, 1), (settings.Current.SyncWindowMs, reported));
     }
 
     private static GridSettings With(Action<GridOptions> set)

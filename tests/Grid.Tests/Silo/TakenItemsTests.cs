@@ -29,9 +29,9 @@ public sealed class TakenItemsTests
         do
         {
             int before = rig.Sent.Count;
-            more = taken.Tell(rig, (told, silo, attach) =>
+            more = taken.Announce(rig, (reported, silo, attach) =>
             {
-                told.Core.OnSent(silo, attach, told.Now);
+                reported.Core.OnSent(silo, attach, reported.Now);
                 Take();
             });
             sent.Add(rig.Sent.Count - before);
@@ -42,7 +42,7 @@ public sealed class TakenItemsTests
         Assert.Equal(rig.Core.LogEnd, last.Head.B + last.Head.C - 1);
         Assert.All(sent, static count => Assert.InRange(count, 0, MostInOneTurn));
         Assert.InRange(sent.Count, (Values - first) / MostInOneTurn, Values);
-        Assert.False(taken.Tell(0, static (_, _, _) => Assert.Fail("Nothing was left.")));
+        Assert.False(taken.Announce(0, static (_, _, _) => Assert.Fail("Nothing was left.")));
 
         void Take()
         {
@@ -58,8 +58,8 @@ public sealed class TakenItemsTests
         TakenItems taken = new();
         for (int i = 0; i < 40; i++)
             taken.Add($"silo {i}", i);
-        List<long> told = [];
-        Assert.False(taken.Tell(told, static (list, _, attach) => list.Add(attach)));
-        Assert.Equal(Enumerable.Range(0, 40).Select(static i => (long)i), told);
+        List<long> reported = [];
+        Assert.False(taken.Announce(reported, static (list, _, attach) => list.Add(attach)));
+        Assert.Equal(Enumerable.Range(0, 40).Select(static i => (long)i), reported);
     }
 }

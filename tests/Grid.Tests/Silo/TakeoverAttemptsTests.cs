@@ -33,7 +33,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
         // Only this silo is alive, and it polls itself without a call.
         ShardPolls polls = new(_services.Records, bootstrap, null!, membership, _host, _services.Options, NullLogger<ShardPolls>.Instance);
         CopyTakeover takeover = new(_host, _services.Records, polls, membership, null!, new GridSettings(_services.Options), null!, TimeProvider.System);
-        _attempts = new TakeoverAttempts(Shard, takeover, _services.Reports, Begin, () => _moves++, TimeProvider.System, _siloEnds.Token) { Patience = TimeSpan.FromMinutes(2) };
+        _attempts = new TakeoverAttempts(Shard, takeover, _services.Reports, Begin, () => _moves++, TimeProvider.System, _siloEnds.Token) { WaitLimit = TimeSpan.FromMinutes(2) };
         _services.Store(ShardRecord.Fresh(Shard, Guid.NewGuid(), Guid.NewGuid()));
         _members.Set(new FakeSilo().SiloAddress, SiloStatus.Active);
     }
@@ -46,7 +46,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_shard_that_belongs_here_is_taken_over_at_the_first_look()
+    public async Task A_shard_that_belongs_here_is_taken_over_at_the_first_check()
     {
         await _attempts.StartAsync();
         Assert.Null(await _attempts.WaitAsync());
@@ -55,7 +55,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_activation_in_the_wrong_place_moves_on_and_takes_nothing()
+    public async Task A_misplaced_activation_forwards_its_calls_and_takes_nothing()
     {
         _members.Set(new FakeSilo().SiloAddress, SiloStatus.ShuttingDown);
         _members.Set(new FakeSilo(2).SiloAddress, SiloStatus.Active);
@@ -67,7 +67,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
     }
 
     [Fact]
-    public async Task All_who_wait_hear_of_one_attempt_and_whoever_comes_later_has_the_next_one()
+    public async Task All_waiters_share_one_attempt_and_later_callers_get_the_next()
     {
         _services.Storage.Hangs = 1;
         Task<string?[]> waiting = Task.WhenAll(_attempts.WaitAsync().AsTask(), _attempts.WaitAsync().AsTask());
@@ -100,7 +100,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_activation_that_ends_while_it_takes_a_shard_over_begins_no_term_and_tries_no_more()
+    public async Task An_activation_that_ends_during_a_takeover_starts_no_term_and_stops_retrying()
     {
         _services.Storage.Writes = _attempts.End;
         Assert.Contains("another activation", await _attempts.WaitAsync());
@@ -110,10 +110,10 @@ public sealed class TakeoverAttemptsTests : IDisposable
     }
 
     [Fact]
-    public async Task After_a_defect_no_epoch_is_taken_before_the_pause_is_over()
+    public async Task After_an_internal_error_no_term_starts_before_the_backoff_ends()
     {
         HostedCopy hosted = _host.GetOrCreate(Shard);
-        hosted.Defects.Note(TimeProvider.System.Now.MonotonicMs + 3_600_000);
+        hosted.ErrorBackoff.Note(TimeProvider.System.Now.MonotonicMs + 3_600_000);
         _services.Storage.Writes = () => Assert.Fail("It takes an epoch.");
         Assert.Contains("an internal error ended its last term", await _attempts.WaitAsync());
         Assert.Empty(_taken);

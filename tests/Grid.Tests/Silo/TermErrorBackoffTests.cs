@@ -9,17 +9,17 @@ public sealed class TermErrorBackoffTests
     [Fact]
     public void The_first_one_costs_next_to_nothing_and_many_leave_epochs_for_years()
     {
-        TermErrorBackoff defects = new();
-        Assert.Equal(0, defects.NextTermAtMs);
+        TermErrorBackoff errorBackoff = new();
+        Assert.Equal(0, errorBackoff.NextTermAtMs);
         long nowMs = 1000;
-        defects.Note(nowMs);
-        Assert.Equal(nowMs + 100, defects.NextTermAtMs);
+        errorBackoff.Note(nowMs);
+        Assert.Equal(nowMs + 100, errorBackoff.NextTermAtMs);
         int terms = 0;
         for (long day = nowMs + (24 * 3600 * 1000); nowMs < day; terms++)
-            defects.Note(nowMs = defects.NextTermAtMs);
+            errorBackoff.Note(nowMs = errorBackoff.NextTermAtMs);
         Assert.InRange(terms, 2000, 3000);
 
-        defects.Note(nowMs + (3600 * 1000));
-        Assert.Equal(nowMs + (3600 * 1000) + 100, defects.NextTermAtMs);
+        errorBackoff.Note(nowMs + (3600 * 1000));
+        Assert.Equal(nowMs + (3600 * 1000) + 100, errorBackoff.NextTermAtMs);
     }
 }

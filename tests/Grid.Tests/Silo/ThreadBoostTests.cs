@@ -27,7 +27,7 @@ public sealed class ThreadBoostTests
     }
 
     [Fact]
-    public void The_boost_ends_after_a_calm_period()
+    public void The_boost_ends_after_a_quiet_period()
     {
         Block(ticks: 1);
         for (int tick = 0; tick < ThreadBoost.HoldTicks; tick++)

@@ -30,7 +30,7 @@ internal sealed class ClientHistory(World world, int shard)
         _operations.Add(new HistoryOperation
         {
             Client = call.Client,
-            CallUs = call.BegunUs,
+            CallUs = call.StartedAtUs,
             ReturnUs = call.Outcome == HistoryOutcome.Unknown ? null : world.NowUs,
             Keyspace = call.Keyspace,
             Key = call.Key,

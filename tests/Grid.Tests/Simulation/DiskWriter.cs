@@ -12,7 +12,7 @@ internal sealed class DiskWriter
     private readonly World _world;
     private readonly SimDisk _disk;
     private readonly HashSet<Guid> _bases = [];
-    private List<(ShardCopy Copy, KeptCopy Taken)>? _underWay;
+    private List<(ShardCopy Copy, KeptCopy Taken)>? _inFlight;
     private bool _isWaitedFor;
     private bool _fails;
 
@@ -30,7 +30,7 @@ internal sealed class DiskWriter
     public void Persist()
     {
         _isWaitedFor = true;
-        if (_underWay is null)
+        if (_inFlight is null)
             _world.After(_world.Random.Below(200), _silo, WriteIfWaitedFor);
     }
 
@@ -38,14 +38,14 @@ internal sealed class DiskWriter
     public void Stop()
     {
         _disk.EndedAtMs[_silo.Name] = _world.NowMs;
-        foreach ((_, KeptCopy taken) in _underWay ?? [])
+        foreach ((_, KeptCopy taken) in _inFlight ?? [])
         {
             long before = _disk.Find(taken.Shard, taken.CopyId) is { } kept ? kept.CommonEnd(taken.History, taken.End) : 0;
             if (_world.Random.Chance(0.7))
                 Keep(taken.CutAt(_world.Random.Chance(0.4) ? taken.End : before + _world.Random.Below((int)(taken.End - before) + 1)));
         }
 
-        _underWay = null;
+        _inFlight = null;
     }
 
     /// <summary>Removes a copy that the shard no longer needs.</summary>
@@ -69,12 +69,12 @@ internal sealed class DiskWriter
 
     private void Write()
     {
-        _isWaitedFor = _underWay is not null;
+        _isWaitedFor = _inFlight is not null;
         if (_isWaitedFor)
             return;
         if (Makes(RuntimeBug.CountsUnflushed))
             Complete().ToList().ForEach(copy => copy.Persisted = copy.Log.EndOffset);
-        _underWay = [.. Complete().Where(copy => !NeedsBase(copy)).Select(copy => (copy, KeptCopy.Of(copy, copy.Log.EndOffset)))];
+        _inFlight = [.. Complete().Where(copy => !NeedsBase(copy)).Select(copy => (copy, KeptCopy.Of(copy, copy.Log.EndOffset)))];
         bool isSlow = _world.Chaos && _world.Random.Chance(_world.Plan.DiskSlow);
         long us = isSlow ? _world.Random.Between(100, 2500) * 1000L : _world.Random.Between(100, 4000);
         _world.After(us, _silo, End);
@@ -82,8 +82,8 @@ internal sealed class DiskWriter
 
     private void End()
     {
-        List<(ShardCopy Copy, KeptCopy Taken)> written = _underWay!;
-        _underWay = null;
+        List<(ShardCopy Copy, KeptCopy Taken)> written = _inFlight!;
+        _inFlight = null;
         _fails = _world.Chaos && _world.Random.Chance(_fails ? 0.8 : _world.Plan.DiskBreaks);
         if (!_fails)
         {

@@ -15,7 +15,7 @@ internal enum Fault
     LongFreeze,
     Cut,
     ReplicaReset,
-    Coup,
+    ForceTakeover,
     DirectoryLoss,
     Slow,
     ClockJump,
@@ -38,12 +38,12 @@ internal sealed partial class Nemesis(World world)
             Next();
         Repeat(world.Plan.HandOverMs, () => HandOver(_random.Pick(world.Running)));
         Repeat(world.Plan.SplitMs, Split);
-        Repeat(world.Plan.CoupMs, () => Coup(_random.Below(world.Plan.Shards)));
-        Repeat(world.Plan.FoundingMs, () => LoseFirst(_random.Below(world.Plan.Shards)));
+        Repeat(world.Plan.ForcedTakeoverMs, () => ForceTakeover(_random.Below(world.Plan.Shards)));
+        Repeat(world.Plan.BootstrapMs, () => LoseFirst(_random.Below(world.Plan.Shards)));
         Repeat(world.Plan.LossMs, () => Lose(_random.Below(world.Plan.Shards)));
         Repeat(world.Plan.LeaveMs, () => Leave(_random.Pick(world.Silos)));
-        if (world.Plan.WishMs > 0)
-            new Wisher(world).Begin();
+        if (world.Plan.PlacementChangeMs > 0)
+            new PlacementChanger(world).Begin();
         Repeat(world.Plan.PowerMs, LosePower);
         Repeat(world.Plan.SuspendMs, Interrupt);
         if (world.Plan.LossMs > 0 || world.Plan.FlushMs > 0)
@@ -119,8 +119,8 @@ internal sealed partial class Nemesis(World world)
             case Fault.ReplicaReset:
                 ResetReplica(victim);
                 break;
-            case Fault.Coup:
-                Coup(_random.Below(world.Plan.Shards));
+            case Fault.ForceTakeover:
+                ForceTakeover(_random.Below(world.Plan.Shards));
                 break;
             case Fault.DirectoryLoss:
                 world.Directory[_random.Below(world.Plan.Shards)] = null;
@@ -190,12 +190,12 @@ internal sealed partial class Nemesis(World world)
     /// </summary>
     private void Split()
     {
-        SimSilo[] living = [.. world.Silos.Where(silo => silo.Up && !silo.DeclaredDead)];
-        if (living.Length < 3 || world.Doomed.Count > 0)
+        SimSilo[] live = [.. world.Silos.Where(silo => silo.Up && !silo.DeclaredDead)];
+        if (live.Length < 3 || world.Doomed.Count > 0)
             return;
-        int few = _random.Between(1, (living.Length - 1) / 2), from = _random.Below(living.Length), ms = _random.Between(50, 3 * world.Plan.Primary.ReplicaTimeoutMs);
+        int few = _random.Between(1, (live.Length - 1) / 2), from = _random.Below(live.Length), ms = _random.Between(50, 3 * world.Plan.Primary.ReplicaTimeoutMs);
         for (int i = 0; i < few; i++)
-            world.Doomed.Add(living[(from + i) % living.Length]);
+            world.Doomed.Add(live[(from + i) % live.Length]);
         if (!CanSpareTheDoomed())
         {
             world.Doomed.Clear();
@@ -206,7 +206,7 @@ internal sealed partial class Nemesis(World world)
         world.Count("Split");
         foreach (SimSilo doomed in world.Doomed)
         {
-            foreach (SimSilo other in living.Where(other => !world.Doomed.Contains(other)))
+            foreach (SimSilo other in live.Where(other => !world.Doomed.Contains(other)))
             {
                 world.Cut(doomed, other);
                 world.Cut(other, doomed);
@@ -217,11 +217,11 @@ internal sealed partial class Nemesis(World world)
         bool ends = _random.Chance(0.7), late = _random.Chance(0.5);
         SimSilo[] smaller = [.. world.Doomed];
         if (late)
-            world.After(ms * 1000L, null, world.Mend);
+            world.After(ms * 1000L, null, world.Repair);
         world.After((ms + (late ? _random.Below(world.Plan.Primary.ReplicaTimeoutMs / 3) : 0)) * 1000L, null, () =>
         {
             // In the meantime, another fault may have healed the network, or the majority may have lost a silo too.
-            if (!ends || !world.Chaos || !smaller.All(world.Doomed.Contains) || !living.All(silo => silo.Up && !silo.DeclaredDead))
+            if (!ends || !world.Chaos || !smaller.All(world.Doomed.Contains) || !live.All(silo => silo.Up && !silo.DeclaredDead))
                 return;
             ExpectSurvivors();
             foreach (SimSilo doomed in smaller)
@@ -299,7 +299,7 @@ internal sealed partial class Nemesis(World world)
     /// Declares a live primary dead, so that a member takes over. Either the new primary is isolated and the others still follow the old
     /// one, so that log tails diverge, or the old primary is isolated, so that two primaries run for a while.
     /// </summary>
-    private void Coup(int shard)
+    private void ForceTakeover(int shard)
     {
         ShardRecord record = world.Store.Current(shard);
         SimSilo? primary = record.Primary is { } name ? world.Find(name.Silo) : null;
@@ -322,16 +322,16 @@ internal sealed partial class Nemesis(World world)
     }
 
     /// <summary>Hands primaries over to members while other activity continues.</summary>
-    private void HandOver(SimSilo giver)
+    private void HandOver(SimSilo source)
     {
-        foreach (Slot slot in giver.Slots.Where(slot => slot.Primary is { Core.Record.InSync.Length: > 1 }))
+        foreach (Slot slot in source.Slots.Where(slot => slot.Primary is { Core.Record.InSync.Length: > 1 }))
         {
             string receiver = _random.Pick(slot.Primary!.Core.Record.Members.ToArray()).Silo;
             world.Count("HandOver");
-            world.Note($"{giver.Name} shard {slot.Shard} is to be handed over to {receiver}");
+            world.Note($"{source.Name} shard {slot.Shard} is to be handed over to {receiver}");
             slot.Primary.HandOver(receiver);
             if (world.Plan.NemesisMs > 0 && _random.Chance(0.3))
-                Disturb(_random.Chance(0.5) || world.Find(receiver) is not { } there ? giver : there);
+                Disturb(_random.Chance(0.5) || world.Find(receiver) is not { } there ? source : there);
         }
     }
 

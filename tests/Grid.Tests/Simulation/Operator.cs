@@ -22,8 +22,8 @@ internal sealed class Operator(World world)
         SimSilo[] active = [.. world.Silos.Where(silo => silo.Up && !silo.DeclaredDead)];
         for (int shard = 0; shard < world.Plan.Shards && active.Length > 0; shard++)
         {
-            if (Makes(RuntimeBug.AcceptsLossOfTheLiving) || (Nemesis.IsLost(world, shard) && IsSure() && !HasZombies(world.Store.Current(shard))))
-                Look(_random.Pick(active), shard, before: null);
+            if (Makes(RuntimeBug.AcceptsLossOfLiveCopies) || (Nemesis.IsLost(world, shard) && IsSure() && !HasZombies(world.Store.Current(shard))))
+                Poll(_random.Pick(active), shard, before: null);
         }
     });
 
@@ -38,17 +38,17 @@ internal sealed class Operator(World world)
     /// </summary>
     private bool IsSure() => world.Plan.FlushMs == 0 || world.Silos.All(silo => silo.Up && !silo.DeclaredDead && silo.Alive.Count == world.Silos.Count);
 
-    private void Look(SimSilo at, int shard, ShardRecord? before) => world.Store.Read(at, shard, record =>
+    private void Poll(SimSilo at, int shard, ShardRecord? before) => world.Store.Read(at, shard, record =>
     {
         if (before is not null && before.Nonce != record.Nonce)
             return;
         Dictionary<string, PolledCopy?> answers = [];
         foreach (SimSilo silo in at.Alive.Order(StringComparer.Ordinal).Select(world.Find).OfType<SimSilo>())
         {
-            world.Tell(at, silo, () =>
+            world.Announce(at, silo, () =>
             {
                 PolledCopy answer = Takeover.Answer(silo.Slot(shard));
-                world.Tell(silo, at, () => answers[silo.Name] = answer.Name.CopyId == Guid.Empty ? null : answer);
+                world.Announce(silo, at, () => answers[silo.Name] = answer.Name.CopyId == Guid.Empty ? null : answer);
             });
         }
 
@@ -57,14 +57,14 @@ internal sealed class Operator(World world)
 
     private void Decide(SimSilo at, int shard, ShardRecord record, Dictionary<string, PolledCopy?> answers, bool isFirst)
     {
-        ShardRecord shown = Makes(RuntimeBug.AcceptsLossOfTheLiving) ? record with { InSync = [] } : record;
+        ShardRecord shown = Makes(RuntimeBug.AcceptsLossOfLiveCopies) ? record with { InSync = [] } : record;
         LossPlan plan = LossPlan.Decide(shown, answers, at.Alive);
         world.Note($"{at.Name} shard {shard}: the loss of {record} {(plan.Obstacle is null ? $"may be accepted, the best copy that is left is {plan.Best?.Name}" : $"is not accepted, {plan.Obstacle}")}");
         if (plan.Obstacle is not null)
             return;
         int waitMs = Math.Max(world.Plan.Primary.LeaseMs, world.Plan.Primary.ReplicaTimeoutMs) + MarginMs;
         if (isFirst && !Makes(RuntimeBug.AcceptsLossAtOnce))
-            world.After(waitMs * 1000L, at, () => Look(at, shard, record));
+            world.After(waitMs * 1000L, at, () => Poll(at, shard, record));
         else if ((plan.Best?.Name ?? MakeEmpty(at, shard, plan.Epoch - 1)) is { } copy)
             Accept(at, record, copy, plan);
     }

@@ -18,12 +18,12 @@ internal sealed partial class Oracle
     /// </summary>
     private const int BaseMsMax = 400;
 
-    private readonly List<(long Epoch, long To)> _setbacks = [];
+    private readonly List<(long Epoch, long To)> _rollbacks = [];
     private readonly List<(long AtMs, LogPosition Acknowledged)> _acknowledgements = [];
     private LogPosition _persisted;
 
     /// <summary>The number of times that the shard restarted from disk without some acknowledged write.</summary>
-    private int Setbacks => _setbacks.Count;
+    private int Rollbacks => _rollbacks.Count;
 
     /// <summary>Loads data from disk into an empty copy. The uncommitted tail stays uncommitted.</summary>
     public void Refill(ShardCopy copy, KeptCopy kept)
@@ -79,7 +79,7 @@ internal sealed partial class Oracle
     }
 
     private bool IsOnDisk(CopyName copy, LogPosition at) =>
-        at.Offset == 0 || world.DiskOf(copy).Damaged.Contains(copy.CopyId) || world.DiskOf(copy).Find(shard, copy.CopyId)?.Holds(at) == true;
+        at.Offset == 0 || world.DiskOf(copy).CorruptCopies.Contains(copy.CopyId) || world.DiskOf(copy).Find(shard, copy.CopyId)?.Holds(at) == true;
 
     /// <summary>Returns whether the record resumes the shard from a copy that was in sync under its silo's previous name.</summary>
     private static bool IsFromDisk(ShardRecord before, ShardRecord after) =>
@@ -99,7 +99,7 @@ internal sealed partial class Oracle
         KeptCopy? copy = Named(adopted) is { } there ? KeptCopy.Of(there, there.Log.EndOffset) : world.DiskOf(adopted).Find(shard, adopted.CopyId);
         if (copy is null or { Flaw: not null })
         {
-            Require(world.DiskOf(adopted).Damaged.Contains(adopted.CopyId), $"14: {after} goes on from disk with {adopted}, which is nowhere");
+            Require(world.DiskOf(adopted).CorruptCopies.Contains(adopted.CopyId), $"14: {after} goes on from disk with {adopted}, which is nowhere");
             return;
         }
 
@@ -119,7 +119,7 @@ internal sealed partial class Oracle
         _committed = common == 0 ? default : new LogPosition(last.EpochAt(common), common);
         if (_acknowledged.Offset > common)
             _acknowledged = _committed;
-        _setbacks.Add((after.Epoch, common));
+        _rollbacks.Add((after.Epoch, common));
         _acknowledgements.RemoveAll(one => !copy.Holds(one.Acknowledged));
         world.Count("Setback");
         NoteCommit();
@@ -138,7 +138,7 @@ internal sealed partial class Oracle
     /// </summary>
     private void CheckAge(ShardRecord before, KeptCopy copy)
     {
-        if (world.Plan is not { DiskSlow: 0, DiskBreaks: 0, DiskDamaged: 0, NemesisMs: 0 })
+        if (world.Plan is not { DiskSlow: 0, DiskBreaks: 0, DiskCorruption: 0, NemesisMs: 0 })
             return;
         long endedMs = before.OnDisk.Max(member => world.DiskOf(member).EndedAtMs.GetValueOrDefault(member.Silo));
         long dueMs = endedMs - (2 * world.Plan.FlushMs) - BaseMsMax;
@@ -149,5 +149,5 @@ internal sealed partial class Oracle
     /// <summary>
     /// Returns whether a copy saw commits that the shard has since lost. Such a copy gets a full sync when it reattaches.
     /// </summary>
-    private bool IsAhead(ShardCopy copy) => _setbacks.Exists(setback => copy.History.LastEpoch < setback.Epoch && copy.CommittedSeen > setback.To);
+    private bool IsAhead(ShardCopy copy) => _rollbacks.Exists(rollback => copy.History.LastEpoch < rollback.Epoch && copy.CommittedSeen > rollback.To);
 }

@@ -10,14 +10,14 @@ namespace Grid.Tests.Simulation;
 internal sealed partial class Oracle
 {
     private readonly Dictionary<string, long> _syncedIn = [];
-    private readonly HashSet<string> _befallen = [];
-    private readonly HashSet<string> _excused = [];
+    private readonly HashSet<string> _faultedSilos = [];
+    private readonly HashSet<string> _exempt = [];
     private readonly Dictionary<(long Epoch, string Silo), long> _budgets = [];
 
     /// <summary>Records a fault that may cost a silo its link or its partial load. The fault counts until the silo reattaches.</summary>
     public void NoteCause(string silo, string cause)
     {
-        if (_befallen.Add(silo))
+        if (_faultedSilos.Add(silo))
             world.Note($"{silo} shard {shard} may need another full sync: {cause}");
     }
 
@@ -50,15 +50,15 @@ internal sealed partial class Oracle
     /// <summary>Records an attach. Earlier faults justify this attach but no later one.</summary>
     private void NoteAttached(string silo)
     {
-        if (_befallen.Remove(silo))
-            _excused.Add(silo);
+        if (_faultedSilos.Remove(silo))
+            _exempt.Add(silo);
     }
 
     private void OnFullSync(SimPrimary primary, string silo)
     {
         long epoch = primary.Core.Epoch;
         Require(
-            _syncedIn.GetValueOrDefault(silo) != epoch || _excused.Remove(silo) || _befallen.Contains(silo),
+            _syncedIn.GetValueOrDefault(silo) != epoch || _exempt.Remove(silo) || _faultedSilos.Contains(silo),
             $"full syncs: {silo} gets one more in epoch {epoch}, and nothing has befallen it since the attach that the last one was for");
         _syncedIn[silo] = epoch;
     }

@@ -19,14 +19,14 @@ internal sealed partial class Oracle
     private void CheckLeasedRead(SimSilo silo, Slot slot, ShardCopy copy)
     {
         Instant now = world.Now(silo);
-        if (now.MonotonicMs >= copy.VouchedUntilMs)
+        if (now.MonotonicMs >= copy.FreshUntilMs)
             return;
 
         // A lost activation leaves its copy vouched for. That is safe, because the grants that it has obtained stay valid.
         if (slot.Primary is { } primary && copy.IsOwnedBy(primary.Token))
         {
             // The lease of a primary without members depends on heartbeats that have yet to arrive.
-            Instant end = primary.Core.RequiredMembers().Count == 0 ? now : now with { MonotonicMs = copy.VouchedUntilMs - 1 };
+            Instant end = primary.Core.RequiredMembers().Count == 0 ? now : now with { MonotonicMs = copy.FreshUntilMs - 1 };
             Require(!primary.Core.IsDown && primary.Core.HoldsLease(end), $"20: {copy.Name} serves reads for longer than its primary has a lease");
         }
 

@@ -38,7 +38,7 @@ internal sealed partial class Oracle
             foreach (SimPrimary ghost in slot.Ghosts)
                 CheckLease(ghost, epoch, what);
             Require(
-                slot.Copy is not { } copy || copy.VouchedUntilMs <= world.Now(silo).MonotonicMs || copy.History.LastEpoch >= epoch,
+                slot.Copy is not { } copy || copy.FreshUntilMs <= world.Now(silo).MonotonicMs || copy.History.LastEpoch >= epoch,
                 $"7: epoch {epoch} {what} while {silo.Name} takes its copy for as new as the shard in epoch {slot.Copy?.History.LastEpoch}");
         }
     }

@@ -211,9 +211,9 @@ internal sealed partial class Oracle
     {
         if (world.Find(silo) is not { } there || there.Slot(shard).Replica is not { Core.Phase: ReplicaPhase.Loading })
             return;
-        long calmMs = (2 * primary.Options.ReplicaTimeoutMs) + 500;
-        bool calm = primary.Options.ReplicaTimeoutMs >= 600 && (!world.Chaos || world.Plan.CallStuck < 0.05);
-        bool undisturbed = calm && world.NowMs - Math.Max(there.TroubledUntilMs, primary.Silo.TroubledUntilMs) > calmMs
+        long quietMs = (2 * primary.Options.ReplicaTimeoutMs) + 500;
+        bool isQuiet = primary.Options.ReplicaTimeoutMs >= 600 && (!world.Chaos || world.Plan.CallStuck < 0.05);
+        bool undisturbed = isQuiet && world.NowMs - Math.Max(there.TroubledUntilMs, primary.Silo.TroubledUntilMs) > quietMs
             && there.Known[shard] == primary.Silo && primary.Silo.Slot(shard).Primary == primary
             && world.Reaches(there, primary.Silo) && world.Reaches(primary.Silo, there);
         Require(!undisturbed, $"links: {silo} loads, and is dropped as silent");

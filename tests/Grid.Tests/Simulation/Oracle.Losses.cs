@@ -14,13 +14,13 @@ internal sealed partial class Oracle
     public int Losses { get; private set; }
 
     /// <summary>The number of times that the shard was recreated while it had no writes. This leaves no gaps in client histories.</summary>
-    private int BegunAnew { get; set; }
+    private int EmptyRestarts { get; set; }
 
     /// <summary>Returns whether a lineage was abandoned.</summary>
-    private bool IsGivenUp(Guid lineage) => Losses + BegunAnew > 0 && lineage != Guid.Empty && lineage != world.Store.Current(shard).Lineage;
+    private bool IsGivenUp(Guid lineage) => Losses + EmptyRestarts > 0 && lineage != Guid.Empty && lineage != world.Store.Current(shard).Lineage;
 
     /// <summary>Whether clients observed data that the shard no longer has.</summary>
-    public bool HasHoles => Losses + Setbacks > 0;
+    public bool HasHoles => Losses + Rollbacks > 0;
 
     private void OnLoss(ShardRecord before, ShardRecord after)
     {
@@ -40,10 +40,10 @@ internal sealed partial class Oracle
     /// <summary>
     /// Checks that recreating the shard lost nothing: no client, not even a reader, observed anything but the term's barrier.
     /// </summary>
-    private void OnBegunAnew(ShardRecord before, ShardRecord after)
+    private void OnRestartedEmpty(ShardRecord before, ShardRecord after)
     {
-        BegunAnew++;
-        world.Count("BegunAnew");
+        EmptyRestarts++;
+        world.Count("EmptyRestarts");
         Require(before.Unwritten && after.InSync.Length == 1, $"anew: {before} has data, and became {after}");
         Require(_committed.Offset <= 1 && _acknowledged.Offset == 0, $"anew: {after} begins without the committed {_committed}");
         _committed = default;

@@ -65,7 +65,7 @@ internal sealed partial class Oracle(World world, int shard)
         Require(after.Epoch >= before.Epoch && after.Version == before.Version + 1, $"6: the record fell from {before} to {after}");
         Require(after.Primary is { } primary && after.Names(primary), $"13: the primary is not in the in-sync set of {after}");
         if (after.Lineage != before.Lineage && after.Unwritten)
-            OnBegunAnew(before, after);
+            OnRestartedEmpty(before, after);
         else if (after.Lineage != before.Lineage)
             OnLoss(before, after);
         else if (IsFromDisk(before, after))

@@ -86,7 +86,7 @@ internal sealed class PieceStream(World world, SimPrimary primary, SyncAnnouncem
         PooledBuffer item = PooledBuffer.Rent(LinkItem.HeadLength + piece.Length);
         new LinkItem(LinkItemKind.SnapshotChunk, Attach, _sequence++, primary.Core.Epoch, primary.Core.Committed, announcement.SnapshotId, _sent, 0).Write(item);
         item.Write(piece);
-        if (checksums && !piece.IsEmpty && world.Chaos && world.Random.Chance(world.Plan.PayloadDamaged / 4))
+        if (checksums && !piece.IsEmpty && world.Chaos && world.Random.Chance(world.Plan.PayloadCorruption / 4))
         {
             item.WritableSpan[LinkItem.HeadLength + world.Random.Below(piece.Length)] ^= 0x10;
             world.Oracles[primary.Copy.Shard].NoteCause(Member.Silo, "a payload damaged");

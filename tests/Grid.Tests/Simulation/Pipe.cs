@@ -8,7 +8,7 @@ namespace Grid.Tests.Simulation;
 /// </summary>
 internal sealed class Pipe(World world, SimPrimary sender, int shard, string target, bool isSnapshot)
 {
-    private const long GiveUpAfterUs = 700_000;
+    private const long TimeoutUs = 700_000;
 
     private readonly Queue<(PooledBuffer Item, long Attach, Action? Taken)> _queue = new();
     private long _run;
@@ -73,7 +73,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
             // The item may arrive without the sender learning of it, and is then sent again.
             if (silo is { Up: true } && silo.FrozenUntilUs <= world.NowUs && world.Reaches(sender.Silo, silo) && world.Random.Chance(0.3))
                 HandUnheard(silo);
-            if (world.NowUs - _headSinceUs < GiveUpAfterUs)
+            if (world.NowUs - _headSinceUs < TimeoutUs)
                 Try(20_000);
             else
                 Fail();
@@ -115,12 +115,12 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
             return;
         }
 
-        if (world.Random.Chance(world.Plan.ItemDamaged))
+        if (world.Random.Chance(world.Plan.ItemCorruption))
         {
             Note("an item damaged");
-            byte[] damaged = item.ToArray();
-            damaged[world.Random.Below(damaged.Length)] ^= (byte)(1 << world.Random.Below(8));
-            slot.OnItem(damaged.AsSpan(0, world.Random.Chance(0.3) ? world.Random.Below(damaged.Length) : damaged.Length), isSnapshot);
+            byte[] corrupt = item.ToArray();
+            corrupt[world.Random.Below(corrupt.Length)] ^= (byte)(1 << world.Random.Below(8));
+            slot.OnItem(corrupt.AsSpan(0, world.Random.Chance(0.3) ? world.Random.Below(corrupt.Length) : corrupt.Length), isSnapshot);
             return;
         }
 

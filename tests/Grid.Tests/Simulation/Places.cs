@@ -10,7 +10,7 @@ internal sealed class Places(SimSilo silo, int placesMax)
     public void Request(SimPrimary primary, long request)
     {
         _waiting.Add((primary, request));
-        GiveFree();
+        GrantFree();
     }
 
     public void Release(SimPrimary primary)
@@ -18,13 +18,13 @@ internal sealed class Places(SimSilo silo, int placesMax)
         _holders.Remove(primary);
         _waiting.RemoveAll(one => one.Primary == primary);
         _untold.RemoveAll(one => one.Primary == primary);
-        GiveFree();
+        GrantFree();
     }
 
     /// <summary>Returns whether the primary has not yet been notified of the permit that it requested.</summary>
     public bool IsWaiting(SimPrimary primary) => _waiting.Concat(_untold).Any(one => one.Primary == primary);
 
-    private void GiveFree()
+    private void GrantFree()
     {
         while (_holders.Count < placesMax && _waiting.Count > 0)
         {

@@ -10,7 +10,7 @@ internal sealed class RecordStore
 {
     private readonly World _world;
     private readonly ShardRecord[] _records;
-    private readonly List<Write> _onTheWay = [];
+    private readonly List<Write> _inFlight = [];
 
     public RecordStore(World world)
     {
@@ -24,7 +24,7 @@ internal sealed class RecordStore
     public IReadOnlyList<ShardRecord> MayLand(int shard)
     {
         List<ShardRecord>? found = null;
-        foreach (Write write in _onTheWay)
+        foreach (Write write in _inFlight)
         {
             if (write.Record.Shard == shard && write.Expected == _records[shard].Nonce)
                 (found ??= []).Add(write.Record);
@@ -56,11 +56,11 @@ internal sealed class RecordStore
             if (known || !stillWanted())
                 return;
             Write write = new(record, expected);
-            _onTheWay.Add(write);
+            _inFlight.Add(write);
             long delay = _world.Chaos && _world.Random.Chance(_world.Plan.RecordSlow) ? _world.Random.Between(100, 1500) * 1000L : Delay();
             _world.After(delay, null, () =>
             {
-                _onTheWay.Remove(write);
+                _inFlight.Remove(write);
                 Land(write);
                 ShardRecord current = _records[record.Shard];
                 bool lost = _world.Chaos && _world.Random.Chance(_world.Plan.RecordSlow / 2);
@@ -71,7 +71,7 @@ internal sealed class RecordStore
             {
                 if (known)
                     return;
-                if (_world.Plan.Broken.HasFlag(RuntimeBug.BelievesTimeouts))
+                if (_world.Plan.Broken.HasFlag(RuntimeBug.TreatsTimeoutsAsFailures))
                     Settle(RecordOutcome.Conflict, _records[record.Shard]);
                 else
                     Attempt();

@@ -12,7 +12,7 @@ namespace Grid.Tests.Simulation;
 /// </summary>
 internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? change = null)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, SimulationException> _broken = [];
     private long _taken;
@@ -36,12 +36,12 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
     public TimeSpan Took { get; private set; }
 
     /// <summary>The CPU time of the whole process during the run, including concurrent tests.</summary>
-    public TimeSpan ProcessorTime { get; private set; }
+    public TimeSpan ProcessCpuTime { get; private set; }
 
     /// <summary>A one-line summary of the run's cost.</summary>
     public string Cost => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Done} seeds, {Steps} steps in {Took.TotalSeconds:F0} s on {Environment.ProcessorCount} processors, {ProcessorTime.TotalSeconds:F0} s of processor time, other tests' included");
+        $"{Done} seeds, {Steps} steps in {Took.TotalSeconds:F0} s on {Environment.ProcessorCount} processors, {ProcessCpuTime.TotalSeconds:F0} s of processor time, other tests' included");
 
     /// <summary>The violations found, by seed.</summary>
     public IReadOnlyDictionary<ulong, SimulationException> Broken => _broken;
@@ -56,14 +56,14 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
         _brokenMax = brokenMax;
         _explain = explain;
         long began = Stopwatch.GetTimestamp();
-        TimeSpan processorBefore = Environment.CpuUsage.TotalTime;
+        TimeSpan cpuTimeBefore = Environment.CpuUsage.TotalTime;
         Thread[] workers = [.. Enumerable.Range(0, Environment.ProcessorCount).Select(_ => new Thread(Work))];
         foreach (Thread worker in workers)
             worker.Start();
         foreach (Thread worker in workers)
             worker.Join();
         Took = Stopwatch.GetElapsedTime(began);
-        ProcessorTime = Environment.CpuUsage.TotalTime - processorBefore;
+        ProcessCpuTime = Environment.CpuUsage.TotalTime - cpuTimeBefore;
         return this;
     }
 
@@ -87,7 +87,7 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
             }
             catch (SimulationException broken)
             {
-                lock (_gate)
+                lock (_lock)
                     _broken.Add(seed, broken);
             }
         }
@@ -95,7 +95,7 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
 
     private bool TryTake(out ulong seed)
     {
-        lock (_gate)
+        lock (_lock)
         {
             seed = from + (ulong)_taken;
             return _taken < seeds && _broken.Count < _brokenMax && _taken++ >= 0;
@@ -104,7 +104,7 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
 
     private void Note(Simulator.Outcome outcome)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Done++;
             Steps += outcome.Steps;

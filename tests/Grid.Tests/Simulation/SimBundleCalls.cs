@@ -39,7 +39,7 @@ internal sealed class SimBundleCalls(World world, SimSilo? from, SimSilo silo) :
             if (!response.Task.IsCompleted)
                 response.SetException(new TimeoutException("no response"));
         });
-        world.Tell(from, silo, () =>
+        world.Announce(from, silo, () =>
         {
             OpenBundle open = arrive();
             bool isAnswered = false;
@@ -55,7 +55,7 @@ internal sealed class SimBundleCalls(World world, SimSilo? from, SimSilo silo) :
                     return;
                 isAnswered = true;
                 BatchBundle replies = TakeReplies(open);
-                world.Tell(silo, from, () => response.TrySetResult(replies));
+                world.Announce(silo, from, () => response.TrySetResult(replies));
             }
         });
         return new(response.Task);

@@ -12,8 +12,8 @@ namespace Grid.Tests.Simulation;
 /// <param name="Keyspace">The keyspace.</param>
 /// <param name="Key">The key, or an empty string for an operation on the keyspace.</param>
 /// <param name="Options">The options of the call.</param>
-/// <param name="BegunUs">When the call was made.</param>
-internal sealed record SimCall(int Client, long Id, int Shard, OperationKind Kind, string Keyspace, string Key, CallOptions Options, long BegunUs)
+/// <param name="StartedAtUs">When the call was made.</param>
+internal sealed record SimCall(int Client, long Id, int Shard, OperationKind Kind, string Keyspace, string Key, CallOptions Options, long StartedAtUs)
 {
     /// <summary>The value that the call writes, or an empty string. No other call writes the same one.</summary>
     public string Value { get; set; } = "";

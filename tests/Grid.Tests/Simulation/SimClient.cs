@@ -237,8 +237,8 @@ internal sealed class SimClient : IClusterInfoSource
             _lastSuccessMs[call.Shard] = _world.NowMs;
 
         // A client in a silo shares its pauses.
-        if (Home is null && !call.OutlastsTimeout && _world.NowUs - call.BegunUs > call.Options.Timeout!.Value.TotalMicroseconds + TimeoutSlackUs)
-            _world.Fail($"{call} ends after {(_world.NowUs - call.BegunUs) / 1000} ms, its timeout is {call.Options.Timeout}.");
+        if (Home is null && !call.OutlastsTimeout && _world.NowUs - call.StartedAtUs > call.Options.Timeout!.Value.TotalMicroseconds + TimeoutSlackUs)
+            _world.Fail($"{call} ends after {(_world.NowUs - call.StartedAtUs) / 1000} ms, its timeout is {call.Options.Timeout}.");
     }
 
     /// <summary>The workloads use only strings and bytes, which need no serializer.</summary>

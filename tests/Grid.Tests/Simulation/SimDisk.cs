@@ -23,11 +23,11 @@ internal sealed class SimDisk
     public void Put(KeptCopy copy) => _kept[copy.Shard] = copy;
 
     /// <summary>The copies that were found to be missing data.</summary>
-    public HashSet<Guid> Damaged { get; } = [];
+    public HashSet<Guid> CorruptCopies { get; } = [];
 
     public void Damage(KeptCopy left)
     {
-        Damaged.Add(left.CopyId);
+        CorruptCopies.Add(left.CopyId);
         Put(left);
     }
 

@@ -15,7 +15,7 @@ internal sealed class SimFolder : IDiskFolder
     private const int SectorBytes = 64;
 
     /// <summary>The number of preallocated zero bytes after the end of a log.</summary>
-    private const int RoomBytes = 150;
+    private const int ReservedBytes = 150;
 
     private readonly SimRandom _random;
     private readonly Dictionary<string, SimFile> _names = [];
@@ -80,7 +80,7 @@ internal sealed class SimFolder : IDiskFolder
         if (!_names.Remove(from, out SimFile? file))
             throw new FileNotFoundException($"{from} is not there.");
         _names[to] = file;
-        file.HasBegun();
+        file.HasStarted();
     }
 
     public void Delete(string name)
@@ -182,7 +182,7 @@ internal sealed class SimFolder : IDiskFolder
         /// <summary>
         /// Marks the flushed bytes as proven. A file is intact when it gets its name, so a crash cannot explain corruption in them.
         /// </summary>
-        public void HasBegun() => Proven = Flushed;
+        public void HasStarted() => Proven = Flushed;
 
         public void Flush()
         {
@@ -194,7 +194,7 @@ internal sealed class SimFolder : IDiskFolder
         /// <summary>Returns the file with a random part of its unflushed data.</summary>
         public SimFile AfterPowerLoss(SimRandom random)
         {
-            SimFile survivor = new() { Flushed = Flushed, Proven = Proven, IsLog = IsLog, Room = IsLog ? RoomBytes : 0 };
+            SimFile survivor = new() { Flushed = Flushed, Proven = Proven, IsLog = IsLog, Room = IsLog ? ReservedBytes : 0 };
             survivor.Contents.AddRange(Contents.Take(Flushed));
             int length = random.Between(Flushed, Contents.Count);
             while (survivor.Contents.Count < length)
@@ -236,7 +236,7 @@ internal sealed class SimFolder : IDiskFolder
         {
             folder.Call($"flush {name}");
             file.Flush();
-            file.Room = file.IsLog ? RoomBytes : 0;
+            file.Room = file.IsLog ? ReservedBytes : 0;
         }
 
         public void Dispose()

@@ -39,7 +39,7 @@ internal sealed class SimFront(SimSilo silo)
             bool isServed = OperationResult.Read(ref results).Status != DirectReadReader.Declined;
             silo.World.Count(isServed ? "DirectRead" : "DirectReadDeclined");
             int shard = ShardHash.Shard(reads.Key, silo.World.Plan.Shards);
-            if (isServed && silo.World.Now(silo).MonotonicMs >= Shards.Find(shard)!.Copy.VouchedUntilMs)
+            if (isServed && silo.World.Now(silo).MonotonicMs >= Shards.Find(shard)!.Copy.FreshUntilMs)
                 silo.World.Fail($"Shard {shard}, invariant 20: {silo.Name} serves a direct read without a lease.");
         }
 

@@ -43,7 +43,7 @@ internal sealed class SimGrainCalls(World world, SimSilo? from) : IShardTranspor
                 // A rejection is final, so only a call that was executed or that failed can arrive again.
                 if ((status == BatchStatus.Ok || response.Task.IsCompleted) && world.Happens(world.Plan.CallLost))
                     world.After(world.Random.Below(1_000_000), primary.Silo, () => primary.Execute(bytes, static _ => { }));
-                world.Tell(primary.Silo, from, () =>
+                world.Announce(primary.Silo, from, () =>
                 {
                     answered();
                     response.TrySetResult(SimFront.HandOver(reply));

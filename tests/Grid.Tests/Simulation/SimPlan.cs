@@ -60,7 +60,7 @@ internal sealed record SimPlan
 
     public double ItemLost { get; init; }
 
-    public double ItemDamaged { get; init; }
+    public double ItemCorruption { get; init; }
 
     public double ItemRepeated { get; init; }
 
@@ -83,7 +83,7 @@ internal sealed record SimPlan
     public double DiskBreaks { get; init; }
 
     /// <summary>The fraction of copies on disk that are found corrupt.</summary>
-    public double DiskDamaged { get; init; }
+    public double DiskCorruption { get; init; }
 
     /// <summary>The maximum delay until a requester is notified of its sync permit, in microseconds.</summary>
     public int PermitUsMax { get; init; } = 500;
@@ -97,7 +97,7 @@ internal sealed record SimPlan
     /// <summary>The maximum number of concurrent syncs that the primaries of one silo serve.</summary>
     public int PlacesMax { get; init; } = 8;
 
-    public double PayloadDamaged { get; init; }
+    public double PayloadCorruption { get; init; }
 
     public double CallLost { get; init; }
 
@@ -121,14 +121,14 @@ internal sealed record SimPlan
     /// <summary>The faults from which the nemesis draws. Some are listed several times, so that they are more frequent.</summary>
     public IReadOnlyList<Fault> Faults { get; init; } =
     [
-        .. Enum.GetValues<Fault>(), Fault.Crash, Fault.Freeze, Fault.Cut, Fault.Coup, Fault.Coup, Fault.Slow, Fault.Orphan, Fault.Settings,
+        .. Enum.GetValues<Fault>(), Fault.Crash, Fault.Freeze, Fault.Cut, Fault.ForceTakeover, Fault.ForceTakeover, Fault.Slow, Fault.Orphan, Fault.Settings,
     ];
 
     /// <summary>The interval between planned handovers, in milliseconds; 0 leaves them to the nemesis.</summary>
     public int HandOverMs { get; init; }
 
     /// <summary>The interval between takeovers from a live primary, in milliseconds; 0 leaves them to the nemesis.</summary>
-    public int CoupMs { get; init; }
+    public int ForcedTakeoverMs { get; init; }
 
     /// <summary>The interval between network partitions, in milliseconds; 0 leaves them to the nemesis.</summary>
     public int SplitMs { get; init; }
@@ -140,7 +140,7 @@ internal sealed record SimPlan
     public int MaxPauseMs { get; init; }
 
     /// <summary>The interval between changes of the desired replica placement, in milliseconds; 0 for none.</summary>
-    public int WishMs { get; init; }
+    public int PlacementChangeMs { get; init; }
 
     /// <summary>The interval between losses of all in-sync copies of a shard, in milliseconds; 0 for none.</summary>
     public int LossMs { get; init; }
@@ -172,10 +172,10 @@ internal sealed record SimPlan
     /// The interval, in milliseconds, between attempts to lose a shard's first primary before it has a replica. If it is not 0, the first
     /// primary is also recorded as having no writes.
     /// </summary>
-    public int FoundingMs { get; init; }
+    public int BootstrapMs { get; init; }
 
     /// <summary>The name of the mutant whose weather (fault profile) this plan uses, if any.</summary>
-    public string Weather { get; init; } = "";
+    public string FaultProfile { get; init; } = "";
 
     /// <summary>The deliberate bugs to inject into the runtime around the core.</summary>
     public RuntimeBug Broken { get; init; }
@@ -200,10 +200,10 @@ internal sealed record SimPlan
             ValueBytesMax = large ? random.Between(500, 6000) : random.Between(8, 300),
             ThinkMs = random.Between(2, 30),
             ItemLost = Some(random, 0.01),
-            ItemDamaged = Some(random, 0.005),
+            ItemCorruption = Some(random, 0.005),
             ItemRepeated = Some(random, 0.01),
             ItemsLeftOver = Some(random, 1),
-            PayloadDamaged = Some(random, 0.2),
+            PayloadCorruption = Some(random, 0.2),
             CallLost = Some(random, 0.03),
             CallStuck = random.Chance(0.8) ? 0.01 : 0.1,
             SliceMsMax = random.Chance(0.85) ? 4 : random.Between(10, 100),
@@ -297,7 +297,7 @@ internal enum RuntimeBug
     ReusesEpoch = 8,
 
     /// <summary>A shard record write that timed out is treated as failed.</summary>
-    BelievesTimeouts = 16,
+    TreatsTimeoutsAsFailures = 16,
 
     /// <summary>A copy grants a lease to any requester, regardless of the epochs it has seen.</summary>
     GrantsToAnyEpoch = 32,
@@ -312,7 +312,7 @@ internal enum RuntimeBug
     HidesHigherEpoch = 256,
 
     /// <summary>A term begins before the shard record is known to list it.</summary>
-    ReignsBeforeRecord = 512,
+    ServesBeforeRecord = 512,
 
     /// <summary>A takeover creates an empty copy when no copy is available.</summary>
     CreatesWhenUnavailable = 1024,
@@ -329,7 +329,7 @@ internal enum RuntimeBug
     AcceptsLossAtOnce = 1 << 15,
 
     /// <summary>An operator accepts a loss although an in-sync copy may come back.</summary>
-    AcceptsLossOfTheLiving = 1 << 16,
+    AcceptsLossOfLiveCopies = 1 << 16,
 
     /// <summary>A shard keeps the ID of the abandoned lineage after a loss.</summary>
     KeepsLineageAfterLoss = 1 << 17,
@@ -344,7 +344,7 @@ internal enum RuntimeBug
     ClockStandsStill = 1 << 20,
 
     /// <summary>A shard is taken over from a primary that is merely unresponsive and may be alive.</summary>
-    TakesOverFromTheLiving = 1 << 21,
+    TakesOverFromLivePrimary = 1 << 21,
 
     /// <summary>An incomplete snapshot transfer is reported as a failure of every member's link.</summary>
     FailsWholeCohort = 1 << 23,

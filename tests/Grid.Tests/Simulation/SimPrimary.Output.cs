@@ -62,7 +62,7 @@ internal sealed partial class SimPrimary
             throw _world.Violation($"Invariant 17: {Silo.Name} appends to shard {_slot.Shard} after a pause in which it was deposed");
     }
 
-    void IShardOwner.OnDefect(Exception defect, Instant now) => _world.Fail($"A step of the primary of shard {_slot.Shard} threw {defect}");
+    void IShardOwner.OnInternalError(Exception internalError, Instant now) => _world.Fail($"A step of the primary of shard {_slot.Shard} threw {internalError}");
 
     void IShardOwner.OnTermEnded(string reason) => _world.After(20_000, Silo, () =>
     {
@@ -97,7 +97,7 @@ internal sealed partial class SimPrimary
         foreach (CopyName name in copies)
         {
             if (_world.Find(name.Silo) is { } there)
-                _world.Tell(Silo, there, () => Grant(there, request, name));
+                _world.Announce(Silo, there, () => Grant(there, request, name));
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed partial class SimPrimary
     {
         _oracle.OnSending(this, saved, member, CapabilitiesOf(member));
         _world.Count($"Sends{(saved.Announcement.Compressed ? "Packed" : "Plain")}File");
-        if (_damagedFiles.Contains(saved.Announcement.SnapshotId))
+        if (_corruptFiles.Contains(saved.Announcement.SnapshotId))
             _oracle.NoteCause(member.Silo, "its file is damaged");
         byte[] file = _files[saved.Announcement.SnapshotId];
         PieceStream stream = new(_world, this, saved.Announcement, member, Options.Checksums, _world.Random.Between(64, 4096), isFile: true);
@@ -150,7 +150,7 @@ internal sealed partial class SimPrimary
         if (_world.Find(silo) is { } there)
         {
             long sentAtMs = _world.NowMs;
-            _world.Tell(Silo, there, () =>
+            _world.Announce(Silo, there, () =>
             {
                 if (_world.NowMs - sentAtMs > LateMs)
                     _oracle.NoteCause(silo, "a word to follow that came late");
@@ -177,7 +177,7 @@ internal sealed partial class SimPrimary
         if (surrendered)
             _slot.Surrendered = new SurrenderedReign(Core.Epoch, receiver);
         if (surrendered && _world.Find(receiver.Silo) is { } there)
-            _world.After(_world.Random.Below(2000), Silo, () => _world.Tell(Silo, there, there.Slot(_slot.Shard).Activate));
+            _world.After(_world.Random.Below(2000), Silo, () => _world.Announce(Silo, there, there.Slot(_slot.Shard).Activate));
     }
 
     void IPrimaryOutput.StepDown(string reason)
@@ -239,7 +239,7 @@ internal sealed partial class SimPrimary
         if (!granted)
             return;
         _oracle.OnGrant(request.Epoch, name);
-        _world.Tell(there, Silo, () =>
+        _world.Announce(there, Silo, () =>
         {
             if (!_gone)
                 Host.Grant(request, name);
@@ -250,7 +250,7 @@ internal sealed partial class SimPrimary
     private void Damage(PooledBuffer item, string silo)
     {
         bool packed = item.Span[1] == (byte)LinkItemKind.PackedMutations && item.Length > LinkItem.HeadLength;
-        if (!packed || !Options.Checksums || !_world.Chaos || !_world.Random.Chance(_world.Plan.PayloadDamaged / 8))
+        if (!packed || !Options.Checksums || !_world.Chaos || !_world.Random.Chance(_world.Plan.PayloadCorruption / 8))
             return;
         _world.Count("DamagedInFrame");
         _oracle.NoteCause(silo, "a payload damaged");

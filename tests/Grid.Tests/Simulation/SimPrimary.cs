@@ -22,7 +22,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     private readonly Dictionary<(string, long), ReplicaCapabilities> _attached = [];
     private readonly Dictionary<string, PieceStream> _sendings = [];
     private readonly Dictionary<long, byte[]> _files = [];
-    private readonly HashSet<long> _damagedFiles = [];
+    private readonly HashSet<long> _corruptFiles = [];
     private readonly Queue<IThreadPoolWorkItem> _turns = new();
     private readonly List<ReplyToken> _submitted = [];
     private HashSet<string> _avoided = [];
@@ -180,8 +180,8 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         if (Job == job)
             Job = null;
         _files[job.Plan.SnapshotId] = file;
-        if (job.FileIsDamaged)
-            _damagedFiles.Add(job.Plan.SnapshotId);
+        if (job.IsFileCorrupt)
+            _corruptFiles.Add(job.Plan.SnapshotId);
         Turn(() => Core.OnSnapshotSaved(job.Plan.SnapshotId, file.Length, entries, Now));
     }
 

@@ -17,7 +17,7 @@ internal sealed class SimReplica : IReplicaOutput
     private readonly Slot _slot;
     private readonly World _world;
     private bool _gone;
-    private bool _told;
+    private bool _reported;
     private int _attachesInRow;
     private long _attachedAtMs;
     private Guid _coming;
@@ -43,21 +43,21 @@ internal sealed class SimReplica : IReplicaOutput
 
     public void Follow(long epoch, long endedAttach) => Turn(() =>
     {
-        _told = true;
+        _reported = true;
 
         // The replica reattaches, although the new term may already have answered an attach that was sent before this notification.
         if (epoch > Core.Copy.EpochSeen)
             _world.Oracles[_slot.Shard].NoteCause(Silo.Name, $"told of epoch {epoch}");
         Core.OnNewEpoch(epoch, Now);
         Core.Follow(endedAttach, Now);
-        _told = false;
+        _reported = false;
     });
 
     /// <summary>Changes the settings of the running replica.</summary>
     public void Reconfigure(ReplicaOptions options) => Turn(() =>
     {
         Options = options;
-        _told = true;
+        _reported = true;
         LinkTraits traits = Core.Traits;
         bool would = traits.HasFlag(LinkTraits.OffersPacking) && options.Capabilities.HasFlag(ReplicaCapabilities.Lz4) && !Core.IsFaulted;
         bool wouldZstd = would && traits.HasFlag(LinkTraits.OffersZstd) && options.Capabilities.HasFlag(ReplicaCapabilities.Zstd);
@@ -65,7 +65,7 @@ internal sealed class SimReplica : IReplicaOutput
         long attach = Core.AttachNumber;
         Core.Reconfigure(options, Now);
         _world.Oracles[_slot.Shard].AfterChange(this, stays, attach);
-        _told = false;
+        _reported = false;
     });
 
     public void OnPersisted() => Turn(() => Core.OnPersisted(Now));
@@ -127,7 +127,7 @@ internal sealed class SimReplica : IReplicaOutput
     void IReplicaOutput.Attach(AttachRequest request)
     {
         AttachedFaulted = Core.IsFaulted;
-        if (!_told)
+        if (!_reported)
         {
             _world.Oracles[_slot.Shard].OnAttaching(this, request, Now.MonotonicMs - _attachedAtMs, _attachesInRow++);
             _attachedAtMs = Now.MonotonicMs;
@@ -143,7 +143,7 @@ internal sealed class SimReplica : IReplicaOutput
             {
                 if (_gone || request.Attach < Core.AttachNumber || _world.NowMs - sentAtMs > LateMs)
                     _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "its attach was long under way");
-                _world.Tell(there.Silo, Silo, () =>
+                _world.Announce(there.Silo, Silo, () =>
                 {
                     answered();
                     if (answer == AttachAnswer.NotPrimary)
@@ -163,9 +163,9 @@ internal sealed class SimReplica : IReplicaOutput
         SimSilo? there = Silo.Known[_slot.Shard] ?? _world.Directory[_slot.Shard];
         if (there is null)
             return;
-        _world.Tell(Silo, there, () => there.Slot(_slot.Shard).Primary?.OnAcknowledged(acknowledgement));
+        _world.Announce(Silo, there, () => there.Slot(_slot.Shard).Primary?.OnAcknowledged(acknowledgement));
         if (_world.Chaos && _world.Random.Chance(_world.Plan.ItemRepeated))
-            _world.Tell(Silo, there, () => there.Slot(_slot.Shard).Primary?.OnAcknowledged(acknowledgement));
+            _world.Announce(Silo, there, () => there.Slot(_slot.Shard).Primary?.OnAcknowledged(acknowledgement));
     }
 
     void IReplicaOutput.Persist() => Silo.Disk?.Persist();

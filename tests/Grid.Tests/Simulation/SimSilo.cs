@@ -13,7 +13,7 @@ internal sealed class SimSilo
     private readonly Slot[] _slots;
     private readonly long _monotonicAheadMs;
     private readonly long _driftPpm;
-    private readonly List<(long FromMs, int Ms)> _stoodStill = [];
+    private readonly List<(long FromMs, int Ms)> _stalls = [];
 
     public SimSilo(World world, int index, int generation)
     {
@@ -43,7 +43,7 @@ internal sealed class SimSilo
         }
 
         world.After(world.Random.Below(50_000), this, Tick);
-        world.After(world.Random.Below(50_000), this, Greet);
+        world.After(world.Random.Below(50_000), this, OnHandshake);
     }
 
     public World World { get; }
@@ -99,7 +99,7 @@ internal sealed class SimSilo
     /// <summary>Returns the silo's monotonic time, which has its own origin and runs slightly fast or slow.</summary>
     public long MonotonicMs(long nowMs)
     {
-        foreach ((long fromMs, int ms) in _stoodStill)
+        foreach ((long fromMs, int ms) in _stalls)
             nowMs -= Math.Clamp(World.NowMs - fromMs, 0, ms);
         return _monotonicAheadMs + nowMs + (nowMs * _driftPpm / 1_000_000);
     }
@@ -115,7 +115,7 @@ internal sealed class SimSilo
         World.NoteCause(this, "frozen");
         World.After(ms * 1000L, null, () => World.NoteCause(this, "was frozen"));
         if (World.Plan.Broken.HasFlag(RuntimeBug.ClockStandsStill))
-            _stoodStill.Add((World.NowMs, ms));
+            _stalls.Add((World.NowMs, ms));
     }
 
     /// <summary>Converts a monotonic time to virtual time, accurate to one millisecond.</summary>
@@ -175,7 +175,7 @@ internal sealed class SimSilo
         foreach (KeptCopy kept in disk.Copies.ToArray())
         {
             KeptCopy found = kept;
-            if (World.Random.Chance(World.Plan.DiskDamaged))
+            if (World.Random.Chance(World.Plan.DiskCorruption))
                 disk.Damage(found = kept.CutAt(World.Random.Below((int)kept.End + 1)) with { Flaw = "a segment is damaged" });
             ShardCopy copy = MakeCopy(kept.Shard, found.Flaw is null ? kept.CopyId : World.Random.NextGuid());
             World.Oracles[kept.Shard].Refill(copy, found);
@@ -191,20 +191,20 @@ internal sealed class SimSilo
     /// Requests a heartbeat from every other silo. A silo that considers this one dead does not respond, and a response counts only when
     /// both have the same membership view.
     /// </summary>
-    private void Greet()
+    private void OnHandshake()
     {
         long askedAtMs = World.Now(this).MonotonicMs;
         Suspender?.OnRound(World.Plan.Primary.ReplicaTimeoutMs / 12);
         foreach (SimSilo other in World.Silos.Where(other => other != this && other.Up && Alive.Contains(other.Name)))
         {
-            World.Tell(this, other, () =>
+            World.Announce(this, other, () =>
             {
                 if (other.Alive.Contains(Name))
-                    World.Tell(other, this, () => OnAnswer(other, askedAtMs));
+                    World.Announce(other, this, () => OnAnswer(other, askedAtMs));
             });
         }
 
-        World.After(World.Plan.Primary.ReplicaTimeoutMs * 1000L / 12, this, Greet);
+        World.After(World.Plan.Primary.ReplicaTimeoutMs * 1000L / 12, this, OnHandshake);
     }
 
     private void OnAnswer(SimSilo other, long askedAtMs)

@@ -83,10 +83,10 @@ internal sealed class SimSuspender(SimSilo silo)
         OnWitness(silo.Name);
         foreach (SimSilo other in _world.Running.Where(other => other != silo && silo.Active.Contains(other.Name)))
         {
-            _world.Tell(silo, other, () =>
+            _world.Announce(silo, other, () =>
             {
                 if (other.Suspender!.Known.Version == known.Version && other.Suspender.IsSilent(silent))
-                    _world.Tell(other, silo, () => OnWitness(other.Name));
+                    _world.Announce(other, silo, () => OnWitness(other.Name));
             });
         }
 

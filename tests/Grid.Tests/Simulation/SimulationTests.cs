@@ -6,7 +6,7 @@ namespace Grid.Tests.Simulation;
 
 /// <summary>
 /// Runs the simulation over many seeds. <c>GRID_SEEDS=n</c> runs n seeds starting at <c>GRID_FROM</c>, and <c>GRID_SEED=s</c> runs only
-/// seed s. Add <c>GRID_WEATHER=mistake</c> to use the fault profile of that mutant.
+/// seed s. Add <c>GRID_WEATHER=mutant</c> to use the fault profile of that mutant.
 /// </summary>
 public sealed class SimulationTests(ITestOutputHelper output)
 {
@@ -14,10 +14,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int SeedsInCi = 150;
 
     private const int SeedsInOnePart = 250;
-    private const int SeedsWithWishes = 50;
+    private const int PlacementSeeds = 50;
     private const int SeedsWithLosses = 20;
     private const int SeedsWithZstd = 35;
-    private const int SeedsOfFounding = 8;
+    private const int BootstrapSeeds = 8;
     private const int SeedsInQuiet = 15;
     private const int SeedsWithDisks = 20;
     private const int SeedsWithPauses = 20;
@@ -40,14 +40,14 @@ public sealed class SimulationTests(ITestOutputHelper output)
         }
     }
 
-    public static TheoryData<string> Weathers => [.. Weather.All];
+    public static TheoryData<string> Weathers => [.. FaultProfile.All];
 
     [Theory]
     [MemberData(nameof(Parts))]
-    public void Whatever_goes_wrong_no_acknowledged_write_is_lost_and_all_copies_end_equal(long from, long seeds)
+    public void Under_any_fault_no_acknowledged_write_is_lost_and_all_copies_end_equal(long from, long seeds)
     {
         string weather = Environment.GetEnvironmentVariable("GRID_WEATHER") ?? "";
-        SeedRun run = new((ulong)from, seeds, plan => Weather.For(weather, plan));
+        SeedRun run = new((ulong)from, seeds, plan => FaultProfile.For(weather, plan));
         Pass(run);
         TestContext.Current.SendDiagnosticMessage($"Simulation, from seed {from} on: {run.Cost}");
 
@@ -56,17 +56,17 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Wherever_replicas_are_wanted_no_acknowledged_write_is_lost_and_all_come_to_where_they_are_wanted()
+    public void With_any_desired_placement_no_acknowledged_write_is_lost_and_all_replicas_reach_it()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithWishes, plan => Weather.For(Weather.Wishes, plan));
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? PlacementSeeds, plan => FaultProfile.For(FaultProfile.Placements, plan));
         Pass(run);
         TestContext.Current.SendDiagnosticMessage($"Simulation, where replicas are wanted here and there: {run.Cost}");
     }
 
     [Fact]
-    public void After_a_loss_that_was_accepted_the_shard_goes_on_in_a_new_line_of_data_and_nothing_of_the_old_one_mixes_with_it()
+    public void After_an_accepted_loss_the_shard_continues_in_a_new_lineage_without_old_data()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithLosses, plan => Weather.For(Weather.Losses, plan));
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithLosses, plan => FaultProfile.For(FaultProfile.Losses, plan));
         Pass(run);
         Assert.True(run.Counts["LossAccepted"] > run.Done / 2, $"{run}");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with losses that are accepted: {run.Cost}");
@@ -81,21 +81,21 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_shard_that_loses_its_first_primary_before_anything_was_written_begins_anew_and_no_write_is_lost()
+    public void A_shard_that_loses_its_first_primary_before_any_write_restarts_empty_and_loses_nothing()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfFounding, plan => Weather.For(Weather.Founding, plan));
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? BootstrapSeeds, plan => FaultProfile.For(FaultProfile.Founding, plan));
         Pass(run);
-        Assert.True(run.Counts["BegunAnew"] > run.Done / 2, $"{run}");
+        Assert.True(run.Counts["EmptyRestarts"] > run.Done / 2, $"{run}");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with first primaries that are lost: {run.Cost}");
     }
 
     [Theory]
     [InlineData("")]
-    [InlineData(Weather.Power)]
+    [InlineData(FaultProfile.Power)]
     public void Money_is_conserved_and_each_element_is_popped_once_through_failovers_and_full_syncs(string weather)
     {
         long seeds = SeedRun.Setting("GRID_SEEDS") ?? (weather == "" ? SeedsWithCommands : SeedsWithCommands / 3);
-        SeedRun run = new(1, seeds, plan => Weather.For(weather, plan) with { Commands = true });
+        SeedRun run = new(1, seeds, plan => FaultProfile.For(weather, plan) with { Commands = true });
         Pass(run);
         Assert.True(run.Counts["IndexChecked"] > 10 * run.Done, $"{run}");
     }
@@ -113,7 +113,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Calls_that_are_not_awaited_take_effect_in_order_once_and_as_reported_on_every_path()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers, plan => Weather.For(Weather.Callers, plan));
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers, plan => FaultProfile.For(FaultProfile.Callers, plan));
         Pass(run);
         Assert.All(
             [
@@ -127,7 +127,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void A_long_procedure_is_atomic_whatever_happens_to_its_shard_meanwhile()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 2, plan => Weather.For(Weather.Busy, plan));
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 2, plan => FaultProfile.For(FaultProfile.Busy, plan));
         Pass(run);
         Assert.True(run.Counts["LongProcedure"] > run.Done / 2, $"{run}");
     }
@@ -135,7 +135,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void With_enough_time_no_write_is_left_in_doubt()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 4, static plan => Weather.For(Weather.Callers, plan) with
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 4, static plan => FaultProfile.For(FaultProfile.Callers, plan) with
         {
             NemesisMs = 0,
             OwnKeys = 0,
@@ -147,9 +147,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Copies_that_rest_are_in_time_for_whatever_goes_wrong()
+    public void Idle_copies_react_in_time_to_every_fault()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsInQuiet, plan => Weather.For(Weather.Quiet, plan));
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsInQuiet, plan => FaultProfile.For(FaultProfile.Quiet, plan));
         Pass(run);
         Assert.True(run.Counts["Rested"] > 20 * run.Done, $"{run}");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with copies that rest: {run.Cost}");
@@ -158,7 +158,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Paused_and_partitioned_silos_are_suspended_and_resume_and_no_write_is_lost()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithPauses, plan => Weather.For(Weather.Pauses, plan));
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithPauses, plan => FaultProfile.For(FaultProfile.Pauses, plan));
         Pass(run);
         Assert.All(
             ["Suspended", "Resumed", "DeposedWhilePaused", "DeadAfterPause"],
@@ -166,11 +166,11 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(Weather.Power)]
-    [InlineData(Weather.BadDisks)]
-    public void When_all_silos_lose_power_shards_go_on_from_disk_and_nothing_that_was_promised_to_be_there_is_missing(string weather)
+    [InlineData(FaultProfile.Power)]
+    [InlineData(FaultProfile.BadDisks)]
+    public void When_all_silos_lose_power_shards_recover_from_disk_with_every_persisted_write(string weather)
     {
-        SeedRun run = new(SeedRun.Setting("GRID_FROM") is { } from ? (ulong)from : 1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDisks, plan => Weather.For(weather, plan));
+        SeedRun run = new(SeedRun.Setting("GRID_FROM") is { } from ? (ulong)from : 1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDisks, plan => FaultProfile.For(weather, plan));
         Pass(run);
         Assert.All(["Persisted", "Restored"], what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done, $"{run}"));
         TestContext.Current.SendDiagnosticMessage($"Simulation, with disks and losses of power, {weather}: {run.Cost}");
@@ -178,7 +178,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Weathers))]
-    public void Without_a_mistake_seeds_pass_in_the_weather_of(string mistake) => Pass(new SeedRun(1, SeedsInEachWeather, plan => Weather.For(mistake, plan)));
+    public void Without_a_mutant_seeds_pass_in_the_fault_profile_of(string mutant) => Pass(new SeedRun(1, SeedsInEachWeather, plan => FaultProfile.For(mutant, plan)));
 
     [Fact]
     public void Many_weathers_differ() => Assert.True(Weathers.Count > 20, $"Only {Weathers.Count} weathers differ.");
@@ -190,7 +190,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Simulator.Run(7, pages: used);
         for (ulong seed = 1; seed <= 6; seed++)
         {
-            Func<SimPlan, SimPlan>? change = seed % 2 == 0 ? null : static plan => Weather.For(Weather.Busy, plan) with { OwnKeys = 0.5, Commands = true };
+            Func<SimPlan, SimPlan>? change = seed % 2 == 0 ? null : static plan => FaultProfile.For(FaultProfile.Busy, plan) with { OwnKeys = 0.5, Commands = true };
             Simulator.Outcome first = Simulator.Run(seed, change), second = Simulator.Run(seed, change, pages: used);
             Assert.Equal((first.Steps, first.VirtualMs, first.Fingerprint), (second.Steps, second.VirtualMs, second.Fingerprint));
         }

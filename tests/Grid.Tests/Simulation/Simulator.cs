@@ -73,11 +73,11 @@ internal static class Simulator
     {
         new Nemesis(world).Begin();
         world.RunFor(world.Plan.ChaosMs);
-        Calm(world);
+        QuietPeriod(world);
         world.RunFor(AftermathMs);
         int[] fullSyncs = [.. world.Oracles.Select(oracle => oracle.FullSyncs)];
-        long calmSince = world.NowMs;
-        Expect(world, "12: not every shard is writable again", () => Alive(world).All(shard => world.Clients.Any(client => client.LastSuccessMs(shard) > calmSince)));
+        long quietSince = world.NowMs;
+        Expect(world, "12: not every shard is writable again", () => Alive(world).All(shard => world.Clients.Any(client => client.LastSuccessMs(shard) > quietSince)));
         world.AreClientsStopped = true;
         Expect(world, "12: not all calls end", () => world.Clients.TrueForAll(static client => client.IsIdle));
         Expect(world, "12: not all links come online and level", () => Alive(world).All(shard => Unsettled(world, shard) is null));
@@ -112,7 +112,7 @@ internal static class Simulator
     /// <summary>Returns the shards that must be healthy at the end: those that still have a copy or that an operator recovers.</summary>
     private static IEnumerable<int> Alive(World world) => Enumerable.Range(0, world.Plan.Shards).Where(shard => world.Plan.LossMs > 0 || world.Plan.FlushMs > 0 || !Nemesis.IsLost(world, shard));
 
-    private static void Calm(World world)
+    private static void QuietPeriod(World world)
     {
         world.Chaos = false;
         world.Heal();
@@ -140,8 +140,8 @@ internal static class Simulator
         world.RunUntil(world.NowMs + 1000, () => Alive(world).All(shard => Unsettled(world, shard) is null));
         foreach (int shard in Alive(world))
         {
-            if (Unsettled(world, shard) is { } stirring)
-                throw world.Violation($"Shard {shard} does not stay settled: {stirring}.");
+            if (Unsettled(world, shard) is { } unsettled)
+                throw world.Violation($"Shard {shard} does not stay settled: {unsettled}.");
         }
     }
 

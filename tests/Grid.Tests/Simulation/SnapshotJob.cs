@@ -42,7 +42,7 @@ internal sealed class SnapshotJob : IDisposable
     public SnapshotPlan Plan { get; }
 
     /// <summary>Whether the file was corrupted when it was written.</summary>
-    public bool FileIsDamaged { get; private set; }
+    public bool IsFileCorrupt { get; private set; }
 
     public void Begin()
     {
@@ -115,10 +115,10 @@ internal sealed class SnapshotJob : IDisposable
         _over = true;
         _payload.Dispose();
         byte[] file = _file.ToArray();
-        if (Plan.Checksums && _world.Chaos && _world.Random.Chance(_world.Plan.PayloadDamaged / 4))
+        if (Plan.Checksums && _world.Chaos && _world.Random.Chance(_world.Plan.PayloadCorruption / 4))
         {
             file[_world.Random.Below(file.Length)] ^= 0x10;
-            FileIsDamaged = true;
+            IsFileCorrupt = true;
         }
 
         _primary.SnapshotSaved(this, file, _payload.Entries);

@@ -23,10 +23,10 @@ internal sealed class Takeover(Slot slot, Action over)
         int silent = alive.Length;
         foreach (SimSilo silo in alive.Select(_world.Find).OfType<SimSilo>())
         {
-            _world.Tell(slot.Silo, silo, () =>
+            _world.Announce(slot.Silo, silo, () =>
             {
                 PolledCopy answer = Answer(silo.Slot(slot.Shard));
-                _world.Tell(silo, slot.Silo, () =>
+                _world.Announce(silo, slot.Silo, () =>
                 {
                     _polled.Add(answer);
                     if (--silent == 0 || TakeoverPlan.KnowsEnough(record, _polled))
@@ -65,7 +65,7 @@ internal sealed class Takeover(Slot slot, Action over)
         else if (_world.Plan.Broken.HasFlag(RuntimeBug.AdoptsLoadingCopy))
             shown = record with { InSync = [.. record.InSync.Union(_polled.Select(copy => copy.Name).Where(name => _world.Find(name.Silo)?.Slot(slot.Shard).Coming?.Name == name))] };
         IEnumerable<string> alive = slot.Silo.Alive;
-        if (_world.Plan.Broken.HasFlag(RuntimeBug.TakesOverFromTheLiving))
+        if (_world.Plan.Broken.HasFlag(RuntimeBug.TakesOverFromLivePrimary))
             alive = alive.Where(silo => silo != record.Primary?.Silo);
         TakeoverPlan plan = TakeoverPlan.Decide(shown, _polled, [.. alive], slot.Silo.Active, slot.Silo.Suspended);
         if (_world.Plan.Broken.HasFlag(RuntimeBug.VoidsGrantsOfTheLost) && _polled.Exists(copy => copy.Name == record.Primary))
@@ -91,12 +91,12 @@ internal sealed class Takeover(Slot slot, Action over)
         {
             over();
             if (_world.Find(plan.Silo) is { } other)
-                _world.Tell(slot.Silo, other, other.Slot(slot.Shard).Activate);
+                _world.Announce(slot.Silo, other, other.Slot(slot.Shard).Activate);
             return;
         }
 
         if (plan.BeginsAnew)
-            BeginAnew(record, plan);
+            RestartEmpty(record, plan);
         else if (plan.Verdict == TakeoverVerdict.Create)
             Create(record);
         else
@@ -105,22 +105,22 @@ internal sealed class Takeover(Slot slot, Action over)
 
     private void Create(ShardRecord record)
     {
-        ShardCopy copy = MakeWhole(record.Lineage);
+        ShardCopy copy = MakeComplete(record.Lineage);
         CopyName name = copy.Name;
         long token = copy.TakeOwnership();
         slot.Coming = copy;
         TakeoverPlan plan = new(TakeoverVerdict.Create, slot.Silo.Name, name, record.Epoch + 1, [], "the first term");
         ShardRecord next = record.WithPrimary(name, plan.Epoch, [], _world.Random.NextGuid());
-        Write(record, next with { Unwritten = _world.Plan.FoundingMs > 0 && record.Epoch == 0 }, copy, token, plan);
+        Write(record, next with { Unwritten = _world.Plan.BootstrapMs > 0 && record.Epoch == 0 }, copy, token, plan);
     }
 
-    private void BeginAnew(ShardRecord record, TakeoverPlan plan) =>
-        _world.After(slot.Silo.UntilUs(TakeoverPlan.WaitBeforeAnewMs(_world.Plan.Primary.LeaseMs, _world.Plan.Primary.ReplicaTimeoutMs)), slot.Silo, () => MakeAnew(record, plan));
+    private void RestartEmpty(ShardRecord record, TakeoverPlan plan) =>
+        _world.After(slot.Silo.UntilUs(TakeoverPlan.WaitBeforeAnewMs(_world.Plan.Primary.LeaseMs, _world.Plan.Primary.ReplicaTimeoutMs)), slot.Silo, () => Recreate(record, plan));
 
-    private void MakeAnew(ShardRecord record, TakeoverPlan plan)
+    private void Recreate(ShardRecord record, TakeoverPlan plan)
     {
         Guid lineage = _world.Random.NextGuid();
-        ShardCopy copy = MakeWhole(lineage);
+        ShardCopy copy = MakeComplete(lineage);
         CopyName name = copy.Name;
         copy.Observe(plan.Epoch, 0);
         long token = copy.TakeOwnership();
@@ -128,7 +128,7 @@ internal sealed class Takeover(Slot slot, Action over)
         Write(record, record.WithFirstPrimary(name, plan.Epoch, lineage, _world.Random.NextGuid()), copy, token, plan);
     }
 
-    private ShardCopy MakeWhole(Guid lineage)
+    private ShardCopy MakeComplete(Guid lineage)
     {
         ShardCopy copy = slot.Silo.MakeCopy(slot.Shard, _world.Random.NextGuid());
         copy.State = CopyState.Complete;
@@ -164,7 +164,7 @@ internal sealed class Takeover(Slot slot, Action over)
     private void Write(ShardRecord before, ShardRecord proposed, ShardCopy copy, long token, TakeoverPlan plan)
     {
         _world.Touch(slot.Shard);
-        bool early = _world.Plan.Broken.HasFlag(RuntimeBug.ReignsBeforeRecord) && slot.Copy == copy;
+        bool early = _world.Plan.Broken.HasFlag(RuntimeBug.ServesBeforeRecord) && slot.Copy == copy;
         if (early)
             BeginTerm(copy, token, proposed);
         _world.Store.CompareAndSet(slot.Silo, proposed, before.Nonce, () => slot.Silo.Up, (outcome, _) =>

@@ -115,12 +115,12 @@ internal sealed partial class World
 
     public void Heal()
     {
-        Mend();
+        Repair();
         Doomed.Clear();
     }
 
     /// <summary>Heals the network. Decisions made during the partition may still take effect.</summary>
-    public void Mend()
+    public void Repair()
     {
         foreach (SimSilo silo in Silos.Where(silo => _cut.Any(pair => pair.From == silo.Index || pair.To == silo.Index)))
         {
@@ -133,7 +133,7 @@ internal sealed partial class World
     }
 
     /// <summary>Sends a one-way message, which may be delayed, lost or reordered.</summary>
-    public void Tell(SimSilo? from, SimSilo? to, Action arrives)
+    public void Announce(SimSilo? from, SimSilo? to, Action arrives)
     {
         if (!Reaches(from, to) || (Chaos && Random.Chance(Plan.CallLost)))
             return;
@@ -162,13 +162,13 @@ internal sealed partial class World
             return;
         }
 
-        Tell(from, target, () =>
+        Announce(from, target, () =>
         {
             Slot slot = target.Slot(shard);
             SimPrimary? there = slot.Ghosts.Count > 0 && Random.Chance(0.5) ? slot.Ghosts[^1] : slot.Primary;
             if (there is null)
             {
-                Tell(target, target, () => { });
+                Announce(target, target, () => { });
                 After(CallDelayUs(null), from, Fail);
                 return;
             }

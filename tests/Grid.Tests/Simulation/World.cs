@@ -162,7 +162,7 @@ internal sealed partial class World
     /// <summary>Runs until a condition holds. Returns false on timeout.</summary>
     public bool RunUntil(long untilMs, Func<bool> done)
     {
-        long nextLook = NowUs;
+        long nextCheck = NowUs;
         while (_events.TryPeek(out Event next, out (long AtUs, long Order) when) && when.AtUs <= untilMs * 1000)
         {
             _events.Dequeue();
@@ -179,11 +179,11 @@ internal sealed partial class World
             }
 
             Step(next);
-            if (NowUs >= nextLook)
+            if (NowUs >= nextCheck)
             {
                 if (done())
                     return true;
-                nextLook = NowUs + 20_000;
+                nextCheck = NowUs + 20_000;
             }
         }
 
@@ -202,7 +202,7 @@ internal sealed partial class World
 
     /// <summary>Creates the exception for a violation. The step fails with the first one, even if the code under test catches it.</summary>
     public SimulationException Violation(string what) => _violation ??= new(
-        $"{what}\nat {NowUs / 1000.0:F3} ms, step {Steps}, on purpose {Plan.Broken}; replay: GRID_SEED={Seed} {(Plan.Weather == "" ? "" : $"GRID_WEATHER={Plan.Weather} ")}dotnet test tests/Grid.Tests -c Release --filter FullyQualifiedName~Whatever_goes_wrong"
+        $"{what}\nat {NowUs / 1000.0:F3} ms, step {Steps}, on purpose {Plan.Broken}; replay: GRID_SEED={Seed} {(Plan.FaultProfile == "" ? "" : $"GRID_WEATHER={Plan.FaultProfile} ")}dotnet test tests/Grid.Tests -c Release --filter FullyQualifiedName~Whatever_goes_wrong"
         + (Records ? "\n" + string.Join('\n', _transcript) : ""),
         NowMs);
 

@@ -53,7 +53,7 @@ public sealed class AccountingTests
     }
 
     [Fact]
-    public void Memory_shrinks_when_most_entries_go()
+    public void Memory_shrinks_when_most_entries_are_removed()
     {
         using var model = new StoreModel();
         for (int i = 0; i < 200_000; i++)

@@ -43,7 +43,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void When_nothing_can_have_expired_no_entry_is_looked_at()
+    public void When_nothing_can_have_expired_no_entry_is_examined()
     {
         using var model = new StoreModel();
         for (int i = 0; i < 10_000; i++)

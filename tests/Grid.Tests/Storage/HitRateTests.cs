@@ -33,7 +33,7 @@ public sealed class HitRateTests
 
     /// <summary>Keys that are read once must not evict frequently read keys.</summary>
     [Fact]
-    public void Scans_cost_less_where_the_least_frequently_used_go()
+    public void Scans_count_less_under_least_frequently_used_eviction()
     {
         double frequent = Hits(EvictionPolicy.LeastFrequentlyUsed, WithScans), recent = HitsOfExactList(EvictionPolicy.LeastRecentlyUsed, WithScans);
         Assert.True(frequent > recent + 0.04, $"{frequent:P2}, least recently used by an exact list {recent:P2}");

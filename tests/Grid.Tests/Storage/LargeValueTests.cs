@@ -6,7 +6,7 @@ namespace Grid.Tests.Storage;
 public sealed class LargeValueTests
 {
     [Fact]
-    public void Values_around_the_largest_slot_and_the_largest_slab_come_back_whole()
+    public void Values_around_the_largest_slot_and_the_largest_slab_round_trip()
     {
         using var model = new StoreModel();
         int[] sizes = [16_000, 16_354, 16_355, 16_356, 16_357, 16_372, 16_384, 65_535, 65_536, 1_000_000, 20_000_000];

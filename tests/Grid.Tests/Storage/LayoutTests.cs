@@ -63,7 +63,7 @@ public sealed class LayoutTests
     }
 
     [Fact]
-    public void Hashes_and_digests_are_the_same_for_ever()
+    public void Hashes_and_digests_never_change()
     {
         Assert.Equal(0x2D06800538D394C2UL, KeyHash.Compute([]));
         Assert.Equal(0x78AF5F94892F3950UL, KeyHash.Compute("abc"u8));

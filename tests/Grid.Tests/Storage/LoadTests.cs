@@ -74,7 +74,7 @@ public sealed class LoadTests
     /// A snapshot's checksum is at its end. Until then, a corrupt key may duplicate another key whose version is still pending.
     /// </summary>
     [Fact]
-    public void A_key_that_comes_twice_is_refused_unless_its_entry_stays_where_it_is()
+    public void A_duplicate_key_is_rejected_unless_its_entry_is_unchanged()
     {
         using var store = new ShardStore(new PagePool());
         Keyspace keyspace = store.GetOrCreate(0, "s");

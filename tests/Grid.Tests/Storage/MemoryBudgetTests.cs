@@ -38,7 +38,7 @@ public sealed class MemoryBudgetTests
         threads: 1);
 
     [Fact]
-    public void Pressure_begins_before_the_bound_and_only_where_there_is_one()
+    public void Pressure_begins_before_the_limit_and_only_if_there_is_one()
     {
         MemoryBudget memory = new();
         memory.Take(1000);

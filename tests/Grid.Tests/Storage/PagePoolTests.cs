@@ -63,7 +63,7 @@ public sealed class PagePoolTests
     }
 
     [Fact]
-    public void Slabs_freed_a_short_while_ago_are_used_again_for_pages_of_any_size_and_go_when_nobody_wants_them()
+    public void Recently_freed_slabs_are_reused_for_pages_of_any_size_and_released_when_unused()
     {
         FakeTimeProvider time = new();
         var pool = new PagePool(TimeSpan.FromSeconds(10), time);
@@ -132,7 +132,7 @@ public sealed class PagePoolTests
     }
 
     [Fact]
-    public void Where_nothing_can_be_made_ready_nothing_fails()
+    public void Nothing_fails_if_nothing_can_be_prepared()
     {
         var pool = new PagePool { SlabsMost = 1 };
         for (int i = 0; i < PagePool.SlabBytes >> PagePool.LargestPageLog2; i++)
@@ -142,21 +142,21 @@ public sealed class PagePoolTests
     }
 
     [Fact]
-    public void It_says_once_that_writers_will_need_a_slab_that_nobody_has_made_ready()
+    public void It_signals_once_that_writers_will_need_a_slab_that_is_not_prepared()
     {
-        int told = 0;
-        var pool = new PagePool { RunsLow = () => told++ };
+        int reported = 0;
+        var pool = new PagePool { RunsLow = () => reported++ };
         int perSlab = PagePool.SlabBytes >> PagePool.LargestPageLog2;
         for (int i = 0; i < (2 * perSlab) - (perSlab / 2); i++)
             pool.Rent(PagePool.LargestPageLog2);
-        Assert.Equal(0, told);
+        Assert.Equal(0, reported);
         pool.Rent(PagePool.LargestPageLog2);
         pool.Rent(PagePool.LargestPageLog2);
-        Assert.Equal(1, told);
+        Assert.Equal(1, reported);
         Assert.Equal(1, pool.Prepare());
         for (int i = 0; i < perSlab; i++)
             pool.Rent(PagePool.LargestPageLog2);
-        Assert.Equal(2, told);
+        Assert.Equal(2, reported);
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public sealed class ScanTests
     }
 
     [Fact]
-    public void A_cursor_of_one_copy_goes_on_at_another_with_another_history()
+    public void A_cursor_of_one_copy_continues_on_another_with_a_different_history()
     {
         using var one = new StoreModel();
         using var other = new StoreModel();

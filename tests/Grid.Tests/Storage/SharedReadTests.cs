@@ -17,7 +17,7 @@ public sealed class SharedReadTests
     private const int ReadsLeast = 1000;
 
     [Fact]
-    public async Task Readers_see_whole_values_and_no_key_goes_back_in_time()
+    public async Task Readers_see_complete_values_and_no_key_goes_back_in_time()
     {
         var pool = new PagePool();
         using var store = new ShardStore(pool, new StorageOptions { FreeSlotsDivisor = 32 });
@@ -109,7 +109,7 @@ public sealed class SharedReadTests
     }
 
     [Fact]
-    public void A_reader_that_finds_the_writer_at_work_every_time_says_busy()
+    public void A_reader_that_always_conflicts_with_the_writer_returns_busy()
     {
         using var store = new ShardStore(new PagePool(), new StorageOptions { SharedReadAttemptsMax = 3 });
         Keyspace keyspace = store.GetOrCreate(0, "s");
@@ -122,7 +122,7 @@ public sealed class SharedReadTests
     }
 
     [Fact]
-    public void A_reader_under_whose_hands_the_entry_changes_gives_what_is_there_afterwards()
+    public void A_reader_whose_entry_changes_during_the_read_returns_the_new_value()
     {
         (Action<Keyspace> Change, SharedReadStatus Status)[] changes =
         [

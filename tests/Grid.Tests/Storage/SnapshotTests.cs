@@ -162,7 +162,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void Its_base_cannot_lie_before_a_mutation_already_made()
+    public void Its_checkpoint_cannot_precede_an_existing_mutation()
     {
         using var model = new StoreModel();
         model.Set(Key(0, 0), [1], 0);

@@ -26,10 +26,10 @@ public class GridStreamOptionsTests
 
     [Theory]
     [MemberData(nameof(Wrong))]
-    public void A_value_out_of_bounds_is_named(string option, Action<GridStreamOptions> spoil)
+    public void A_value_out_of_bounds_is_named(string option, Action<GridStreamOptions> corruptBytes)
     {
         var options = new GridStreamOptions();
-        spoil(options);
+        corruptBytes(options);
         Assert.StartsWith(option, options.FirstError(), StringComparison.Ordinal);
     }
 

@@ -7,7 +7,7 @@ namespace Grid.Tests.Streams;
 public class ItemRingTests
 {
     [Fact]
-    public void A_ring_is_a_queue_that_can_be_looked_into() =>
+    public void A_ring_is_a_queue_with_indexed_access() =>
         Gen.Int[0, 3].Array[0, 400].Sample(moves =>
         {
             var ring = new ItemRing<int>();

@@ -65,7 +65,7 @@ public class PooledBatchTests
     [InlineData(true, 1, true)]
     [InlineData(false, 1, false)]
     [InlineData(true, 2, false)]
-    public void Buffers_read_on_the_producers_silo_are_returned_only_when_nobody_can_hold_them(
+    public void Buffers_read_on_the_producers_silo_are_returned_only_when_no_reader_can_hold_them(
         bool acknowledged,
         int attempts,
         bool isReturned)
@@ -79,7 +79,7 @@ public class PooledBatchTests
     }
 
     [Fact]
-    public void A_consumer_of_another_type_is_told_what_the_stream_carries()
+    public void A_consumer_of_the_wrong_type_gets_an_error_with_the_item_type()
     {
         var batch = PooledBatch.ToSend(QueueBench.Id, 0, [QueueBench.Item(1)]);
         InvalidCastException error = Assert.Throws<InvalidCastException>(() => batch.GetEvents<string>().Count());
@@ -121,7 +121,7 @@ public class PooledBatchTests
     }
 
     [Fact]
-    public void A_failure_says_on_another_silo_what_it_says_on_its_own()
+    public void A_failure_has_the_same_message_on_another_silo()
     {
         var thrown = GridStreamException.For(QueueBench.Id, GridStreamFailureReason.Full);
         var received = (GridStreamException)Serializer.Deserialize<Exception>(Serializer.SerializeToArray<Exception>(thrown))!;

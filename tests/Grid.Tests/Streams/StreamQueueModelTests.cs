@@ -26,7 +26,7 @@ public class StreamQueueModelTests
         });
         var all = new List<PooledBuffer>();
         var queued = new List<byte>();
-        byte[] underWay = [];
+        byte[] inFlight = [];
         bool isFailed = false;
         StreamCursor cursor = bench.Queue.Open();
         byte next = 0;
@@ -47,13 +47,13 @@ public class StreamQueueModelTests
                     next++;
                     break;
                 case < 85:
-                    queued.RemoveRange(0, underWay.Length);
-                    underWay = Values(bench.Queue.Take(cursor));
-                    Assert.Equal(queued.Take(underWay.Length), underWay);
-                    Assert.Equal(Math.Min(queued.Count, 4), underWay.Length);
+                    queued.RemoveRange(0, inFlight.Length);
+                    inFlight = Values(bench.Queue.Take(cursor));
+                    Assert.Equal(queued.Take(inFlight.Length), inFlight);
+                    Assert.Equal(Math.Min(queued.Count, 4), inFlight.Length);
                     break;
                 case < 90:
-                    bool concerns = underWay.Length > 0;
+                    bool concerns = inFlight.Length > 0;
                     cursor.RecordDeliveryFailure();
                     isFailed |= concerns;
                     Drop(concerns);
@@ -66,7 +66,7 @@ public class StreamQueueModelTests
                 case < 97:
                     cursor.Dispose();
                     cursor = bench.Queue.Open();
-                    underWay = [];
+                    inFlight = [];
                     break;
                 default:
                     bench.Queue.Fail(GridStreamFailureReason.Stopped);
@@ -87,7 +87,7 @@ public class StreamQueueModelTests
             if (!really)
                 return;
             queued.Clear();
-            underWay = [];
+            inFlight = [];
         }
     }
 

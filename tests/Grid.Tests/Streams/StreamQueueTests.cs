@@ -128,7 +128,7 @@ public class StreamQueueTests
         bench.Send(QueueBench.Item(1));
         bench.Send(QueueBench.Item(2));
         Assert.Equal(1, bench.Rings);
-        bench.Queue.OnBellHeard();
+        bench.Queue.OnWakeSignal();
         StreamCursor cursor = bench.Queue.Open();
         Assert.NotNull(bench.Queue.Take(cursor));
         bench.Send(QueueBench.Item(3));
@@ -140,7 +140,7 @@ public class StreamQueueTests
     }
 
     [Fact]
-    public void Producers_are_held_at_the_bound_and_freed_below_it()
+    public void Producers_are_blocked_at_the_limit_and_released_below_it()
     {
         const int size = 1000;
         int cost = size + GridStreamOptions.ItemOverheadBytes;
@@ -157,7 +157,7 @@ public class StreamQueueTests
     }
 
     [Fact]
-    public async Task A_failed_delivery_drops_all_tells_the_held_producer_and_refuses_until_abandoned()
+    public async Task A_failed_delivery_drops_all_items_notifies_the_blocked_producer_and_rejects_until_abandoned()
     {
         using var bench = new QueueBench(new GridStreamOptions { BytesPerStreamMax = 1024, ItemsPerDeliveryMax = 1 });
         PooledBuffer[] items = [QueueBench.Item(1, 600), QueueBench.Item(2, 600)];
@@ -211,7 +211,7 @@ public class StreamQueueTests
 
     /// <summary>Models a consumer on the producer's silo that forwards the buffer that it received.</summary>
     [Fact]
-    public async Task An_item_that_was_not_its_producers_to_give_fails_its_stream_before_it_is_delivered()
+    public async Task An_item_that_its_producer_did_not_own_fails_its_stream_before_delivery()
     {
         using var bench = new QueueBench(new GridStreamOptions { BytesPerStreamMax = 1024 });
         PooledBuffer first = QueueBench.Item(1), gone = QueueBench.Item(2), last = QueueBench.Item(3, 2000);
@@ -258,7 +258,7 @@ public class StreamQueueTests
         bench.Send(item);
         bench.Queue.OnAgentIdle();
         Assert.Empty(bench.Failures);
-        bench.Queue.OnBellHeard();
+        bench.Queue.OnWakeSignal();
         bench.Queue.OnAgentIdle();
         Assert.Equal([GridStreamFailureReason.NoConsumer], bench.Failures);
         Assert.True(QueueBench.IsReturned(item));
@@ -298,12 +298,12 @@ public class StreamQueueTests
     }
 
     [Fact]
-    public async Task An_idle_stream_is_given_up_by_its_agent_first_and_then_closed()
+    public async Task An_idle_stream_is_released_by_its_agent_and_then_closed()
     {
         using var bench = new QueueBench(new GridStreamOptions { IdleTimeMax = TimeSpan.FromSeconds(1) });
         StreamCursor cursor = bench.Queue.Open();
         _ = bench.Send(QueueBench.Item(1));
-        bench.Queue.OnBellHeard();
+        bench.Queue.OnWakeSignal();
         bench.Queue.Take(cursor);
         bench.Queue.Take(cursor);
         Assert.False(bench.Queue.Sweep());

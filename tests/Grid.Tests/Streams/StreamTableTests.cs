@@ -13,7 +13,7 @@ public sealed class StreamTableTests : IDisposable
     private readonly StreamInstruments _instruments = new("test", static () => []);
 
     [Fact]
-    public async Task An_item_over_the_bound_is_refused_and_returned()
+    public async Task An_item_over_the_limit_is_rejected_and_returned()
     {
         StreamTable streams = With(new GridStreamOptions { BytesPerItemMax = 2048 });
         PooledBuffer item = QueueBench.Item(0, 2049);
@@ -35,7 +35,7 @@ public sealed class StreamTableTests : IDisposable
 
     /// <summary>A short-lived stream whose consumer failed, such as one created for a single order, is never used again.</summary>
     [Fact]
-    public async Task Failures_that_nobody_asks_for_give_their_places_to_new_streams()
+    public async Task Unobserved_failures_release_their_slots_to_new_streams()
     {
         FakeTimeProvider time = new();
         StreamTable streams = With(new GridStreamOptions { StreamsMax = 2, IdleTimeMax = TimeSpan.FromSeconds(1) }, time);
@@ -43,7 +43,7 @@ public sealed class StreamTableTests : IDisposable
         {
             await SendAsync(s);
             StreamQueue stream = streams.Find(StreamId.Create("few", $"{s}"))!;
-            stream.OnBellHeard();
+            stream.OnWakeSignal();
             stream.Fail(GridStreamFailureReason.DeliveryFailed);
         }
 

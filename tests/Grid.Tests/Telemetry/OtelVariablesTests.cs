@@ -29,7 +29,7 @@ public sealed class OtelVariablesTests
     }
 
     [Fact]
-    public void The_environment_goes_before_the_file_and_other_variables_are_left_alone()
+    public void The_environment_overrides_the_file_and_other_variables_are_ignored()
     {
         OtelVariables variables = From(new TelemetrySettings { OtlpEndpoint = "http://file:4317" }, (Endpoint, "http://environment:4317"), ("PATH", "/bin"));
         Assert.Equal("http://environment:4317", variables.All[Endpoint]);

@@ -38,7 +38,7 @@ public sealed class TraceContextTests
     }
 
     [Fact]
-    public void Another_span_takes_the_place_of_the_first_and_a_repetition_keeps_it()
+    public void Another_span_replaces_the_first_and_a_retry_keeps_it()
     {
         PooledBuffer blob = Blob();
         Assert.False(RequestHeader.IsTraced(blob.Span));

@@ -32,7 +32,7 @@ public sealed partial class TidyTests
     }
 
     [Fact]
-    public void The_pure_layers_read_no_clock_start_no_task_and_throw_no_dice()
+    public void The_pure_layers_use_no_clock_tasks_or_random_numbers()
     {
         List<string> found = [];
         foreach (string file in Sources().Where(file => PureLayers.Any(layer => Shown(file).StartsWith($"src/{layer}/", StringComparison.Ordinal))))
@@ -122,7 +122,7 @@ public sealed partial class TidyTests
     /// A step that throws may be half done and must end the term, so every step must go through the one place that ensures this.
     /// </summary>
     [Fact]
-    public void The_shell_of_a_primary_calls_it_where_a_defect_ends_its_term_and_nowhere_else()
+    public void The_shell_of_a_primary_calls_it_only_when_an_internal_error_ends_its_term()
     {
         string[] shell = [.. Sources().Where(file => Shown(file).StartsWith("src/Grid.Silo/Shards/ShardGrain", StringComparison.Ordinal))];
         Assert.True(shell.Length > 5, $"Only {shell.Length} files of it were found.");
@@ -148,7 +148,7 @@ public sealed partial class TidyTests
     public void Each_project_has_a_page_of_its_own(string project) =>
         Assert.True(File.Exists(Path.Combine(Root(), "src", project, "README.md")), $"src/{project}/README.md is missing.");
 
-    /// <summary>A reader expects to find <c>grid status</c> in <c>StatusVerb.cs</c>.</summary>
+    /// <summary>A reader expects to find <c>grid status</c> in <c>StatusCommand.cs</c>.</summary>
     [Fact]
     public void A_command_is_in_the_file_named_after_it()
     {

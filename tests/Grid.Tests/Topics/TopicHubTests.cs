@@ -146,7 +146,7 @@ public sealed class TopicHubTests : IDisposable
     public void A_grant_must_cover_every_channel_of_a_subscription(string grant, string name, bool isPattern, bool isAllowed)
     {
         KnownUser user = new(new UserRecord { Name = "ada", Password = "", Grants = [grant] });
-        Assert.Equal(isAllowed, user.OnTopic(Bytes(name), isPattern).HasFlag(GridRights.Read));
+        Assert.Equal(isAllowed, user.OnTopic(Bytes(name), isPattern).HasFlag(GridPermissions.Read));
     }
 
     private static Task<int> PublishAsync(TopicHub hub, string channel, string message) => hub.PublishAsync(Bytes(channel), Bytes(message)).AsTask();

@@ -163,10 +163,10 @@ public sealed class SocketLoopTests : IAsyncLifetime
         (SocketConnection blocker, SocketConnection toBlocker) = await ConnectAsync();
         (SocketConnection first, SocketConnection toFirst) = await ConnectAsync();
         (SocketConnection second, SocketConnection toSecond) = await ConnectAsync();
-        InvalidOperationException defect = new();
+        InvalidOperationException internalError = new();
         int reads = 0;
         TaskCompletionSource<int> flushed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Output failing = new(() => throw defect), shared = new(() => flushed.SetResult(reads));
+        Output failing = new(() => throw internalError), shared = new(() => flushed.SetResult(reads));
 
         // The bytes are sent from the loop's thread, so it finds both sockets readable. Repeat if the blocker ran on the pool.
         Task<bool>[] readers = [];
@@ -186,7 +186,7 @@ public sealed class SocketLoopTests : IAsyncLifetime
         }
 
         Assert.Equal(2, await flushed.Task.WaitAsync(_deadline.Token));
-        Assert.Same(defect, await _faults.Reader.ReadAsync(_deadline.Token));
+        Assert.Same(internalError, await _faults.Reader.ReadAsync(_deadline.Token));
 
         bool Defer() => FlushScope.IsActive && ++reads == 2 && FlushScope.TryDefer(failing) && FlushScope.TryDefer(shared);
     }

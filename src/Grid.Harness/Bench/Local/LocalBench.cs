@@ -24,7 +24,7 @@ public static class LocalBench
 {
     private const int ManyKeys = 100;
     private const int WrittenAtOnce = 1000;
-    private const int CallsBetweenLooks = 64;
+    private const int CallsBetweenChecks = 64;
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
 
     /// <summary>Measures each kind of read.</summary>
@@ -39,7 +39,7 @@ public static class LocalBench
         await second.StartAsync(cancellation);
         try
         {
-            await WaitUntilWholeAsync(first.Services.GetRequiredService<IGrainFactory>(), cancellation);
+            await WaitUntilHealthyAsync(first.Services.GetRequiredService<IGrainFactory>(), cancellation);
             return await MeasureAsync(first.Services, options, cancellation);
         }
         finally
@@ -122,10 +122,10 @@ public static class LocalBench
                 {
                     await call(random);
                     calls++;
-                    if (calls % CallsBetweenLooks == 0)
+                    if (calls % CallsBetweenChecks == 0)
                         cancellation.ThrowIfCancellationRequested();
                 }
-                while (calls % CallsBetweenLooks != 0 || Stopwatch.GetTimestamp() < end);
+                while (calls % CallsBetweenChecks != 0 || Stopwatch.GetTimestamp() < end);
 
                 return calls;
             },
@@ -133,7 +133,7 @@ public static class LocalBench
         return (await Task.WhenAll(all)).Sum();
     }
 
-    private static async Task WaitUntilWholeAsync(IGrainFactory grains, CancellationToken cancellation)
+    private static async Task WaitUntilHealthyAsync(IGrainFactory grains, CancellationToken cancellation)
     {
         IGridOperatorGrain status = grains.GetGrain<IGridOperatorGrain>(0);
         long began = Stopwatch.GetTimestamp();

@@ -52,5 +52,5 @@ internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
         }
     }
 
-    private TimeSpan CpuTime() => _applications.Aggregate(TimeSpan.Zero, static (sum, application) => sum + ProcessorTime.Of(application.Id));
+    private TimeSpan CpuTime() => _applications.Aggregate(TimeSpan.Zero, static (sum, application) => sum + ProcessCpuTime.Of(application.Id));
 }

@@ -91,7 +91,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
         }
 
         await ConnectAsync(1, cancellation);
-        await silos.UntilWholeAsync(_clients[0].Operator, cancellation);
+        await silos.UntilHealthyAsync(_clients[0].Operator, cancellation);
         if (isEmbedded || setup.Load != PeersLoad.Applications)
             return;
         string[] gateways = [.. Enumerable.Range(0, setup.Servers).Select(silo => silos.GatewayOf(silo).ToString())];

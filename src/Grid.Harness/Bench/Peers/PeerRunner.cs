@@ -93,7 +93,7 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
         return new PeersMeasurement(row.Name, peer.Name, perSecond / Server.Processes.Count, null, null, null, 0);
     }
 
-    private TimeSpan ServerCpuTime() => Server.Processes.Aggregate(TimeSpan.Zero, static (sum, process) => sum + ProcessorTime.Of(process));
+    private TimeSpan ServerCpuTime() => Server.Processes.Aggregate(TimeSpan.Zero, static (sum, process) => sum + ProcessCpuTime.Of(process));
 
     private async Task<T> GuardAsync<T>(Func<Task<T>> work)
     {

@@ -38,7 +38,7 @@ internal sealed class RespBenchmarkDriver(IPEndPoint port) : ILoadDriver
     /// <summary>Repeats the tool until a run lasts at least half the duration, and reports the rate and latencies of that run.</summary>
     public async Task<LoadSample> RunAsync(PeersRow row, LoadBenchOptions load, CancellationToken cancellation)
     {
-        (long operations, TimeSpan before) = (0, ProcessorTime.OfExitedChildren());
+        (long operations, TimeSpan before) = (0, ProcessCpuTime.OfExitedChildren());
         while (true)
         {
             double expected = _rates.GetValueOrDefault(row.Name) * load.Duration.TotalSeconds;
@@ -49,7 +49,7 @@ internal sealed class RespBenchmarkDriver(IPEndPoint port) : ILoadDriver
             // The tool reports an infinite rate for a run of less than a millisecond.
             _rates[row.Name] = Math.Min(rate, requests * 1000.0);
             if (requests == int.MaxValue || requests / rate >= load.Duration.TotalSeconds / 2)
-                return new LoadSample(operations, rate, p50Us, p99Us, Failed: 0, ProcessorTime.OfExitedChildren() - before);
+                return new LoadSample(operations, rate, p50Us, p99Us, Failed: 0, ProcessCpuTime.OfExitedChildren() - before);
         }
     }
 

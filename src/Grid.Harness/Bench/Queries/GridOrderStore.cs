@@ -26,7 +26,7 @@ internal sealed class GridOrderStore(ServedSilos silos, HarnessClient client) : 
             }
 
             client = await silos.ConnectAsync(cancellation);
-            await silos.UntilWholeAsync(client.Operator, cancellation);
+            await silos.UntilHealthyAsync(client.Operator, cancellation);
             return new GridOrderStore(silos, client);
         }
         catch
@@ -58,7 +58,7 @@ internal sealed class GridOrderStore(ServedSilos silos, HarnessClient client) : 
     public async Task<decimal> SumAsync(string status, decimal above, CancellationToken cancellation) =>
         await _orders.Query().Where(order => order.Status == status && order.Total > above).SumAsync(order => order.Total, cancellation);
 
-    public TimeSpan? ReadCpuTime() => new TimeSpan(silos.Processes.Sum(static process => ProcessorTime.Of(process).Ticks));
+    public TimeSpan? ReadCpuTime() => new TimeSpan(silos.Processes.Sum(static process => ProcessCpuTime.Of(process).Ticks));
 
     public async ValueTask DisposeAsync()
     {

@@ -79,7 +79,7 @@ internal sealed class RestartBench(RestartOptions options, Action<string> progre
             await silos.StopAsync(silo);
             silos.Begin(silo);
             await silos.UntilUpAsync(silo, cancellation);
-            await silos.UntilWholeAsync(client.Operator, cancellation);
+            await silos.UntilHealthyAsync(client.Operator, cancellation);
             restarted.Add(new RestartedSilo(silo, Stopwatch.GetElapsedTime(began).TotalSeconds, NetworkBytes() - bytes));
             progress(string.Create(CultureInfo.InvariantCulture, $"silo {silo}: recovered after {restarted[^1].Seconds:0.0} s, {restarted[^1].NetworkBytes / 1e6:N1} MB of network traffic"));
             IKeyspace keyspace = client.Grid.GetKeyspace(Keyspace);
@@ -104,12 +104,12 @@ internal sealed class RestartBench(RestartOptions options, Action<string> progre
         for (int silo = 0; silo < options.Silos; silo++)
             await silos.UntilUpAsync(silo, cancellation);
         await using HarnessClient client = await silos.ConnectAsync(cancellation);
-        await silos.UntilWholeAsync(client.Operator, cancellation);
+        await silos.UntilHealthyAsync(client.Operator, cancellation);
         long began = Stopwatch.GetTimestamp();
         _dataBytes = await DataSetLoad.IntoAsync(client.Grid.GetKeyspace(Keyspace), options.Data, options.Records, cancellation);
         double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
         progress(string.Create(CultureInfo.InvariantCulture, $"grid: {options.Records:N0} records, {_dataBytes:N0} bytes, written in {seconds:0.0} s"));
-        await silos.UntilWholeAsync(client.Operator, cancellation);
+        await silos.UntilHealthyAsync(client.Operator, cancellation);
         return seconds;
     }
 

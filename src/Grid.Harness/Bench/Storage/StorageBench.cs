@@ -187,7 +187,7 @@ public sealed partial class StorageBench(StorageBenchOptions options)
     {
         Report(spans.ConvertAll(s => operations / s.Wall.TotalSeconds / 1e6), name, "M/s");
         // On a shared machine, throughput per CPU second is more stable than throughput per elapsed second.
-        Report(spans.ConvertAll(s => operations / s.Processor.TotalSeconds / 1e6), "  per second of processor time", "M/s");
+        Report(spans.ConvertAll(s => operations / s.CpuTime.TotalSeconds / 1e6), "  per second of processor time", "M/s");
 
         void Report(List<double> rates, string what, string unit)
         {
@@ -226,7 +226,7 @@ public sealed partial class StorageBench(StorageBenchOptions options)
     }
 
     /// <summary>A duration in elapsed time and in process CPU time.</summary>
-    private readonly record struct Span(TimeSpan Wall, TimeSpan Processor)
+    private readonly record struct Span(TimeSpan Wall, TimeSpan CpuTime)
     {
         public static Span Start() => new(Stopwatch.GetElapsedTime(0), Environment.CpuUsage.TotalTime);
 
@@ -237,8 +237,8 @@ public sealed partial class StorageBench(StorageBenchOptions options)
             return start.Stop();
         }
 
-        public static Span operator +(Span a, Span b) => new(a.Wall + b.Wall, a.Processor + b.Processor);
+        public static Span operator +(Span a, Span b) => new(a.Wall + b.Wall, a.CpuTime + b.CpuTime);
 
-        public Span Stop() => new(Stopwatch.GetElapsedTime(0) - Wall, Environment.CpuUsage.TotalTime - Processor);
+        public Span Stop() => new(Stopwatch.GetElapsedTime(0) - Wall, Environment.CpuUsage.TotalTime - CpuTime);
     }
 }

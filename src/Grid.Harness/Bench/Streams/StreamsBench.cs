@@ -12,7 +12,7 @@ namespace Grid.Harness.Bench.Streams;
 public static class StreamsBench
 {
     /// <summary>The hidden command that runs <see cref="RunSiloAsync"/>.</summary>
-    public const string SiloVerb = "bench-streams-silo";
+    public const string SiloCommand = "bench-streams-silo";
 
     /// <summary>Runs all measurements in sequence.</summary>
     /// <param name="options">The options.</param>
@@ -33,7 +33,7 @@ public static class StreamsBench
         await producer.StartAsync(cancellationToken);
         try
         {
-            string[] arguments = [SiloVerb, Text(ports[0]), Text(ports[1])];
+            string[] arguments = [SiloCommand, Text(ports[0]), Text(ports[1])];
             await using AnsweringProcess consumer = await AnsweringProcess.StartAsync("The second silo", arguments, [], null, cancellationToken);
             return await StreamsBenchRun.RunAsync(producer.Services, options, progress, cancellationToken);
         }
@@ -55,7 +55,7 @@ public static class StreamsBench
             || !int.TryParse(args[0], NumberStyles.None, CultureInfo.InvariantCulture, out int producerPort)
             || !int.TryParse(args[1], NumberStyles.None, CultureInfo.InvariantCulture, out int port))
         {
-            await Console.Error.WriteLineAsync($"{SiloVerb} is an internal command. Run 'grid bench streams' instead.");
+            await Console.Error.WriteLineAsync($"{SiloCommand} is an internal command. Run 'grid bench streams' instead.");
             return 2;
         }
 

@@ -12,7 +12,7 @@ internal sealed class StreamsBenchRun
 {
     /// <summary>Memory streams store items in 1 MiB blocks. A larger item blocks its queue permanently.</summary>
     private const int MemoryStreamItemBytesMax = 1 << 20;
-    private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollDelay = TimeSpan.FromMilliseconds(10);
 
     private readonly IGrainFactory _grains;
     private readonly SiloAddress _consumer;
@@ -89,17 +89,17 @@ internal sealed class StreamsBenchRun
         long start = Stopwatch.GetTimestamp();
         long sent = 0;
         long refused = 0;
-        var underWay = new Queue<Task>();
+        var inFlight = new Queue<Task>();
         while (sent == 0 || (Stopwatch.GetElapsedTime(start) < _options.Duration && sent * size < source.BytesMax && sent < source.ItemsMax))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            while (underWay.Count >= outstanding)
-                await underWay.Dequeue();
-            underWay.Enqueue(SendAsync());
+            while (inFlight.Count >= outstanding)
+                await inFlight.Dequeue();
+            inFlight.Enqueue(SendAsync());
             sent++;
         }
 
-        await Task.WhenAll(underWay);
+        await Task.WhenAll(inFlight);
         SinkCount count = await WaitForAsync(sink, sent, cancellationToken);
         var result = new StreamsBenchThroughput(
             size,
@@ -205,9 +205,9 @@ internal sealed class StreamsBenchRun
         SinkCount last = await sink.CountAsync();
         while (last.Items < items && idle < _options.StallLimit)
         {
-            await Task.Delay(LookPause, cancellationToken);
+            await Task.Delay(PollDelay, cancellationToken);
             SinkCount now = await sink.CountAsync();
-            idle = now.Items == last.Items ? idle + LookPause : TimeSpan.Zero;
+            idle = now.Items == last.Items ? idle + PollDelay : TimeSpan.Zero;
             last = now;
         }
 

@@ -54,7 +54,7 @@ internal static class DataSetLoad
     {
         byte[] key = new byte[DataSet.KeyBytes];
         byte[] value = new byte[DataSet.ValueBytesMax];
-        Queue<Task> underWay = new();
+        Queue<Task> inFlight = new();
         for (long first = 0; first < records; first += CommandsAtOnce)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -67,11 +67,11 @@ internal static class DataSetLoad
                 RedisConnection.Write(commands, "SET"u8.ToArray(), key, value.AsMemory(0, length));
             }
 
-            while (underWay.Count >= BatchesAhead)
-                await underWay.Dequeue();
-            underWay.Enqueue(connection.SendAsync(commands.WrittenMemory, count));
+            while (inFlight.Count >= BatchesAhead)
+                await inFlight.Dequeue();
+            inFlight.Enqueue(connection.SendAsync(commands.WrittenMemory, count));
         }
 
-        await Task.WhenAll(underWay);
+        await Task.WhenAll(inFlight);
     }
 }

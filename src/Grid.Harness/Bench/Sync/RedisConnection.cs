@@ -15,7 +15,7 @@ internal sealed class RedisConnection : IDisposable
     private readonly NetworkStream _stream;
     private readonly ArrayBufferWriter<byte> _command = new();
     private readonly Queue<TaskCompletionSource<string>> _waiting = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Thread _reader;
 
     private RedisConnection(TcpClient client)
@@ -60,7 +60,7 @@ internal sealed class RedisConnection : IDisposable
     public Task<string> CallAsync(params ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {
         TaskCompletionSource<string> reply = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (_gate)
+        lock (_lock)
         {
             _command.ResetWrittenCount();
             Write(_command, parts);
@@ -79,7 +79,7 @@ internal sealed class RedisConnection : IDisposable
     public async Task SendAsync(ReadOnlyMemory<byte> commands, int count)
     {
         TaskCompletionSource<string>[] replies = [.. Enumerable.Range(0, count).Select(static _ => new TaskCompletionSource<string>())];
-        lock (_gate)
+        lock (_lock)
         {
             foreach (TaskCompletionSource<string> reply in replies)
                 _waiting.Enqueue(reply);
@@ -123,7 +123,7 @@ internal sealed class RedisConnection : IDisposable
     private void End(string reply)
     {
         TaskCompletionSource<string> waiting;
-        lock (_gate)
+        lock (_lock)
             waiting = _waiting.Dequeue();
         if (reply.StartsWith('-'))
             waiting.SetException(new IOException($"redis-server returned an error: {reply[1..]}"));
@@ -133,7 +133,7 @@ internal sealed class RedisConnection : IDisposable
 
     private void FailAll(IOException failure)
     {
-        lock (_gate)
+        lock (_lock)
         {
             while (_waiting.TryDequeue(out TaskCompletionSource<string>? waiting))
                 waiting.TrySetException(failure);

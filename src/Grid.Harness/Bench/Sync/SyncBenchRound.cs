@@ -24,7 +24,7 @@ internal sealed class SyncBenchRound(
         Task joined = SyncBench.UntilAsync(cluster, static status => status.Silos.Count(static silo => silo.State == "Active") >= 2, "a replica silo is a member", cancellation);
         await Task.WhenAny(starting, joined);
         long noticed = Stopwatch.GetTimestamp();
-        SyncSiloReport report = await AskAsync(primary, SyncBenchSilo.BeginQuestion, cancellation);
+        SyncSiloReport report = await AskAsync(primary, SyncBenchSilo.BeginRequest, cancellation);
         foreground.Take();
         await starting;
         _began = report.JoinedAt > 0 ? report.JoinedAt : noticed;
@@ -39,8 +39,8 @@ internal sealed class SyncBenchRound(
         ClusterStatus? whole = null;
         await SyncBench.UntilAsync(cluster, status => (whole = status).Shards.All(IsInSync), "every shard has its replica in sync", cancellation);
         (int Shard, string Silo)[] replicas = [.. whole!.Shards.SelectMany(static shard => shard.Copies).Where(static copy => !copy.IsPrimary).Select(static copy => (copy.Shard, copy.Silo))];
-        await AskAsync(primary, SyncBenchSilo.BeginQuestion, cancellation);
-        await AskAsync(replica, SyncBenchSilo.BeginQuestion, cancellation);
+        await AskAsync(primary, SyncBenchSilo.BeginRequest, cancellation);
+        await AskAsync(replica, SyncBenchSilo.BeginRequest, cancellation);
         foreground.Take();
         _began = Stopwatch.GetTimestamp();
         string?[] problems = await Task.WhenAll(replicas.Select(dropped => cluster.Operator.DropReplicaAsync(dropped.Shard, dropped.Silo)));
@@ -61,14 +61,14 @@ internal sealed class SyncBenchRound(
 
         double seconds = Stopwatch.GetElapsedTime(_began).TotalSeconds;
         ForegroundLatency during = foreground.Take();
-        SyncRound round = new(seconds, _before!, during, await AskAsync(primary, SyncBenchSilo.ReportQuestion, cancellation), await AskAsync(replica, SyncBenchSilo.ReportQuestion, cancellation));
+        SyncRound round = new(seconds, _before!, during, await AskAsync(primary, SyncBenchSilo.ReportRequest, cancellation), await AskAsync(replica, SyncBenchSilo.ReportRequest, cancellation));
         progress($"grid: synced in {round.Seconds:0.00} s; write p99 {round.Before.P99Ms:0.00} ms before, {round.During.P99Ms:0.00} ms during, max {round.During.MaxMs:0.0} ms");
         return round;
     }
 
     private async Task<int> CountMissingAsync(AnsweringProcess replica, CancellationToken cancellation)
     {
-        int loaded = int.Parse(await replica.AskAsync(SyncBenchSilo.CopiesQuestion, cancellation), CultureInfo.InvariantCulture);
+        int loaded = int.Parse(await replica.AskAsync(SyncBenchSilo.CopiesRequest, cancellation), CultureInfo.InvariantCulture);
         return loaded < shards
             ? shards - loaded
             : (await cluster.Operator.GetStatusAsync().WaitAsync(cancellation)).Shards.Count(shard => !IsInSync(shard));

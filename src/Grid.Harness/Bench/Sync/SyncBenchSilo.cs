@@ -15,16 +15,16 @@ namespace Grid.Harness.Bench.Sync;
 internal static class SyncBenchSilo
 {
     /// <summary>The hidden command that runs <see cref="RunAsync"/>.</summary>
-    public const string SiloVerb = "bench-sync-silo";
+    public const string SiloCommand = "bench-sync-silo";
 
     /// <summary>The request that starts a measurement.</summary>
-    public const string BeginQuestion = "begin";
+    public const string BeginRequest = "begin";
 
     /// <summary>The request for a <see cref="SyncSiloReport"/>.</summary>
-    public const string ReportQuestion = "report";
+    public const string ReportRequest = "report";
 
     /// <summary>The request for the number of complete copies.</summary>
-    public const string CopiesQuestion = "copies";
+    public const string CopiesRequest = "copies";
 
     /// <summary>Starts a silo process.</summary>
     /// <param name="name">The silo's name.</param>
@@ -41,7 +41,7 @@ internal static class SyncBenchSilo
     {
         string[] arguments =
         [
-            SiloVerb,
+            SiloCommand,
             "Clustering:Provider=Development",
             $"Clustering:FirstSilo={first}",
             "Silo:ClusterId=grid-bench",
@@ -73,9 +73,9 @@ internal static class SyncBenchSilo
 
     private static string Answer(SyncSiloMeter meter, string question)
     {
-        if (question == CopiesQuestion)
+        if (question == CopiesRequest)
             return meter.CompleteCopies.ToString(CultureInfo.InvariantCulture);
-        if (question == BeginQuestion)
+        if (question == BeginRequest)
             meter.Begin();
         else
             meter.UntilAllIsCounted();
@@ -83,7 +83,7 @@ internal static class SyncBenchSilo
     }
 }
 
-/// <summary>The resource use of a benchmark silo since the last <see cref="SyncBenchSilo.BeginQuestion"/>.</summary>
+/// <summary>The resource use of a benchmark silo since the last <see cref="SyncBenchSilo.BeginRequest"/>.</summary>
 /// <param name="JoinedAt">The <see cref="Stopwatch"/> timestamp at which the newest silo joined, or 0 if there is only one silo.</param>
 /// <param name="ResidentBytes">The resident memory at the start.</param>
 /// <param name="ResidentPeakBytes">The peak resident memory.</param>

@@ -28,7 +28,7 @@ internal sealed class SyncForeground : IDisposable
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>, ValueTask> _write;
     private readonly byte[] _key = new byte[DataSet.KeyBytes];
     private readonly byte[][] _values;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Thread _thread;
     private LatencyHistogram _latencies = new();
     private DataSetRandom _random = new(0x46, 0);
@@ -57,7 +57,7 @@ internal sealed class SyncForeground : IDisposable
     /// <summary>Returns the statistics since the last call and resets them.</summary>
     public ForegroundLatency Take()
     {
-        lock (_gate)
+        lock (_lock)
         {
             double seconds = Stopwatch.GetElapsedTime(_since).TotalSeconds;
             ForegroundLatency taken = new(
@@ -107,7 +107,7 @@ internal sealed class SyncForeground : IDisposable
         {
             await write;
             long took = (long)(Stopwatch.GetElapsedTime(began).TotalMicroseconds * 1000);
-            lock (_gate)
+            lock (_lock)
                 _latencies.Record(took);
         }
         catch (Exception failure) when (failure is Client.GridException or IOException)

@@ -26,7 +26,7 @@ internal sealed class SyncSiloMeter : IDisposable
     private readonly Dictionary<string, long> _counted = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly Thread _sampler;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private Memory _began;
     private Memory _peak;
     private TimeSpan _pausesBefore;
@@ -63,7 +63,7 @@ internal sealed class SyncSiloMeter : IDisposable
     /// <summary>Starts a new measurement.</summary>
     public void Begin()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _began = _peak = Sample();
             _pausesBefore = GC.GetTotalPauseDuration();
@@ -85,7 +85,7 @@ internal sealed class SyncSiloMeter : IDisposable
     /// <summary>Returns the results since <see cref="Begin"/>.</summary>
     public SyncSiloReport Report()
     {
-        lock (_gate)
+        lock (_lock)
         {
             int[] collections = Collections();
             return new SyncSiloReport(
@@ -126,7 +126,7 @@ internal sealed class SyncSiloMeter : IDisposable
     {
         while (!_stopping.Token.WaitHandle.WaitOne(SampleEvery))
         {
-            lock (_gate)
+            lock (_lock)
             {
                 Memory now = Sample();
                 _peak = new Memory(Math.Max(_peak.Resident, now.Resident), Math.Max(_peak.Accounted, now.Accounted), Math.Max(_peak.Heap, now.Heap));
@@ -136,7 +136,7 @@ internal sealed class SyncSiloMeter : IDisposable
 
     private void Count(string name, long value)
     {
-        lock (_gate)
+        lock (_lock)
             _counted[name] = _counted.GetValueOrDefault(name) + value;
     }
 

@@ -12,24 +12,24 @@ internal sealed class FaultPlan(int seed, int silos, IReadOnlyList<FaultKind> ki
         int[] order = [.. Enumerable.Range(0, silos)];
         _random.Shuffle(order);
         bool withStore = _random.Next(2) == 0;
-        double dice = _random.NextDouble();
+        double rng = _random.NextDouble();
         return kind switch
         {
-            FaultKind.Kill => new Fault(kind, order[..1], Seconds(0.5, 4, dice), false),
+            FaultKind.Kill => new Fault(kind, order[..1], Seconds(0.5, 4, rng), false),
             FaultKind.Restart => new Fault(kind, order[..1], TimeSpan.Zero, false),
             FaultKind.KillMost => new Fault(kind, withStore ? order : order[..((silos / 2) + 1)], TimeSpan.Zero, false),
-            FaultKind.Stop => new Fault(kind, order[..1], Seconds(0, 3, dice), false),
-            FaultKind.Freeze => new Fault(kind, order[..1], Seconds(0.2, 1.2, dice), false),
-            FaultKind.LongFreeze => new Fault(kind, order[..1], Seconds(4, 8, dice), false),
-            FaultKind.FreezeMost => new Fault(kind, order[..((silos / 2) + 1)], Seconds(0.5, 6, dice), false),
-            FaultKind.Isolate => new Fault(kind, order[..1], Seconds(0.5, 6, dice), withStore),
-            FaultKind.Split => new Fault(kind, order[..(silos / 2)], Seconds(0.5, 6, dice), withStore),
-            _ => new Fault(kind, order[..(withStore ? 2 : 1)], Seconds(0.5, 5, dice), false),
+            FaultKind.Stop => new Fault(kind, order[..1], Seconds(0, 3, rng), false),
+            FaultKind.Freeze => new Fault(kind, order[..1], Seconds(0.2, 1.2, rng), false),
+            FaultKind.LongFreeze => new Fault(kind, order[..1], Seconds(4, 8, rng), false),
+            FaultKind.FreezeMost => new Fault(kind, order[..((silos / 2) + 1)], Seconds(0.5, 6, rng), false),
+            FaultKind.Isolate => new Fault(kind, order[..1], Seconds(0.5, 6, rng), withStore),
+            FaultKind.Split => new Fault(kind, order[..(silos / 2)], Seconds(0.5, 6, rng), withStore),
+            _ => new Fault(kind, order[..(withStore ? 2 : 1)], Seconds(0.5, 5, rng), false),
         };
     }
 
     /// <summary>Returns the delay before the next overlapping fault.</summary>
     public TimeSpan NextPause() => Seconds(0.3, 3, _random.NextDouble());
 
-    private static TimeSpan Seconds(double least, double most, double dice) => TimeSpan.FromSeconds(least + ((most - least) * dice));
+    private static TimeSpan Seconds(double least, double most, double rng) => TimeSpan.FromSeconds(least + ((most - least) * rng));
 }

@@ -39,12 +39,12 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
     }
 
     /// <summary>Heals a fault: removes its partitions, or resumes and restarts its silos.</summary>
-    public async Task MendAsync(Fault fault)
+    public async Task RepairAsync(Fault fault)
     {
         if (fault.Kind is FaultKind.Isolate or FaultKind.Split or FaultKind.OneWay)
         {
             foreach ((int from, int to) in CutsOf(fault))
-                await network.MendAsync(from, to);
+                await network.RepairAsync(from, to);
             return;
         }
 

@@ -14,7 +14,7 @@ internal sealed class CallRecorder(int client, HistoryClock clock)
 
     private readonly List<HistoryOperation> _operations = [];
     private readonly List<string> _unexpected = [];
-    private HistoryOperation? _underWay;
+    private HistoryOperation? _inFlight;
 
     /// <summary>
     /// The recorded calls. A call in flight comes last, with an unknown outcome, because other callers may have observed its effect.
@@ -24,7 +24,7 @@ internal sealed class CallRecorder(int client, HistoryClock clock)
         get
         {
             lock (_operations)
-                return _underWay is null ? [.. _operations] : [.. _operations, _underWay];
+                return _inFlight is null ? [.. _operations] : [.. _operations, _inFlight];
         }
     }
 
@@ -42,12 +42,12 @@ internal sealed class CallRecorder(int client, HistoryClock clock)
     public Exception? LastFailure { get; private set; }
 
     /// <summary>The call in flight, or null.</summary>
-    public HistoryOperation? UnderWay
+    public HistoryOperation? InFlight
     {
         get
         {
             lock (_operations)
-                return _underWay;
+                return _inFlight;
         }
     }
 
@@ -57,27 +57,27 @@ internal sealed class CallRecorder(int client, HistoryClock clock)
     /// <returns>The recorded operation.</returns>
     public async Task<HistoryOperation> CallAsync(HistoryOperation asked, Func<HistoryOperation, Task<HistoryOperation>> call)
     {
-        HistoryOperation told = asked with { Client = client, CallUs = clock.NowUs, ReturnUs = null, Outcome = HistoryOutcome.Unknown };
+        HistoryOperation reported = asked with { Client = client, CallUs = clock.NowUs, ReturnUs = null, Outcome = HistoryOutcome.Unknown };
         lock (_operations)
-            _underWay = told;
+            _inFlight = reported;
         try
         {
-            told = await call(told).ConfigureAwait(false);
+            reported = await call(reported).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
             LastFailure = failure;
-            told = told with { Outcome = OutcomeOf(failure) };
+            reported = reported with { Outcome = OutcomeOf(failure) };
         }
 
-        told = told with { ReturnUs = clock.NowUs };
+        reported = reported with { ReturnUs = clock.NowUs };
         lock (_operations)
         {
-            _underWay = null;
-            _operations.Add(told);
+            _inFlight = null;
+            _operations.Add(reported);
         }
 
-        return told;
+        return reported;
     }
 
     /// <summary>Returns whether an exception promises that the call had no effect.</summary>

@@ -26,8 +26,8 @@ internal sealed class MixedCaller(IKeyspace keyspace, string name, int keys, int
     public Task CallAsync()
     {
         int key = _random.Next(keys);
-        int dice = _random.Next(100);
-        return IsCounter(key) ? CountAsync(key, dice) : key % 4 == 1 && dice < 30 ? ExpiringAsync(key, dice) : EntryAsync(key, dice);
+        int rng = _random.Next(100);
+        return IsCounter(key) ? CountAsync(key, rng) : key % 4 == 1 && rng < 30 ? ExpiringAsync(key, rng) : EntryAsync(key, rng);
     }
 
     /// <summary>Reads an entry's value, version and expiry time.</summary>
@@ -45,21 +45,21 @@ internal sealed class MixedCaller(IKeyspace keyspace, string name, int keys, int
             : asked with { Outcome = HistoryOutcome.Absent };
     });
 
-    private Task<HistoryOperation> CountAsync(int key, int dice) => dice switch
+    private Task<HistoryOperation> CountAsync(int key, int rng) => rng switch
     {
         < 60 => IncrementAsync(key),
         < 97 => ReadAsync(key),
         _ => DeleteAsync(key, 0),
     };
 
-    private Task<HistoryOperation> ExpiringAsync(int key, int dice) => dice switch
+    private Task<HistoryOperation> ExpiringAsync(int key, int rng) => rng switch
     {
         < 20 => SetAsync(key, WriteCondition.None, 0, _random.Next(100, 3000)),
         < 26 => ExpireAsync(key, _random.Next(100, 2000)),
         _ => ExpireAsync(key, 0),
     };
 
-    private Task EntryAsync(int key, int dice) => dice switch
+    private Task EntryAsync(int key, int rng) => rng switch
     {
         < 35 => ReadAsync(key),
         < 40 => ExistsAsync(key),
@@ -67,7 +67,7 @@ internal sealed class MixedCaller(IKeyspace keyspace, string name, int keys, int
         < 70 => SetAsync(key, WriteCondition.IfPresent, 0, 0),
         < 78 => GetOrAddAsync(key),
         < 83 => DeleteAsync(key, 0),
-        _ => ReadAndChangeAsync(key, delete: dice >= 96),
+        _ => ReadAndChangeAsync(key, delete: rng >= 96),
     };
 
     private async Task ReadAndChangeAsync(int key, bool delete)

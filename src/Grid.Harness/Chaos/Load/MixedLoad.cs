@@ -114,7 +114,7 @@ internal sealed class MixedLoad : IAsyncDisposable
 
             // Only old calls count as hung, because reading many keys can take longer than one call's limit.
             double latestUs = _clock.NowUs - EndTime.TotalMicroseconds;
-            HistoryOperation[] hanging = [.. _recorders.Select(static recorder => recorder.UnderWay).OfType<HistoryOperation>().Where(call => call.CallUs <= latestUs).OrderBy(static call => call.CallUs)];
+            HistoryOperation[] hanging = [.. _recorders.Select(static recorder => recorder.InFlight).OfType<HistoryOperation>().Where(call => call.CallUs <= latestUs).OrderBy(static call => call.CallUs)];
             if (hanging.Length > 0)
                 return string.Create(CultureInfo.InvariantCulture, $"{hanging.Length} calls did not complete within {EndTime.TotalSeconds} s; the oldest: {HistoryText.Line(hanging[0])}");
         }

@@ -12,7 +12,7 @@ namespace Grid.Harness.Chaos.Measure;
 /// <summary>Injects one fault at a time under a light write load, and measures its effect on the writers.</summary>
 internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Action<string> progress)
 {
-    private static readonly TimeSpan WholeTime = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan AfterTime = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan WritePause = TimeSpan.FromMilliseconds(20);
@@ -29,7 +29,7 @@ internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Act
                 clients.Add(await ChaosClient.ConnectAsync(network.Silos, log, cancellation));
             await using HarnessClient observing = await ChaosClient.ConnectAsync(network.Silos, log, cancellation);
             ClusterObserver observer = new(observing);
-            await ExpectWholeAsync(cluster, observer, cancellation);
+            await ExpectHealthyAsync(cluster, observer, cancellation);
             List<FailoverTimes> all = [];
             foreach (string kind in what)
             {
@@ -73,14 +73,14 @@ internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Act
         long fault = clock.NowUs;
         Do(kind, process);
         await Task.Delay(AfterTime, cancellation);
-        await probe.UntilWrittenSinceAsync(fault, WholeTime, cancellation);
+        await probe.UntilWrittenSinceAsync(fault, RecoveryTimeout, cancellation);
         IReadOnlyList<ProbedWrite> writes = await probe.StopAsync();
         if (kind == "freeze")
             process.Thaw();
         else
-            await process.EndsWithinAsync(WholeTime);
+            await process.EndsWithinAsync(RecoveryTimeout);
         cluster.StartSilo(silo);
-        await ExpectWholeAsync(cluster, observer, cancellation);
+        await ExpectHealthyAsync(cluster, observer, cancellation);
         return FailoverTimes.Of($"{kind} silo-{silo}", writes, fault, before, address) with { Lost = await probe.CountLostAsync(clients[0]) };
     }
 
@@ -117,14 +117,14 @@ internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Act
             if (problem is null)
             {
                 await Task.Delay(QuietTime, cancellation);
-                await probe.UntilWrittenSinceAsync(began, WholeTime, cancellation);
+                await probe.UntilWrittenSinceAsync(began, RecoveryTimeout, cancellation);
                 IReadOnlyList<ProbedWrite> writes = [.. (await probe.StopAsync()).Where(write => write.Shard == shard)];
-                await ExpectWholeAsync(cluster, observer, cancellation);
+                await ExpectHealthyAsync(cluster, observer, cancellation);
                 return FailoverTimes.Of(string.Create(CultureInfo.InvariantCulture, $"handover shard {shard}, call took {took:0} ms"), writes, began, before, null) with { Lost = await probe.CountLostAsync(clients[0]) };
             }
 
-            if (Stopwatch.GetElapsedTime(asked) > WholeTime)
-                throw new CommandException(ExitCode.Failed, $"failed to hand over shard {shard} within {WholeTime.TotalSeconds} s: {problem}");
+            if (Stopwatch.GetElapsedTime(asked) > RecoveryTimeout)
+                throw new CommandException(ExitCode.Failed, $"failed to hand over shard {shard} within {RecoveryTimeout.TotalSeconds} s: {problem}");
 
             // The cluster may be moving this shard itself, so retry.
             await Task.Delay(WritePause, cancellation);
@@ -160,10 +160,10 @@ internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Act
             cluster.Mark(string.Create(CultureInfo.InvariantCulture, $"rolling: stop silo-{silo}"));
             LoggedProcess process = cluster.Silo(silo)!;
             process.Terminate();
-            if (!await process.EndsWithinAsync(WholeTime))
-                throw new CommandException(ExitCode.Failed, $"silo-{silo} did not exit within {WholeTime.TotalSeconds} s of SIGTERM.");
+            if (!await process.EndsWithinAsync(RecoveryTimeout))
+                throw new CommandException(ExitCode.Failed, $"silo-{silo} did not exit within {RecoveryTimeout.TotalSeconds} s of SIGTERM.");
             cluster.StartSilo(silo);
-            await ExpectWholeAsync(cluster, observer, cancellation);
+            await ExpectHealthyAsync(cluster, observer, cancellation);
         }
 
         FailoverTimes times = FailoverTimes.Of("rolling restart of all silos", await probe.StopAsync(), began, before, null);
@@ -171,11 +171,11 @@ internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Act
     }
 
     private static async Task<ClusterStatus> StatusAsync(ClusterObserver observer, CancellationToken cancellation) =>
-        await observer.UntilAnsweredAsync(WholeTime, cancellation) ?? throw new CommandException(ExitCode.Failed, "no silo returned the cluster status.");
+        await observer.UntilAnsweredAsync(RecoveryTimeout, cancellation) ?? throw new CommandException(ExitCode.Failed, "no silo returned the cluster status.");
 
-    private async Task ExpectWholeAsync(ChaosCluster cluster, ClusterObserver observer, CancellationToken cancellation)
+    private async Task ExpectHealthyAsync(ChaosCluster cluster, ClusterObserver observer, CancellationToken cancellation)
     {
-        if (await cluster.UntilWholeAsync(observer, WholeTime, cancellation) is { } missing)
-            throw new CommandException(ExitCode.Failed, $"the cluster did not recover within {WholeTime.TotalSeconds} s: {missing}; logs are in {options.Folder}.");
+        if (await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation) is { } missing)
+            throw new CommandException(ExitCode.Failed, $"the cluster did not recover within {RecoveryTimeout.TotalSeconds} s: {missing}; logs are in {options.Folder}.");
     }
 }

@@ -22,7 +22,7 @@ internal readonly record struct ProbedWrite(int Shard, int Key, long CallUs, lon
 internal sealed class WriteProbe : IAsyncDisposable
 {
     private const int KeysPerShard = 2;
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly HistoryClock _clock;
@@ -51,7 +51,7 @@ internal sealed class WriteProbe : IAsyncDisposable
     public async Task UntilWrittenSinceAsync(long us, TimeSpan limit, CancellationToken cancellation)
     {
         while (!Enumerable.Range(0, _keys.Length).All(i => Volatile.Read(ref _acknowledgedCallUs[i]) > us) && _clock.NowUs - us < limit.TotalMicroseconds)
-            await Task.Delay(Look, cancellation);
+            await Task.Delay(Poll, cancellation);
     }
 
     /// <summary>Stops the writers and returns all writes.</summary>
@@ -68,11 +68,11 @@ internal sealed class WriteProbe : IAsyncDisposable
         IKeyspace keyspace = client.Grid.GetKeyspace("probe");
 
         // These reads are not measured, so they can use a long timeout.
-        CallOptions patient = new() { Timeout = TimeSpan.FromMinutes(1) };
+        CallOptions longTimeout = new() { Timeout = TimeSpan.FromMinutes(1) };
         int lost = 0;
         for (int i = 0; i < _keys.Length; i++)
         {
-            byte[]? found = await keyspace.GetAsync(_keys[i], patient);
+            byte[]? found = await keyspace.GetAsync(_keys[i], longTimeout);
             if (found is null ? _acknowledged[i] > 0 : long.Parse(Encoding.ASCII.GetString(found), CultureInfo.InvariantCulture) < _acknowledged[i])
                 lost++;
         }
@@ -102,9 +102,9 @@ internal sealed class WriteProbe : IAsyncDisposable
                 _acknowledged[i] = number;
                 Volatile.Write(ref _acknowledgedCallUs[i], called);
             }
-            catch (Exception told)
+            catch (Exception reported)
             {
-                failure = $"{told.GetType().Name}: {told.Message}";
+                failure = $"{reported.GetType().Name}: {reported.Message}";
             }
 
             _writes[i].Add(new ProbedWrite(shard, i, called, _clock.NowUs, failure));

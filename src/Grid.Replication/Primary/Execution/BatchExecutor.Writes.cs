@@ -18,19 +18,19 @@ internal sealed partial class BatchExecutor
     private void ExecuteWrite(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
         run.MeansToWrite = true;
-        OperationStatus obstacle = ObstacleToWrite(ref run, keyspace, operation);
-        if (obstacle != OperationStatus.Ok)
+        OperationStatus problem = CheckWritable(ref run, keyspace, operation);
+        if (problem != OperationStatus.Ok)
         {
-            run.LacksReplicas |= obstacle == OperationStatus.NotEnoughReplicas;
-            run.MustWait = obstacle == OperationStatus.Overloaded && !run.IsOverdue && _logStall.MayWait(run.Now);
+            run.LacksReplicas |= problem == OperationStatus.NotEnoughReplicas;
+            run.MustWait = problem == OperationStatus.Overloaded && !run.IsOverdue && _logStall.MayWait(run.Now);
             if (!run.MustWait)
-                run.Answer(obstacle);
+                run.Answer(problem);
             return;
         }
 
         if (run.Durability == WriteDurability.Persisted)
         {
-            if (run.DiskObstacle is { } reason)
+            if (run.DiskProblem is { } reason)
             {
                 run.AnswerNotOnDisk(reason);
                 return;
@@ -86,7 +86,7 @@ internal sealed partial class BatchExecutor
     }
 
     /// <summary>Returns the status with which to reject a write before applying it, or <see cref="OperationStatus.Ok"/>.</summary>
-    private OperationStatus ObstacleToWrite(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
+    private OperationStatus CheckWritable(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
         bool keyless = operation.Kind == OperationKind.Clear;
         if (operation.Key.Length > _term.Options.KeyBytesMax || operation.Value.Length > _term.Options.ValueBytesMax)
@@ -99,7 +99,7 @@ internal sealed partial class BatchExecutor
             return OperationStatus.Invalid;
         if (run.Durability != WriteDurability.Primary && !(run.EnoughToWrite ??= _admission.EnoughToWrite(run.Now)))
             return OperationStatus.NotEnoughReplicas;
-        return _admission.HasRoom(run.Now) ? OperationStatus.Ok : OperationStatus.Overloaded;
+        return _admission.HasCapacity(run.Now) ? OperationStatus.Ok : OperationStatus.Overloaded;
     }
 
     private void ExecuteSet(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)

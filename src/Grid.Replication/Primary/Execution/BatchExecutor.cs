@@ -100,7 +100,7 @@ internal sealed partial class BatchExecutor
         if (header.FirstOperation != 0)
             run.Session = _term.Copy.Sessions.Find(header.Client);
         if (header.Durability == WriteDurability.Persisted)
-            run.DiskObstacle = _replies.WhyNotPersisted();
+            run.DiskProblem = _replies.WhyNotPersisted();
         run.NeedsRoutingCheck = Commands.KeyCheck?.BeginBatch(header) ?? false;
         OperationRun alike = default;
         try

@@ -51,7 +51,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     public bool HidesExpired;
 
     /// <summary>The reason why a persisted batch cannot be accepted, if any.</summary>
-    public string? DiskObstacle;
+    public string? DiskProblem;
 
     /// <summary>Whether the batch performed or attempted a write with <see cref="WriteDurability.Persisted"/>.</summary>
     public bool NeedsDisks;

@@ -53,7 +53,7 @@ internal sealed class Evictor(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
     public bool EvictSlice(SiloAccount[] silos, Instant now)
     {
         long end = term.LogEnd;
-        bool isCrowded = false, mayEvict = keyspaces.Evicting.Count > 0 && admission.HasRoom(now);
+        bool isCrowded = false, mayEvict = keyspaces.Evicting.Count > 0 && admission.HasCapacity(now);
         foreach (PrimaryKeyspace keyspace in keyspaces.Tracked)
         {
             keyspace.Data.Uses?.EndEra();

@@ -28,14 +28,14 @@ internal sealed class Overdraft
     {
         if (level == LimitExemption.None)
             return false;
-        if (HasRoom(total, limit + (limit / ReservePart * (int)level)))
+        if (HasCapacity(total, limit + (limit / ReservePart * (int)level)))
             return true;
         Amount lowest = Amount.Min(_lowest[(int)level] ?? own, own);
         _lowest[(int)level] = lowest;
-        return HasRoom(own, lowest + Amount.Min(Amount.Max(limit / ReservePart, MinGrowth), MaxGrowth));
+        return HasCapacity(own, lowest + Amount.Min(Amount.Max(limit / ReservePart, MinGrowth), MaxGrowth));
 
         // A consumer may be unable to take smaller steps, so its last one may be of any size.
-        bool HasRoom(Amount used, Amount max) =>
+        bool HasCapacity(Amount used, Amount max) =>
             level == LimitExemption.Maintenance ? !used.Overflow(growth, max).IsPositive : used.IsBelow(max, growth);
     }
 }

@@ -24,19 +24,19 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
     /// <returns>The number of sets executed, which may be 0.</returns>
     public int Execute(ref BatchRun run, ref OperationReader reader, PrimaryKeyspace keyspace, ReadOnlySpan<byte> operations)
     {
-        int count = Math.Min(Math.Min(reader.Left, MaxSets), SessionRoom(run));
+        int count = Math.Min(Math.Min(reader.Left, MaxSets), SessionCapacity(run));
         if (count <= 0 || !IsUnobstructed(run, keyspace) || !TryRead(operations, 0, term.Options, out PlainSet first))
             return 0;
 
         // This can start a change of the record, so it must follow the checks that would reject the first set.
         if (run.Durability != WriteDurability.Primary && !(run.EnoughToWrite ??= admission.EnoughToWrite(run.Now)))
             return 0;
-        long logRoom = admission.MaxLogBytes - term.Copy.Log.Bytes;
-        if (logRoom <= 0 || !term.TryReserve(Mutation.LengthMax(first.KeyLength, first.ValueLength), out Span<byte> log))
+        long logCapacity = admission.MaxLogBytes - term.Copy.Log.Bytes;
+        if (logCapacity <= 0 || !term.TryReserve(Mutation.LengthMax(first.KeyLength, first.ValueLength), out Span<byte> log))
             return 0;
 
         // Memory was checked once, so the sets together must be no larger than a value that needs no check of its own.
-        log = log[..(int)Math.Min(Math.Min(log.Length, MemoryLimits.LargeValueBytes), logRoom)];
+        log = log[..(int)Math.Min(Math.Min(log.Length, MemoryLimits.LargeValueBytes), logCapacity)];
         Span<byte> reply = run.Reply.GetSpan(count * OperationResult.OverheadMax);
         Stored stored = default;
         try
@@ -68,7 +68,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         && set.TimeToLiveMs <= BatchExecutor.TimeToLiveMsMax;
 
     /// <summary>Returns how many operations the client's session can record before an operation or a session must be evicted.</summary>
-    private int SessionRoom(in BatchRun run) => run.Session is null
+    private int SessionCapacity(in BatchRun run) => run.Session is null
         ? 0
         : (int)Math.Min(term.Options.SessionEntriesMax - run.Session.Count, term.Options.SessionEntriesTotalMax - term.Copy.Sessions.Entries);
 
@@ -76,7 +76,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         !run.Header.Repeats
         && !run.NeedsRoutingCheck
         && !run.IsAboveFormatLevel
-        && run.DiskObstacle is null
+        && run.DiskProblem is null
         && run.Reply.Length <= BatchExecutor.ReplyBytesMax - (MaxSets * OperationResult.OverheadMax)
         && keyspace.Bounds is null
         && limits.HasNoPressure

@@ -46,7 +46,7 @@ internal sealed class WaitingWrites(PrimaryTerm term)
         _batches++;
         _bytes += request.Length;
         if (AwaitsRoom(line))
-            term.Ledger.AwaitRoom(term.Account);
+            term.Ledger.AwaitCapacity(term.Account);
     }
 
     /// <summary>Continues the batches of each client until one must wait again.</summary>
@@ -60,7 +60,7 @@ internal sealed class WaitingWrites(PrimaryTerm term)
         _lines.RemoveAt(0);
         _lines.RemoveAll(static line => line.Batches.Count == 0);
         if (_lines.Exists(AwaitsRoom))
-            term.Ledger.AwaitRoom(term.Account);
+            term.Ledger.AwaitCapacity(term.Account);
     }
 
     /// <summary>Rejects all batches at the end of the term.</summary>

@@ -12,7 +12,7 @@ internal sealed class ScriptTopics(IRespHost host)
     public bool MayPublish(ulong principal, byte[] channel)
     {
         KnownUser? user = host.Users.Find(principal);
-        if (principal == 0 || user?.OnTopic(channel).HasFlag(GridRights.Write) == true)
+        if (principal == 0 || user?.OnTopic(channel).HasFlag(GridPermissions.Write) == true)
             return true;
         host.Audit.Denied(user?.Name ?? "(unknown)", $"publish to topic '{CommandException.Quote(channel)}'");
         return false;

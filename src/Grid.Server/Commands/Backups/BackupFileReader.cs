@@ -66,9 +66,9 @@ internal sealed class BackupFileReader(BackupDirectory directory, Action<long> o
                 throw new BackupException($"{file.Name} is corrupt: checksum mismatch");
             complete();
         }
-        catch (Exception damaged) when (damaged is PayloadException or MalformedException)
+        catch (Exception corrupt) when (corrupt is PayloadException or MalformedException)
         {
-            throw new BackupException($"{file.Name} is corrupt: {damaged.Message.TrimEnd('.')}", damaged);
+            throw new BackupException($"{file.Name} is corrupt: {corrupt.Message.TrimEnd('.')}", corrupt);
         }
         finally
         {

@@ -141,9 +141,9 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
                 await _files.CheckAsync(file, cancellation);
             return true;
         }
-        catch (BackupException damaged)
+        catch (BackupException corrupt)
         {
-            _problems.Enqueue(damaged.Message);
+            _problems.Enqueue(corrupt.Message);
             return false;
         }
     }

@@ -38,7 +38,7 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
             _status = await grid.AskStatusAsync(cancellation);
 
         // The status omits a silo that takes over a second to respond. Ask again to avoid reading from the primary unnecessarily.
-        for (int look = 1; look < MaxStatusAttempts && HasUnreportedReplica(_status.Shards[shard]); look++)
+        for (int poll = 1; poll < MaxStatusAttempts && HasUnreportedReplica(_status.Shards[shard]); poll++)
             _status = await grid.AskStatusAsync(cancellation);
         ShardStatus status = _status.Shards[shard];
         if (StatusReport.BestToRead(status) is null)

@@ -45,9 +45,9 @@ internal static class ManifestText
             BackupManifest manifest = json.Deserialize<BackupManifest>(Json)!;
             return Problem(manifest) is { } problem ? throw new BackupException($"{name} is inconsistent: {problem}") : manifest;
         }
-        catch (Exception damaged) when (damaged is JsonException or KeyNotFoundException or InvalidOperationException)
+        catch (Exception corrupt) when (corrupt is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            throw new BackupException($"{name} is corrupt: the JSON is invalid or incomplete", damaged);
+            throw new BackupException($"{name} is corrupt: the JSON is invalid or incomplete", corrupt);
         }
     }
 

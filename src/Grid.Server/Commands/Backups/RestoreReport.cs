@@ -17,7 +17,7 @@ internal sealed record RestoreReport(string Folder, BackupManifest Backup, bool 
                 $"{Moment}{List(keyspaces)}, {Backup.Shards.Count} shards in {Amounts.Bytes(Backup.Bytes())}.");
     }
 
-    public void Tell(ImportReport report, DefinitionRestorer definitions, TimeSpan took)
+    public void Announce(ImportReport report, DefinitionRestorer definitions, TimeSpan took)
     {
         WarnIfNoDefinitions();
         if (Json)

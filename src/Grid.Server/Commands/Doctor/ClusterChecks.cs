@@ -27,9 +27,9 @@ internal static class ClusterChecks
         if (unserved.Length > 0)
             findings.Error("shards.unserved", $"{Shards(unserved)} not served: {unserved[0].Problem}.",
                 "Restart the silos that held their copies. If the data or the record is permanently lost, run 'grid shard accept-loss SHARD'.");
-        ShardStatus[] thin = [.. status.Shards.Where(shard => shard.Primary is not null && shard.InSync.Count < reachable)];
-        if (thin.Length > 0)
-            findings.Warn("insync.below", $"{Shards(thin)} below the target of {wanted} in-sync copies.",
+        ShardStatus[] underReplicated = [.. status.Shards.Where(shard => shard.Primary is not null && shard.InSync.Count < reachable)];
+        if (underReplicated.Length > 0)
+            findings.Warn("insync.below", $"{Shards(underReplicated)} below the target of {wanted} in-sync copies.",
                 "Wait if syncs are in progress ('grid status --watch'); otherwise check the logs, network and memory of the replicas' silos.");
         ShardStatus[] faulted = [.. status.Shards.Where(static shard => shard.Copies.Any(static copy => copy.Faulted))];
         if (faulted.Length > 0)

@@ -27,9 +27,9 @@ internal static class DiskChecks
 
     private static void Check(SiloStatus silo, DiskStatus disk, Findings findings)
     {
-        if (disk.Trouble is { } trouble)
+        if (disk.Trouble is { } failureReason)
             findings.Error("disk.fails",
-                $"{silo.Name} cannot write to {disk.Folder}: {trouble.TrimEnd('.')}. Until it can, its data is only in memory.",
+                $"{silo.Name} cannot write to {disk.Folder}: {failureReason.TrimEnd('.')}. Until it can, its data is only in memory.",
                 "Free up space, repair the disk or put the directory back; the silo then recovers automatically. A restart loses the data " +
                 "that is not on disk. If the directory is gone for good, run 'grid backup' and then restart the silo.");
         else if (disk.CopiesMissing > 0)

@@ -48,7 +48,7 @@ internal sealed class StatusView(bool all)
         if (status.Rebalance is { } rebalance)
             parts.Add(new Markup(Markup.Escape(Rebalance(rebalance))));
         if (RecordsLine.Of(status) is { } records)
-            parts.Add(new Markup(records.Mood switch { RecordsLine.Good => Markup.Escape(records.Text), RecordsLine.Warn => $"[yellow]{Markup.Escape(records.Text)}[/]", _ => $"[red]{Markup.Escape(records.Text)}[/]" }));
+            parts.Add(new Markup(records.Severity switch { RecordsLine.Good => Markup.Escape(records.Text), RecordsLine.Warn => $"[yellow]{Markup.Escape(records.Text)}[/]", _ => $"[red]{Markup.Escape(records.Text)}[/]" }));
         parts.AddRange(status.Warnings.Select(warning => new Markup($"[yellow]! {Markup.Escape(warning)}[/]")));
         return new Rows(parts);
     }
@@ -229,10 +229,10 @@ internal sealed class StatusView(bool all)
             .GroupBy(shard => Decision(shard.Window!, names), StringComparer.Ordinal)
             .OrderByDescending(static group => group.Count())
             .ThenBy(static group => group.First().Shard)];
-        IEnumerable<string> told = decisions.Take(DecisionsShownMax).Select((group, i) => i == 0
+        IEnumerable<string> reported = decisions.Take(DecisionsShownMax).Select((group, i) => i == 0
             ? string.Create(CultureInfo.InvariantCulture, $"{group.Key} ({group.Count()} {(group.Count() == 1 ? "shard" : "shards")})")
             : $"{group.Key} ({(group.Count() == 1 ? "shard" : "shards")} {string.Join(", ", group.Take(ShardsNamedMax).Select(static shard => shard.Shard))}{(group.Count() > ShardsNamedMax ? " ..." : "")})");
-        return string.Join("; ", told) + (decisions.Length > DecisionsShownMax ? "; others, see --json" : "");
+        return string.Join("; ", reported) + (decisions.Length > DecisionsShownMax ? "; others, see --json" : "");
     }
 
     private static string Decision(SyncWindowStatus window, Dictionary<string, string> names)

@@ -14,19 +14,19 @@ internal sealed class TopView
     /// <summary>The columns of the silo table. Less important columns are hidden in narrow terminals.</summary>
     private static readonly SiloColumn[] Columns =
     [
-        new("Silo", 0, false, static look => Markup.Escape(look.Silo.Name)),
-        new("State", 0, false, static look => StateOf(look)),
-        new("Zone", 100, false, static look => Markup.Escape(look.Silo.Zone)),
-        new("Prim", 0, true, static look => look.Silo.Primaries.ToString(CultureInfo.InvariantCulture)),
-        new("Repl", 0, true, static look => look.Silo.Replicas.ToString(CultureInfo.InvariantCulture)),
-        new("ops/s", 0, true, static look => Amounts.Count(look.Last.Reads + look.Last.Writes)),
-        new("p50", 120, true, static look => Micros(look.Last.P50Us)),
-        new("p99", 0, true, static look => Micros(look.Last.P99Us)),
-        new("CPU", 120, true, static look => look.Last.Processors.ToString("0.0", CultureInfo.InvariantCulture)),
-        new("Data", 0, true, static look => Amounts.Bytes(look.Silo.DataBytes)),
-        new("Process", 120, true, static look => Amounts.Bytes(look.Last.ProcessBytes)),
-        new("Lag", 90, true, static look => Amounts.Count(look.Last.LagMutations)),
-        new("Operations, 30 s", 140, false, static look => $"[blue]{Curve([.. look.Samples?.Samples.TakeLast(CurveSamples).Select(static sample => sample.Reads + sample.Writes) ?? []])}[/]"),
+        new("Silo", 0, false, static poll => Markup.Escape(poll.Silo.Name)),
+        new("State", 0, false, static poll => StateOf(poll)),
+        new("Zone", 100, false, static poll => Markup.Escape(poll.Silo.Zone)),
+        new("Prim", 0, true, static poll => poll.Silo.Primaries.ToString(CultureInfo.InvariantCulture)),
+        new("Repl", 0, true, static poll => poll.Silo.Replicas.ToString(CultureInfo.InvariantCulture)),
+        new("ops/s", 0, true, static poll => Amounts.Count(poll.Last.Reads + poll.Last.Writes)),
+        new("p50", 120, true, static poll => Micros(poll.Last.P50Us)),
+        new("p99", 0, true, static poll => Micros(poll.Last.P99Us)),
+        new("CPU", 120, true, static poll => poll.Last.Processors.ToString("0.0", CultureInfo.InvariantCulture)),
+        new("Data", 0, true, static poll => Amounts.Bytes(poll.Silo.DataBytes)),
+        new("Process", 120, true, static poll => Amounts.Bytes(poll.Last.ProcessBytes)),
+        new("Lag", 90, true, static poll => Amounts.Count(poll.Last.LagMutations)),
+        new("Operations, 30 s", 140, false, static poll => $"[blue]{Curve([.. poll.Samples?.Samples.TakeLast(CurveSamples).Select(static sample => sample.Reads + sample.Writes) ?? []])}[/]"),
     ];
 
     private const int SyncsShownMax = 8;
@@ -87,18 +87,18 @@ internal sealed class TopView
         foreach (SiloStatus silo in picture.Status.Silos)
         {
             SiloSamples? samples = picture.Samples.FirstOrDefault(known => known.Silo == silo.Address);
-            SiloRow look = new(silo, samples, samples is { Samples.Count: > 0 } ? samples.Samples[^1] : new SiloSample { Time = default });
-            table.AddRow([.. shown.Select(column => column.Cell(look))]);
+            SiloRow poll = new(silo, samples, samples is { Samples.Count: > 0 } ? samples.Samples[^1] : new SiloSample { Time = default });
+            table.AddRow([.. shown.Select(column => column.Cell(poll))]);
         }
 
         return table;
     }
 
-    private static string StateOf(SiloRow look) =>
-        look.Samples is { Answered: false } ? "[red]No response[/]"
-        : look.Silo.Draining ? "[yellow]Draining[/]"
-        : look.Silo.State == "Active" ? "[green]Active[/]"
-        : $"[yellow]{Markup.Escape(look.Silo.State)}[/]";
+    private static string StateOf(SiloRow poll) =>
+        poll.Samples is { Answered: false } ? "[red]No response[/]"
+        : poll.Silo.Draining ? "[yellow]Draining[/]"
+        : poll.Silo.State == "Active" ? "[green]Active[/]"
+        : $"[yellow]{Markup.Escape(poll.Silo.State)}[/]";
 
     private Table? Syncs(TopSnapshot picture)
     {

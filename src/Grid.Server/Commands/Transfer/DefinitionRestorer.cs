@@ -59,7 +59,7 @@ internal sealed class DefinitionRestorer(IGrid grid)
         {
             string name = definition.Name;
             if (definition.Limits is { } limits)
-                await TryAsync($"the limits of '{name}' ({KeyspaceVerb.Describe(limits)})", () => RestoreLimitsAsync(name, limits, cancellation));
+                await TryAsync($"the limits of '{name}' ({KeyspaceCommand.Describe(limits)})", () => RestoreLimitsAsync(name, limits, cancellation));
             foreach (byte[] encoded in definition.Indexes)
             {
                 if (TryDecode(encoded) is { } index)
@@ -114,7 +114,7 @@ internal sealed class DefinitionRestorer(IGrid grid)
     {
         KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
         if (KeyspaceDefinition.LimitsOf(current) is { } own)
-            return own == limits ? null : $"the keyspace keeps its own ({KeyspaceVerb.Describe(own)}). Change them with 'grid keyspace set'";
+            return own == limits ? null : $"the keyspace keeps its own ({KeyspaceCommand.Describe(own)}). Change them with 'grid keyspace set'";
         await grid.ConfigureKeyspaceAsync(keyspace, limits with { Version = current.Version }, cancellation);
         return null;
     }

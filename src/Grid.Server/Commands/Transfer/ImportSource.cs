@@ -35,7 +35,7 @@ internal sealed record ImportSource(string Title, IReadOnlyList<ImportPart> Part
     {
         try
         {
-            return await LookAsync(path, baseOnly, cancellation);
+            return await InspectAsync(path, baseOnly, cancellation);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -57,7 +57,7 @@ internal sealed record ImportSource(string Title, IReadOnlyList<ImportPart> Part
         }
     }
 
-    private static async Task<ImportSource> LookAsync(string path, bool baseOnly, CancellationToken cancellation)
+    private static async Task<ImportSource> InspectAsync(string path, bool baseOnly, CancellationToken cancellation)
     {
         if (path == "-")
             return new ImportSource("standard input", [new ImportPart("standard input", long.MaxValue, 0, Console.OpenStandardInput)], IsLog: false, TotalBytes: 0);
@@ -192,7 +192,7 @@ internal sealed record ImportSource(string Title, IReadOnlyList<ImportPart> Part
         int read;
         try
         {
-            while (!reader.HasBegun && (read = await file.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, cancellation)) > 0)
+            while (!reader.HasStarted && (read = await file.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, cancellation)) > 0)
             {
                 int at = 0;
                 while (reader.Read(piece.AsSpan(0, read), ref at, out _) && !reader.IsLog)

@@ -31,7 +31,7 @@ internal sealed class SourceReader : IDisposable
     public bool IsLog => _commands is not null || _handler.IsLog;
 
     /// <summary>Whether enough has been read to determine <see cref="IsLog"/>. For a VCS frame, that requires a complete block.</summary>
-    public bool HasBegun => IsLog || _rdb.Version > 0;
+    public bool HasStarted => IsLog || _rdb.Version > 0;
 
     /// <summary>Whether the file is the base of a multi-part log, as written by Redis 7 and Valkey.</summary>
     public bool IsBase => _handler.IsBase;

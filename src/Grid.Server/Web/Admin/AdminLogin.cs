@@ -21,8 +21,8 @@ internal sealed class AdminLogin(AdminToken token, Callers callers, PasswordChec
 {
     private const string Basic = "Basic ";
     private const string Bearer = "Bearer ";
-    private const GridRights Viewing = GridRights.View | GridRights.Export | GridRights.Administer;
-    private static readonly TimeSpan LookTime = TimeSpan.FromSeconds(5);
+    private const GridPermissions Viewing = GridPermissions.View | GridPermissions.Export | GridPermissions.Administer;
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(5);
     private static readonly string[] Asking = ["/api", "/shards", "/keyspaces"];
 
     /// <summary>Adds the authentication middleware.</summary>
@@ -39,7 +39,7 @@ internal sealed class AdminLogin(AdminToken token, Callers callers, PasswordChec
     {
         // The users are normally loaded as soon as the silo starts. Until then, the page shows no data.
         if (!callers.Known.IsCompleted && health.IsStarted && Asks(context.Request.Path))
-            await callers.Known.WaitAsync(LookTime, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await callers.Known.WaitAsync(LookupTimeout, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!HasUsers || !Asks(context.Request.Path) || await RefusalAsync(context) is not { } refusal)
             await next(context);
         else

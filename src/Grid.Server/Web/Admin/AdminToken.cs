@@ -47,7 +47,7 @@ internal sealed class AdminToken(string token, TimeProvider time)
     public static readonly TimeSpan WrongTime = TimeSpan.FromSeconds(1);
 
     private readonly byte[]? _hash = token.Length == 0 ? null : SHA256.HashData(Encoding.UTF8.GetBytes(token));
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, int> _wrong = [];
 
     /// <summary>Whether a token is configured, which enables actions.</summary>
@@ -64,7 +64,7 @@ internal sealed class AdminToken(string token, TimeProvider time)
         IPAddress network = NetworkOf(from);
         string given = authorization is not null && authorization.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) ? authorization[Scheme.Length..] : "";
         bool right = CryptographicOperations.FixedTimeEquals(_hash, SHA256.HashData(Encoding.UTF8.GetBytes(given)));
-        if (!TryHear(network, right))
+        if (!TryAttempt(network, right))
             return TokenVerdict.Busy;
         if (right)
             return TokenVerdict.Right;
@@ -95,9 +95,9 @@ internal sealed class AdminToken(string token, TimeProvider time)
     }
 
     /// <summary>Returns whether the network may receive a result. An incorrect token takes a slot.</summary>
-    private bool TryHear(IPAddress network, bool right)
+    private bool TryAttempt(IPAddress network, bool right)
     {
-        lock (_gate)
+        lock (_lock)
         {
             int there = _wrong.GetValueOrDefault(network);
             if (there == PlacesMax || (there == 0 && _wrong.Count == AddressesMax))
@@ -110,7 +110,7 @@ internal sealed class AdminToken(string token, TimeProvider time)
 
     private void Leave(IPAddress network)
     {
-        lock (_gate)
+        lock (_lock)
         {
             int left = _wrong[network] - 1;
             if (left == 0)

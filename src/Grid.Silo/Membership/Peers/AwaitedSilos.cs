@@ -13,12 +13,12 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     /// <summary>How long a returning silo has to report its copies, in milliseconds.</summary>
     private const int AnswerMs = 10_000;
 
-    private const int LookPeriodMs = 100;
+    private const int PollPeriodMs = 100;
 
     /// <summary>The allowed clock skew between silos.</summary>
     private static readonly TimeSpan ClocksApart = TimeSpan.FromMinutes(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HashSet<string> _withCopies = new(StringComparer.Ordinal);
     private readonly HashSet<string> _withoutCopies = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _offered = new(StringComparer.Ordinal);
@@ -26,13 +26,13 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     private readonly Dictionary<string, Absence> _away = new(StringComparer.Ordinal);
     private readonly SuspendedCopies _suspended = new();
     private SiloMembership.View? _seen;
-    private long _lookedAtMs = long.MinValue / 2;
+    private long _polledAtMs = long.MinValue / 2;
     private bool _isAny;
 
     /// <summary>Records the facts that a silo reported.</summary>
     public void Note(in SiloFacts facts)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _offered[facts.Silo] = facts.Offered;
             if (facts.Returns)
@@ -60,7 +60,7 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
         SiloAddress own = SiloAddress.FromParsableString(membership.Local);
         DateTime? awaitedSince = lastHere - TimeSpan.FromMilliseconds(settings.Current.NodeLeftDelayMs) - ClocksApart;
         HashSet<SiloAddress> replaced = [.. (table?.Members ?? []).Select(static row => row.Item1).Where(row => DiedAt(row) < awaitedSince).Select(static row => row.SiloAddress)];
-        lock (_gate)
+        lock (_lock)
         {
             // Consider only the newest silo at each address.
             foreach (IGrouping<System.Net.IPEndPoint, ClusterMember> there in membership.Current.Members.GroupBy(static member => member.SiloAddress.Endpoint).Where(there => !there.Key.Equals(own.Endpoint)))
@@ -86,7 +86,7 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     public bool IsAnyFor(long lacksSinceMs, long nowMs)
     {
         GridOptions options = settings.Current;
-        lock (_gate)
+        lock (_lock)
         {
             Update(nowMs);
             return (_isAny && nowMs - lacksSinceMs < 2L * options.NodeLeftDelayMs)
@@ -97,7 +97,7 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     /// <summary>Returns whether any silo is awaited.</summary>
     public bool IsAny(long nowMs)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Update(nowMs);
             return _isAny || _suspended.AreAwaited(nowMs);
@@ -107,9 +107,9 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     private void Update(long nowMs)
     {
         SiloMembership.View view = membership.Current;
-        if (ReferenceEquals(view, _seen) && nowMs - _lookedAtMs < LookPeriodMs)
+        if (ReferenceEquals(view, _seen) && nowMs - _polledAtMs < PollPeriodMs)
             return;
-        (_seen, _lookedAtMs) = (view, nowMs);
+        (_seen, _polledAtMs) = (view, nowMs);
         _suspended.Update(view, settings.Current, nowMs);
 
         // The delay starts when the silo is no longer active, because its replicas leave the in-sync sets then.

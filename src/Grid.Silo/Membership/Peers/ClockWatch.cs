@@ -25,7 +25,7 @@ internal sealed partial class ClockWatch(IGridSiloServiceClient silos, SiloMembe
     /// <summary>Reports a jump if the offset between the wall clock and the monotonic clock has changed.</summary>
     /// <param name="clocks">The current readings of both clocks.</param>
     /// <param name="leftMs">How far the expiry clock is behind the wall clock.</param>
-    public void Look(Instant clocks, long leftMs)
+    public void Poll(Instant clocks, long leftMs)
     {
         long aheadMs = clocks.UnixMs - clocks.MonotonicMs;
         long jumpedMs = aheadMs - (_aheadMs ?? aheadMs);
@@ -46,7 +46,7 @@ internal sealed partial class ClockWatch(IGridSiloServiceClient silos, SiloMembe
             LogJoined(Text(setMs), setMs > 0 ? "ahead of" : "behind");
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         do
-            Look(SiloClock.Of(time).Wall, SiloClock.Of(time).FollowWall());
+            Poll(SiloClock.Of(time).Wall, SiloClock.Of(time).FollowWall());
         while (await timer.WaitForNextTickAsync(stopping).ConfigureAwait(false));
     }
 

@@ -23,13 +23,13 @@ namespace Grid.Silo.Membership.Peers;
 internal sealed partial class CrashDetector(
     SiloMembership membership, IClusterMembershipService cluster, IGridSiloServiceClient silos, ILogger<CrashDetector> logger)
 {
-    private const int TriesToBelieve = 2;
+    private const int RequiredRefusals = 2;
     private static readonly TimeSpan OwnPortTime = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan TryPause = TimeSpan.FromMilliseconds(30);
-    private static readonly TimeSpan WitnessTime = TriesToBelieve * ClosedPorts.Timeout;
+    private static readonly TimeSpan WitnessTime = RequiredRefusals * ClosedPorts.Timeout;
 
     /// <summary>The silos being checked, and how many of their connections have closed since the check began.</summary>
-    private readonly ConcurrentDictionary<string, int> _looking = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, int> _polling = new(StringComparer.Ordinal);
 
     /// <summary>Registers a check that runs whenever a silo-to-silo connection closes.</summary>
     public static void AddTo(IServiceCollection services) => services.ConfigureLast<SiloConnectionOptions>(static connections =>
@@ -69,7 +69,7 @@ internal sealed partial class CrashDetector(
         using CancellationTokenSource done = new();
         Task<bool> ownRefuses = ClosedPorts.RefusesAsync(own.Endpoint, done.Token);
         bool refuses = true;
-        for (int i = 0; refuses && i < TriesToBelieve; i++)
+        for (int i = 0; refuses && i < RequiredRefusals; i++)
         {
             if (i > 0)
                 await Task.Delay(TryPause).ConfigureAwait(false);
@@ -86,27 +86,27 @@ internal sealed partial class CrashDetector(
         foreach (string silo in membership.Current.Alive)
         {
             SiloAddress at = SiloAddress.FromParsableString(silo);
-            if (silo != membership.Local && SameAddress(at.Endpoint.Address, address) && _looking.AddOrUpdate(silo, 1, static (_, ended) => ended + 1) == 1)
-                _ = LookAsync(silo, at);
+            if (silo != membership.Local && SameAddress(at.Endpoint.Address, address) && _polling.AddOrUpdate(silo, 1, static (_, ended) => ended + 1) == 1)
+                _ = InspectAsync(silo, at);
         }
     }
 
     /// <summary>
     /// Repeats the check while more connections close, because a silo that still accepted connections may have been about to exit.
     /// </summary>
-    private async Task LookAsync(string silo, SiloAddress address)
+    private async Task InspectAsync(string silo, SiloAddress address)
     {
         int ended;
         do
         {
-            ended = _looking[silo];
+            ended = _polling[silo];
             if (membership.Current.Alive.Contains(silo))
-                await LookOnceAsync(silo, address).ConfigureAwait(false);
+                await PollOnceAsync(silo, address).ConfigureAwait(false);
         }
-        while (!_looking.TryRemove(KeyValuePair.Create(silo, ended)));
+        while (!_polling.TryRemove(KeyValuePair.Create(silo, ended)));
     }
 
-    private async Task LookOnceAsync(string silo, SiloAddress address)
+    private async Task PollOnceAsync(string silo, SiloAddress address)
     {
         try
         {

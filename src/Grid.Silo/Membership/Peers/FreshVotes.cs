@@ -27,15 +27,15 @@ internal sealed class FreshVotes(TimeProvider time, TimeSpan lifetime)
         HashSet<(SiloAddress, SiloAddress)> there = [];
         foreach ((MembershipEntry row, _) in table.Members)
         {
-            foreach ((SiloAddress voter, DateTime told) in row.SuspectTimes ?? [])
+            foreach ((SiloAddress voter, DateTime reported) in row.SuspectTimes ?? [])
             {
                 there.Add((row.SiloAddress, voter));
-                if (_votes.GetValueOrDefault((row.SiloAddress, voter)) is { } known && known.Told == told)
+                if (_votes.GetValueOrDefault((row.SiloAddress, voter)) is { } known && known.Reported == reported)
                     continue;
 
                 // The vote was cast since the last read. Use the voter's timestamp if it is plausible, and the current time otherwise.
-                TimeSpan age = wall - told;
-                _votes[(row.SiloAddress, voter)] = new Vote(told, now, age >= TimeSpan.Zero && age <= sinceRead ? age : TimeSpan.Zero);
+                TimeSpan age = wall - reported;
+                _votes[(row.SiloAddress, voter)] = new Vote(reported, now, age >= TimeSpan.Zero && age <= sinceRead ? age : TimeSpan.Zero);
             }
         }
 
@@ -48,8 +48,8 @@ internal sealed class FreshVotes(TimeProvider time, TimeSpan lifetime)
         _votes.GetValueOrDefault((silo, voter)) is not { } vote || vote.Age + time.GetElapsedTime(vote.SeenAt) < lifetime;
 
     /// <summary>A vote.</summary>
-    /// <param name="Told">The time of the vote on the voter's clock.</param>
+    /// <param name="Reported">The time of the vote on the voter's clock.</param>
     /// <param name="SeenAt">The timestamp when this silo first saw the vote.</param>
     /// <param name="Age">The age of the vote at that time.</param>
-    private sealed record Vote(DateTime Told, long SeenAt, TimeSpan Age);
+    private sealed record Vote(DateTime Reported, long SeenAt, TimeSpan Age);
 }

@@ -40,11 +40,11 @@ internal sealed class HeartbeatTimes(TimeProvider time)
     {
         if (!_signs.TryGetValue(row.SiloAddress, out Sign? sign))
             return row;
-        MembershipEntry told = Copy(row);
-        told.StartTime = sign.Started;
+        MembershipEntry reported = Copy(row);
+        reported.StartTime = sign.Started;
         if (row.IAmAliveTime == sign.Shown)
-            told.IAmAliveTime = sign.Told;
-        return told;
+            reported.IAmAliveTime = sign.Reported;
+        return reported;
     }
 
     /// <summary>Returns a shallow copy of a row.</summary>
@@ -67,7 +67,7 @@ internal sealed class HeartbeatTimes(TimeProvider time)
     {
         Sign? before = _signs.GetValueOrDefault(row.SiloAddress);
         TimeSpan age;
-        if (before?.Told == row.IAmAliveTime)
+        if (before?.Reported == row.IAmAliveTime)
         {
             age = before.Age + time.GetElapsedTime(before.At, now);
         }
@@ -82,7 +82,7 @@ internal sealed class HeartbeatTimes(TimeProvider time)
         shown.IAmAliveTime = wall - age;
 
         // Ignore the small drift that always exists, because a later time would look like a new heartbeat.
-        if (before is not null && before.Told == row.IAmAliveTime && (shown.IAmAliveTime - before.Shown).Duration() < SameWithin)
+        if (before is not null && before.Reported == row.IAmAliveTime && (shown.IAmAliveTime - before.Shown).Duration() < SameWithin)
             shown.IAmAliveTime = before.Shown;
 
         // Preserve the reported uptime, because Orleans terminates a silo that has been joining for too long.
@@ -94,9 +94,9 @@ internal sealed class HeartbeatTimes(TimeProvider time)
 
     /// <summary>A silo's last heartbeat.</summary>
     /// <param name="Started">The start time that the silo reported.</param>
-    /// <param name="Told">The heartbeat time that the silo reported.</param>
+    /// <param name="Reported">The heartbeat time that the silo reported.</param>
     /// <param name="Shown">The heartbeat time on this silo's clock, as of the last read.</param>
     /// <param name="Age">The age of the heartbeat at the last read.</param>
     /// <param name="At">The timestamp of the last read.</param>
-    private sealed record Sign(DateTime Started, DateTime Told, DateTime Shown, TimeSpan Age, long At);
+    private sealed record Sign(DateTime Started, DateTime Reported, DateTime Shown, TimeSpan Age, long At);
 }

@@ -11,13 +11,13 @@ namespace Grid.Silo.Membership.Peers;
 /// load.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Bounded by the number of joined silos. <see cref="VotesOfTheLiving"/> consults this class before it writes any vote,
+/// Thread-safe. Bounded by the number of joined silos. <see cref="LiveVoteFilter"/> consults this class before it writes any vote,
 /// including those of Orleans' probes.
 /// </remarks>
 internal sealed partial class Suspicions(
     SiloMembership membership,
     PeerHeartbeat heartbeat,
-    SiloBook book,
+    SiloFactsCache siloFacts,
     SiloStalls stalls,
     HeartbeatTimes table,
     SilenceLimits limits,
@@ -50,14 +50,14 @@ internal sealed partial class Suspicions(
     /// <param name="silo">The other silo.</param>
     /// <param name="version">The version of the suspensions that the decision would replace.</param>
     public bool IsWitness(string silo, long version) =>
-        membership.Current.Suspensions.Version == version && heartbeat.SilenceMs(silo) >= limits.SuspendMs && WhyExcused(silo) is null;
+        membership.Current.Suspensions.Version == version && heartbeat.SilenceMs(silo) >= limits.SuspendMs && WhyExempt(silo) is null;
 
     /// <summary>Returns whether this silo may write a vote against another silo, and logs the reason if not.</summary>
-    public bool MayGiveUp(string silo)
+    public bool MayDeclareDead(string silo)
     {
         if (WhyNotDead(silo) is not { } objection)
             return true;
-        LogExcused(silo, objection);
+        LogExempt(silo, objection);
         return false;
     }
 
@@ -73,8 +73,8 @@ internal sealed partial class Suspicions(
             // Without facts about the other silo, assume that it is debugged if this one is: developers debug all silos together.
             bool hasOtherVoters = view.Joined.Any(other =>
                 other != silo && other != membership.Local && TableSilenceMs(other) < limits.StaleMs);
-            return WhyExcused(new Silence { InTableMs = evidence.TableSilenceMs }, options.Value)
-                ?? (evidence with { IsDebugged = book.Own.IsDebugged }).JoinerObjection(limits, hasOtherVoters);
+            return WhyExempt(new Silence { InTableMs = evidence.TableSilenceMs }, options.Value)
+                ?? (evidence with { IsDebugged = siloFacts.Own.IsDebugged }).JoinerObjection(limits, hasOtherVoters);
         }
 
         long readAgeMs = time.NowMs - Volatile.Read(ref _suspensionsReadAtMs);
@@ -82,15 +82,15 @@ internal sealed partial class Suspicions(
         evidence = evidence with
         {
             SilenceMs = heartbeat.SilenceMs(silo),
-            IsDebugged = book.Of(silo).IsDebugged,
+            IsDebugged = siloFacts.Of(silo).IsDebugged,
             IsSuspendedByQuorum = isReadFresh && view.Suspensions.AllowsDeathVote(membership.Local, silo),
-            IsClusterMixed = book.IsClusterMixed,
+            IsClusterMixed = siloFacts.IsClusterMixed,
         };
-        return evidence.MemberObjection(limits) ?? WhyExcused(silo);
+        return evidence.MemberObjection(limits) ?? WhyExempt(silo);
     }
 
     /// <summary>Returns the reason not to act on a silo's silence yet, or null if there is none.</summary>
-    internal static string? WhyExcused(Silence silence, GridOptions settings)
+    internal static string? WhyExempt(Silence silence, GridOptions settings)
     {
         // A joining silo has sent no heartbeats yet but must reach every active silo. It must be able to vote against silos that did not
         // return after a full stop, or no silo could ever join.
@@ -101,8 +101,8 @@ internal sealed partial class Suspicions(
             return $"this silo itself stalled for {silence.OwnStallMs} ms";
         if (silence.ActiveForMs < settings.JoinGraceMs)
             return $"it has been active for only {silence.ActiveForMs} ms";
-        long patienceMs = silence.StallMs < stallMs ? 0 : Math.Min(3 * silence.StallMs, settings.StallGraceMs);
-        return silence.SilentForMs < patienceMs ? $"it recently reported a stall of {silence.StallMs} ms and has been unresponsive for {silence.SilentForMs} ms" : null;
+        long timeoutMs = silence.StallMs < stallMs ? 0 : Math.Min(3 * silence.StallMs, settings.StallGraceMs);
+        return silence.SilentForMs < timeoutMs ? $"it recently reported a stall of {silence.StallMs} ms and has been unresponsive for {silence.SilentForMs} ms" : null;
     }
 
     protected override async Task RunAsync(CancellationToken stopping)
@@ -128,7 +128,7 @@ internal sealed partial class Suspicions(
     private long TableSilenceMs(string silo) => (long)table.SilenceOf(SiloAddress.FromParsableString(silo)).TotalMilliseconds;
 
     /// <summary>A silo that cannot be reached at all is not merely slow, so it has no excuse.</summary>
-    private string? WhyExcused(string silo)
+    private string? WhyExempt(string silo)
     {
         PeerHeartbeat.Contact contact = heartbeat.LastOf(silo);
         if (contact.WasRefused)
@@ -137,14 +137,14 @@ internal sealed partial class Suspicions(
         Silence silence = new(
             OwnStallMs: (long)stalls.Longest(TimeSpan.FromMilliseconds(limits.SuspendMs)).TotalMilliseconds,
             ActiveForMs: nowMs - _joinedSinceMs.GetValueOrDefault(silo, nowMs),
-            StallMs: book.Of(silo).StallMs,
+            StallMs: siloFacts.Of(silo).StallMs,
             SilentForMs: nowMs - contact.AnsweredAtMs);
-        return WhyExcused(silence, options.Value);
+        return WhyExempt(silence, options.Value);
     }
 
     [LoggerMessage(EventId = 2115, Level = LogLevel.Information,
         Message = "Silo {Silo} is not responding, but this silo is not voting it dead yet: {Excuse}")]
-    private partial void LogExcused(string silo, string excuse);
+    private partial void LogExempt(string silo, string excuse);
 
     /// <summary>The facts about an unresponsive silo, in milliseconds.</summary>
     /// <param name="OwnStallMs">The longest stall of this silo while it waited for responses.</param>

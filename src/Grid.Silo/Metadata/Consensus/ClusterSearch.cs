@@ -20,7 +20,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(10);
 
-    private readonly ConcurrentDictionary<Guid, VoterSet> _heard = new();
+    private readonly ConcurrentDictionary<Guid, VoterSet> _received = new();
     private volatile bool _isIsolated;
     private TimeSpan _logsAt = Stopwatch.GetElapsedTime(0) + TimeSpan.FromSeconds(3);
 
@@ -34,10 +34,10 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     public bool IsIsolated => _isIsolated;
 
     /// <summary>Records the voter set from another silo's handshake.</summary>
-    public void Hear(Greeting other)
+    public void RecordHandshake(VoterHandshake other)
     {
         if (other.Set is { } set)
-            _heard.AddOrUpdate(set.Cluster, set, (_, known) => known.Number < set.Number ? set : known);
+            _received.AddOrUpdate(set.Cluster, set, (_, known) => known.Number < set.Number ? set : known);
     }
 
     /// <summary>Searches until a cluster is found or bootstrapped.</summary>
@@ -47,34 +47,34 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
         while (true)
         {
             (List<IPEndPoint> others, bool isFirst, int silos) = await ResolveAsync(cancellation).ConfigureAwait(false);
-            string? former = silos == 1 && _heard.IsEmpty ? FormerAddress(own) : null;
+            string? former = silos == 1 && _received.IsEmpty ? FormerAddress(own) : null;
             _isIsolated = former is not null;
             if (_isIsolated)
             {
-                if (IsTimeToTell())
+                if (IsLogDue())
                     LogWaiting(Waiting = WhyIsolated(former!));
                 await Task.Delay(Pause, cancellation).ConfigureAwait(false);
                 continue;
             }
 
-            Greeting?[] greetings = await Task.WhenAll(others.Select(other => peers.GreetAsync(new HostPort(other.Address.ToString(), other.Port), cancellation))).ConfigureAwait(false);
-            foreach (Greeting greeting in greetings.OfType<Greeting>())
-                Check(greeting);
+            VoterHandshake?[] handshakes = await Task.WhenAll(others.Select(other => peers.GreetAsync(new HostPort(other.Address.ToString(), other.Port), cancellation))).ConfigureAwait(false);
+            foreach (VoterHandshake handshake in handshakes.OfType<VoterHandshake>())
+                Check(handshake);
             if (own.Set is { } last)
-                _heard.AddOrUpdate(last.Cluster, last, (_, known) => known.Number < last.Number ? last : known);
-            if (_heard.Count > 1)
-                throw new OrleansConfigurationException($"There are {_heard.Count} clusters named '{settings.ClusterId}', each with its own metadata: {string.Join("; ", _heard.Values)}. List the silos of only one cluster (Clustering:Silos), or rename one of them.");
-            if (_heard.Values.FirstOrDefault() is { } known)
+                _received.AddOrUpdate(last.Cluster, last, (_, known) => known.Number < last.Number ? last : known);
+            if (_received.Count > 1)
+                throw new OrleansConfigurationException($"There are {_received.Count} clusters named '{settings.ClusterId}', each with its own metadata: {string.Join("; ", _received.Values)}. List the silos of only one cluster (Clustering:Silos), or rename one of them.");
+            if (_received.Values.FirstOrDefault() is { } known)
                 return known;
 
-            int ignorant = 1 + greetings.Count(static greeting => greeting is not null);
+            int withoutCluster = 1 + handshakes.Count(static handshake => handshake is not null);
             int needed = (silos / 2) + 1;
             remembered.IsNeeded = others.Count == 0;
-            HostPort? silent = isFirst && ignorant >= needed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
-            if (isFirst && ignorant >= needed && silent is null && _heard.IsEmpty)
-                return await FoundAsync(own).ConfigureAwait(false);
-            if (_heard.IsEmpty && IsTimeToTell())
-                LogWaiting(Waiting = WhyNot(isFirst, needed - ignorant, silent));
+            HostPort? silent = isFirst && withoutCluster >= needed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
+            if (isFirst && withoutCluster >= needed && silent is null && _received.IsEmpty)
+                return await BootstrapAsync(own).ConfigureAwait(false);
+            if (_received.IsEmpty && IsLogDue())
+                LogWaiting(Waiting = WhyNot(isFirst, needed - withoutCluster, silent));
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
     }
@@ -82,7 +82,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     /// <summary>Waits before contacting the voters of a found cluster again.</summary>
     public async Task PauseAsync(VoterSet found, CancellationToken cancellation)
     {
-        if (IsTimeToTell())
+        if (IsLogDue())
         {
             string voters = string.Join(", ", found.Voters.Select(static voter => voter.Address));
             Waiting = $"its metadata is stored by {voters}, and no quorum of these voters is reachable with its state intact";
@@ -115,8 +115,8 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     {
         foreach (HostPort silo in remembered.Read())
         {
-            if (await peers.GreetAsync(silo, cancellation).ConfigureAwait(false) is { } greeting && greeting.ClusterId == settings.ClusterId && greeting.ServiceId == settings.ServiceId)
-                Hear(greeting);
+            if (await peers.GreetAsync(silo, cancellation).ConfigureAwait(false) is { } handshake && handshake.ClusterId == settings.ClusterId && handshake.ServiceId == settings.ServiceId)
+                RecordHandshake(handshake);
             else if (!peers.IsOpen(silo) && !await ClosedPorts.RefusesAsync(new DnsEndPoint(silo.Host, silo.Port), cancellation).ConfigureAwait(false))
                 return silo;
         }
@@ -124,21 +124,21 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
         return null;
     }
 
-    private async Task<VoterSet> FoundAsync(VoterHost own)
+    private async Task<VoterSet> BootstrapAsync(VoterHost own)
     {
         VoterSet first = VoterSet.First(Guid.NewGuid(), new Voter(own.Id, settings.Address.ToString(), settings.Zone));
         VoterAnswer answer = await own.AskAsync(own.Id, first.Cluster, 0, new InstallRequest(new Succession(first, []))).ConfigureAwait(false);
         if (answer is not TakenAnswer)
             throw new IOException($"Failed to bootstrap the cluster: {own.Trouble ?? "the local voter rejected the initial metadata"}.");
-        LogFounded(settings.ClusterId);
+        LogBootstrapped(settings.ClusterId);
         return first;
     }
 
-    private void Check(Greeting other)
+    private void Check(VoterHandshake other)
     {
         if (other.ClusterId != settings.ClusterId || other.ServiceId != settings.ServiceId)
             throw new OrleansConfigurationException($"The silo at {other.Voter.Address} belongs to cluster '{other.ClusterId}' of service '{other.ServiceId}', but this silo belongs to '{settings.ClusterId}' of '{settings.ServiceId}' (Silo:ClusterId, Silo:ServiceId). Both IDs must match.");
-        Hear(other);
+        RecordHandshake(other);
     }
 
     /// <summary>Resolves the other configured silos and determines whether this silo is the first in the list.</summary>
@@ -171,7 +171,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     /// <summary>Matches by machine name, because some platforms publish a host's DNS name only after the host is ready.</summary>
     private static bool IsNamedLikeThis(string host, IPAddress[] addresses) => addresses.Length == 0 && host.Split('.')[0].Equals(Environment.MachineName, StringComparison.OrdinalIgnoreCase);
 
-    private bool IsTimeToTell()
+    private bool IsLogDue()
     {
         if (Stopwatch.GetElapsedTime(0) < _logsAt)
             return false;
@@ -180,7 +180,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     }
 
     [LoggerMessage(EventId = 2212, Level = LogLevel.Information, Message = "Bootstrapped cluster '{Cluster}'")]
-    private partial void LogFounded(string cluster);
+    private partial void LogBootstrapped(string cluster);
 
     [LoggerMessage(EventId = 2213, Level = LogLevel.Warning, Message = "The cluster has not been found yet: {Why}")]
     private partial void LogWaiting(string why);

@@ -8,21 +8,21 @@ namespace Grid.Silo.Metadata.Consensus;
 /// <summary>Reads and writes the cluster's registers: finds the voters, retries, and completes voter set changes.</summary>
 /// <remarks>Thread-safe. The caller's token bounds every wait.</remarks>
 /// <param name="peers">The voters.</param>
-/// <param name="lookAround">Asks all known silos for the newest voter set.</param>
+/// <param name="findVoters">Asks all known silos for the newest voter set.</param>
 /// <param name="entropy">The source of proposer IDs and backoff jitter.</param>
-internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, Task<VoterSet?>> lookAround, IEntropy entropy)
+internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, Task<VoterSet?>> findVoters, IEntropy entropy)
 {
     private const int PauseMsMax = 200;
 
     /// <summary>The number of retries on a halted voter set before this silo completes the change that another silo started.</summary>
-    private const int PatientTries = 4;
+    private const int SlowAttempts = 4;
 
-    private const int LookEvery = 4;
+    private const int SearchInterval = 4;
 
     private readonly long _proposer = entropy.NextId();
     private readonly ConcurrentDictionary<string, Prepared> _prepared = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _writers = new(StringComparer.Ordinal);
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private long _number;
     private volatile VoterSet? _set;
     private volatile VoterSet? _decided;
@@ -67,7 +67,7 @@ internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, T
             await RunAsync(install, cancellation).ConfigureAwait(false);
             if (install.End is ConversationEnd.Done or ConversationEnd.Halted)
             {
-                lock (_gate)
+                lock (_lock)
                 {
                     if (_set is null || _set.Number < next.Number)
                         _set = next;
@@ -126,13 +126,13 @@ internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, T
             return;
 
         await Task.Delay((int)(entropy.NextFraction() * Math.Min(4 << Math.Min(attempt, 6), PauseMsMax)) + 1, cancellation).ConfigureAwait(false);
-        if (failed.End == ConversationEnd.Halted && attempt >= PatientTries)
+        if (failed.End == ConversationEnd.Halted && attempt >= SlowAttempts)
             await ChangeVotersAsync(set, set.Voters, cancellation).ConfigureAwait(false);
         else if (failed.End == ConversationEnd.Behind)
             await TakeAsync(set, waitsForAll: true, cancellation).ConfigureAwait(false);
 
         // All voters of this set may have left or lost their state, in which case other silos know a newer set.
-        if (attempt % LookEvery == LookEvery - 1 && await lookAround(cancellation).ConfigureAwait(false) is { } newest)
+        if (attempt % SearchInterval == SearchInterval - 1 && await findVoters(cancellation).ConfigureAwait(false) is { } newest)
             await TakeAsync(newest, waitsForAll: false, cancellation).ConfigureAwait(false);
     }
 

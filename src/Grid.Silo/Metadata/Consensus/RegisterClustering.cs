@@ -32,7 +32,7 @@ internal static class RegisterClustering
         services.AddKeyedSingleton<IGrainStorage>(storage, static (provider, _) => ActivatorUtilities.CreateInstance<RegisterGrainStorage>(provider));
         services.AddSingleton<IRecordStorageWarnings, RegisterWarnings>();
         services.AddLoop<VoterSupervisor>();
-        services.AddLoop<RecordKeepers>();
+        services.AddLoop<VoterStatus>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, VoterShutdownParticipant>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, VoterLinger>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DuplicateVoterCheck>();

@@ -36,10 +36,10 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     public RegisterNode(RegisterSettings settings, VoterHost voter, ILogger<RegisterNode> logger, VoterConnector? connector = null)
     {
         (Settings, Voter, _logger) = (settings, voter, logger);
-        Peers = new VoterPeers(voter, () => Greeting) { Greeted = OnGreeted, Connector = connector };
-        Neighbours = new RememberedSilos(settings, logger);
-        _client = new RegisterClient(Peers, LookAroundAsync, SiloEntropy.Instance);
-        _search = new ClusterSearch(settings, Peers, Neighbours, logger);
+        Peers = new VoterPeers(voter, () => VoterHandshake) { HandshakeReceived = OnHandshakeReceived, Connector = connector };
+        Remembered = new RememberedSilos(settings, logger);
+        _client = new RegisterClient(Peers, FindVotersAsync, SiloEntropy.Instance);
+        _search = new ClusterSearch(settings, Peers, Remembered, logger);
     }
 
     /// <summary>The timeout for one read or write.</summary>
@@ -58,7 +58,7 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     public Action<WriteEnd, TimeSpan>? Written { get; set; }
 
     /// <summary>The other silos, saved for the next process at this address.</summary>
-    public RememberedSilos Neighbours { get; }
+    public RememberedSilos Remembered { get; }
 
     /// <summary>The voter set as known to this silo, or null before it has joined.</summary>
     public VoterSet? Set => _client.Set;
@@ -91,7 +91,7 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     public Voter Self => new(Voter.Id, Settings.Address.ToString(), Settings.Zone);
 
     /// <summary>This silo's handshake.</summary>
-    public Greeting Greeting => new()
+    public VoterHandshake VoterHandshake => new()
     {
         ClusterId = Settings.ClusterId,
         ServiceId = Settings.ServiceId,
@@ -109,7 +109,7 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     /// <summary>
     /// Returns whether a silo belongs to this cluster. A silo of another cluster may have reused a former member's address.
     /// </summary>
-    public bool IsOfCluster(Greeting other) => other.ClusterId == Settings.ClusterId && other.ServiceId == Settings.ServiceId;
+    public bool IsOfCluster(VoterHandshake other) => other.ClusterId == Settings.ClusterId && other.ServiceId == Settings.ServiceId;
 
     /// <summary>Finds or bootstraps the cluster, and completes when the metadata is usable.</summary>
     public async Task JoinAsync(CancellationToken cancellation)
@@ -207,32 +207,32 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     }
 
     /// <summary>Returns the newest voter set of this cluster that the local voter or any known silo reports.</summary>
-    private async Task<VoterSet?> LookAroundAsync(CancellationToken cancellation)
+    private async Task<VoterSet?> FindVotersAsync(CancellationToken cancellation)
     {
         IEnumerable<HostPort> known = (_client.Set?.Voters ?? [])
             .Concat(Voter.Set?.Voters ?? [])
             .Select(static voter => HostPort.Parse(voter.Address, ConnectionText.SiloPort))
             .OfType<HostPort>()
             .Concat(Settings.Silos)
-            .Concat(Neighbours.Read())
+            .Concat(Remembered.Read())
             .Distinct()
             .Where(address => address.ToString() != Settings.Address.ToString());
-        Greeting?[] greetings = await Task.WhenAll(known.Select(address => Peers.GreetAsync(address, cancellation))).ConfigureAwait(false);
-        return greetings
-            .Select(static greeting => greeting?.Set)
+        VoterHandshake?[] handshakes = await Task.WhenAll(known.Select(address => Peers.GreetAsync(address, cancellation))).ConfigureAwait(false);
+        return handshakes
+            .Select(static handshake => handshake?.Set)
             .Append(Voter.Set)
             .OfType<VoterSet>()
             .Where(set => set.Cluster == _client.Set?.Cluster)
             .MaxBy(static set => set.Number);
     }
 
-    private void OnGreeted(Greeting other)
+    private void OnHandshakeReceived(VoterHandshake other)
     {
         if (other.Set is not { } set || !IsOfCluster(other))
             return;
         if (_client.Set is not { } known)
         {
-            _search.Hear(other);
+            _search.RecordHandshake(other);
         }
         else if (known.Cluster != set.Cluster)
         {

@@ -10,8 +10,8 @@ internal sealed class RegisterWarnings(RegisterNode node, IClusterMembershipServ
     public ValueTask<IReadOnlyList<string>> CheckAsync(CancellationToken cancellation)
     {
         List<string> warnings = [];
-        if (node.Voter.Trouble is { } trouble)
-            warnings.Add($"This silo cannot write the cluster metadata to {node.Settings.Folder}, so it cannot vote: {trouble}.");
+        if (node.Voter.Trouble is { } failureReason)
+            warnings.Add($"This silo cannot write the cluster metadata to {node.Settings.Folder}, so it cannot vote: {failureReason}.");
         if (node.Foreign is { } foreign)
             warnings.Add($"There is another cluster named '{node.Settings.ClusterId}', whose metadata is stored by {Names(foreign)}. One of the clusters was started without listing a silo of the other (Clustering:Silos).");
         int silos = membership.CurrentSnapshot.Members.Values.Count(static member => member.Status == SiloStatus.Active);
@@ -25,8 +25,8 @@ internal sealed class RegisterWarnings(RegisterNode node, IClusterMembershipServ
     {
         if (records is not { Keepers.Count: > 1 })
             yield break;
-        int all = records.Keepers.Count, voting = RecordKeepers.CountVoting(records);
-        string missing = string.Join(", ", records.Keepers.Where(static keeper => keeper.State is not (RecordKeepers.Votes or RecordKeepers.Behind)).Select(static keeper => $"{keeper.Address} ({RecordKeepers.Word(keeper)})"));
+        int all = records.Keepers.Count, voting = VoterStatus.CountVoting(records);
+        string missing = string.Join(", ", records.Keepers.Where(static keeper => keeper.State is not (VoterStatus.Votes or VoterStatus.Behind)).Select(static keeper => $"{keeper.Address} ({VoterStatus.Word(keeper)})"));
         if (voting < records.Majority)
             yield return $"{voting} of the {all} metadata voters can vote, and {records.Majority} are needed. Takeovers, joins and in-sync set changes are blocked; reads and writes continue. Missing: {missing}. Restart them. If a majority has permanently lost its state, run 'grid records renew' to rebuild the metadata from what remains.";
         else if (voting == records.Majority)

@@ -178,7 +178,7 @@ internal sealed class VoterDisk : IDisposable
         {
             RegisterVoter voter = new(new Guid(contents[newest].AsSpan(24, 16)));
             _began = _end = Replay(contents[newest], voter);
-            if (_end < BinaryPrimitives.ReadInt64LittleEndian(contents[newest].AsSpan(BeganBytesAt)) || FindDamage(contents[newest], _end))
+            if (_end < BinaryPrimitives.ReadInt64LittleEndian(contents[newest].AsSpan(BeganBytesAt)) || FindCorruption(contents[newest], _end))
                 Damage = $"{Path.Combine(folder, Names[newest])} is corrupt at byte {_end:N0}";
             else
                 Voter = voter;
@@ -251,7 +251,7 @@ internal sealed class VoterDisk : IDisposable
     }
 
     /// <summary>Returns whether a frame after the last complete one shows that more data had been durable.</summary>
-    private static bool FindDamage(byte[] contents, long end)
+    private static bool FindCorruption(byte[] contents, long end)
     {
         for (int at = (int)end; at < contents.Length; at++)
         {

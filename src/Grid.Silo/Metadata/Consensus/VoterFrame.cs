@@ -7,8 +7,8 @@ namespace Grid.Silo.Metadata.Consensus;
 /// <summary>The kinds of frames on a voter connection.</summary>
 internal enum VoterFrameKind : byte
 {
-    /// <summary>A <see cref="Greeting"/> as JSON. The response is the receiver's own.</summary>
-    Greeting = 0,
+    /// <summary>A <see cref="VoterHandshake"/> as JSON. The response is the receiver's own.</summary>
+    VoterHandshake = 0,
 
     /// <summary>A request to a voter, or its response.</summary>
     Vote = 1,

@@ -21,7 +21,7 @@ internal sealed partial class VoterHost : IAsyncDisposable
     private readonly Channel<Asked> _waiting = Channel.CreateBounded<Asked>(new BoundedChannelOptions(WaitingMax) { SingleReader = true });
     private readonly Task _running;
     private volatile VoterSet? _set;
-    private volatile string? _trouble;
+    private volatile string? _failureReason;
 
     /// <summary>Loads the voter's state from a directory. If the directory is null, the state is kept in memory only.</summary>
     /// <exception cref="IOException">The directory cannot be used.</exception>
@@ -33,7 +33,7 @@ internal sealed partial class VoterHost : IAsyncDisposable
         _set = _voter.Set;
         StartedHalted = _voter.IsHalted;
         if (_disk?.Damage is { } damage)
-            LogDamaged(damage);
+            LogCorrupt(damage);
         _running = Task.Run(RunAsync);
     }
 
@@ -50,7 +50,7 @@ internal sealed partial class VoterHost : IAsyncDisposable
     public bool StartedHalted { get; }
 
     /// <summary>The reason why the voter cannot vote, or null.</summary>
-    public string? Trouble => _trouble;
+    public string? Trouble => _failureReason;
 
     /// <summary>Handles a request. Returns <see cref="NoAnswer"/> if the queue is full or the disk write fails.</summary>
     public async Task<VoterAnswer> AskAsync(Guid voter, Guid cluster, long set, VoterRequest request)
@@ -87,24 +87,24 @@ internal sealed partial class VoterHost : IAsyncDisposable
     /// <summary>Persists the changes. After a failure, the full state must be rewritten before any request is answered.</summary>
     private async Task<bool> KeepAsync(VoterEntry[] entries)
     {
-        if (_disk is null || (entries.Length == 0 && _trouble is null))
+        if (_disk is null || (entries.Length == 0 && _failureReason is null))
             return true;
         try
         {
-            if (_trouble is null)
+            if (_failureReason is null)
                 _disk.Write(entries);
             else
                 _disk.Begin();
-            if (_trouble is not null)
+            if (_failureReason is not null)
                 LogWritten();
-            _trouble = null;
+            _failureReason = null;
             return true;
         }
         catch (Exception failure)
         {
-            if (_trouble is null)
+            if (_failureReason is null)
                 LogNotWritten(failure);
-            _trouble = failure.Message;
+            _failureReason = failure.Message;
             await Task.Delay(DiskPause).ConfigureAwait(false);
             return false;
         }
@@ -114,7 +114,7 @@ internal sealed partial class VoterHost : IAsyncDisposable
 
     [LoggerMessage(EventId = 2220, Level = LogLevel.Error,
         Message = "This silo's copy of the cluster metadata cannot be trusted: {Damage}. The silo will vote under a new ID once the other voters accept it")]
-    private partial void LogDamaged(string damage);
+    private partial void LogCorrupt(string damage);
 
     [LoggerMessage(EventId = 2221, Level = LogLevel.Error,
         Message = "Failed to write the cluster metadata to this silo's disk; the silo cannot vote")]

@@ -38,7 +38,7 @@ internal sealed partial class VoterLinger(RegisterNode node, ILogger<RegisterNod
     private async Task<bool> IsAnotherSiloLeavingAsync(CancellationToken cancellation)
     {
         MembershipRows table = RegisterMembershipTable.Rows(await node.ReadAsync(RegisterMembershipTable.Key, cancellation).ConfigureAwait(false));
-        Greeting?[] others = await Task.WhenAll(table.ToTable("", node.HeartbeatTicks).Members
+        VoterHandshake?[] others = await Task.WhenAll(table.ToTable("", node.HeartbeatTicks).Members
             .Where(static member => member.Item1.Status != SiloStatus.Dead)
             .Select(static member => member.Item1.SiloAddress.Endpoint)
             .Where(silo => !silo.Equals(node.Settings.Address))

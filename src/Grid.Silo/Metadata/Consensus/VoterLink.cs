@@ -14,7 +14,7 @@ internal sealed class VoterLink(HostPort address) : IDisposable
 {
     private const int CallsMax = 1024;
 
-    private readonly SemaphoreSlim _gate = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
     private volatile Connection? _connection;
     private long _lastCall;
     private long _failedAt;
@@ -52,10 +52,10 @@ internal sealed class VoterLink(HostPort address) : IDisposable
             write(frame);
             VoterFrame.End(frame);
             Connection connection;
-            await _gate.WaitAsync(cancellation).ConfigureAwait(false);
+            await _lock.WaitAsync(cancellation).ConfigureAwait(false);
             try
             {
-                connection = _connection is { IsOver: false } living ? living : _connection = await ConnectAsync(cancellation).ConfigureAwait(false);
+                connection = _connection is { IsOver: false } live ? live : _connection = await ConnectAsync(cancellation).ConfigureAwait(false);
                 connection.Expect(call);
                 await connection.Stream.WriteAsync(frame.Memory, cancellation).ConfigureAwait(false);
             }
@@ -67,7 +67,7 @@ internal sealed class VoterLink(HostPort address) : IDisposable
             }
             finally
             {
-                _gate.Release();
+                _lock.Release();
             }
 
             return await connection.AnswerAsync(call, SilenceMax, cancellation).ConfigureAwait(false);
@@ -81,7 +81,7 @@ internal sealed class VoterLink(HostPort address) : IDisposable
     public void Dispose()
     {
         _connection?.Dispose();
-        _gate.Dispose();
+        _lock.Dispose();
     }
 
     private async Task<Connection> ConnectAsync(CancellationToken cancellation)
@@ -115,7 +115,7 @@ internal sealed class VoterLink(HostPort address) : IDisposable
     {
         private readonly ConcurrentDictionary<long, TaskCompletionSource<byte[]>> _calls = new();
         private volatile Exception? _end;
-        private long _heardAt = Stopwatch.GetTimestamp();
+        private long _receivedAt = Stopwatch.GetTimestamp();
 
         public Connection(Stream stream)
         {
@@ -143,7 +143,7 @@ internal sealed class VoterLink(HostPort address) : IDisposable
                     throw new IOException(end.Message, end);
                 return await _calls[call].Task.WaitAsync(cancellation).ConfigureAwait(false);
             }
-            catch (OperationCanceledException) when (Volatile.Read(ref _heardAt) < askedAt && Stopwatch.GetElapsedTime(askedAt) >= silenceMax)
+            catch (OperationCanceledException) when (Volatile.Read(ref _receivedAt) < askedAt && Stopwatch.GetElapsedTime(askedAt) >= silenceMax)
             {
                 Dispose();
                 throw;
@@ -168,7 +168,7 @@ internal sealed class VoterLink(HostPort address) : IDisposable
                 using BufferedStream buffered = new(Stream, 16 * 1024);
                 while (await VoterFrame.ReadAsync(buffered, CancellationToken.None).ConfigureAwait(false) is { } frame)
                 {
-                    Volatile.Write(ref _heardAt, Stopwatch.GetTimestamp());
+                    Volatile.Write(ref _receivedAt, Stopwatch.GetTimestamp());
                     if (_calls.TryGetValue(frame.Call, out TaskCompletionSource<byte[]>? call))
                         call.TrySetResult(frame.Contents);
                 }

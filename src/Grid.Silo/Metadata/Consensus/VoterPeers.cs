@@ -14,7 +14,7 @@ namespace Grid.Silo.Metadata.Consensus;
 /// has changed is found by every silo that it contacts.
 /// </summary>
 /// <remarks>Thread-safe. Bounded by the number of configured silos, voters and cluster members.</remarks>
-internal sealed class VoterPeers(VoterHost own, Func<Greeting> greeting) : IDisposable
+internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) : IDisposable
 {
     private readonly ConcurrentDictionary<HostPort, VoterLink> _links = new();
     private readonly ConcurrentDictionary<Guid, string> _addresses = new();
@@ -33,7 +33,7 @@ internal sealed class VoterPeers(VoterHost own, Func<Greeting> greeting) : IDisp
     internal VoterConnector? Connector { get; init; }
 
     /// <summary>Called with each handshake from another silo.</summary>
-    public Action<Greeting>? Greeted { get; set; }
+    public Action<VoterHandshake>? HandshakeReceived { get; set; }
 
     /// <summary>Handles an operator's request to rebuild the metadata.</summary>
     public Func<byte[], Task<byte[]>>? Renewing { get; set; }
@@ -51,9 +51,9 @@ internal sealed class VoterPeers(VoterHost own, Func<Greeting> greeting) : IDisp
     public IEnumerable<HostPort> Heard => _addresses.Values.Select(static address => HostPort.Parse(address, ConnectionText.SiloPort)).OfType<HostPort>();
 
     /// <summary>Exchanges handshakes with the silo at an address. Returns null if it does not respond.</summary>
-    public async Task<Greeting?> GreetAsync(HostPort address, CancellationToken cancellation)
+    public async Task<VoterHandshake?> GreetAsync(HostPort address, CancellationToken cancellation)
     {
-        byte[]? answer = await CallAsync(address, VoterFrameKind.Greeting, frame => frame.Write(JsonSerializer.SerializeToUtf8Bytes(greeting(), RegisterJson.Default.Greeting)), cancellation).ConfigureAwait(false);
+        byte[]? answer = await CallAsync(address, VoterFrameKind.VoterHandshake, frame => frame.Write(JsonSerializer.SerializeToUtf8Bytes(handshake(), RegisterJson.Default.VoterHandshake)), cancellation).ConfigureAwait(false);
         try
         {
             return answer is null ? null : Take(answer);
@@ -119,9 +119,9 @@ internal sealed class VoterPeers(VoterHost own, Func<Greeting> greeting) : IDisp
     {
         switch (frame.Kind)
         {
-            case VoterFrameKind.Greeting:
+            case VoterFrameKind.VoterHandshake:
                 Take(frame.Contents);
-                answer.Write(JsonSerializer.SerializeToUtf8Bytes(greeting(), RegisterJson.Default.Greeting));
+                answer.Write(JsonSerializer.SerializeToUtf8Bytes(handshake(), RegisterJson.Default.VoterHandshake));
                 break;
             case VoterFrameKind.Vote:
                 VoterCodec.Write(answer, await VoteAsync(frame.Contents).ConfigureAwait(false));
@@ -204,20 +204,20 @@ internal sealed class VoterPeers(VoterHost own, Func<Greeting> greeting) : IDisp
     private void Note(string silo, long ticks) => _signsOfLife.AddOrUpdate(silo, ticks, (_, known) => Math.Max(known, ticks));
 
     /// <exception cref="MalformedException">The handshake is malformed.</exception>
-    private Greeting Take(byte[] contents)
+    private VoterHandshake Take(byte[] contents)
     {
-        Greeting other = Read(contents);
+        VoterHandshake other = Read(contents);
         _addresses[other.Voter.Id] = other.Voter.Address;
-        Greeted?.Invoke(other);
+        HandshakeReceived?.Invoke(other);
         return other;
     }
 
-    private static Greeting Read(byte[] contents)
+    private static VoterHandshake Read(byte[] contents)
     {
         try
         {
-            return JsonSerializer.Deserialize(contents, RegisterJson.Default.Greeting) is { Voter.Address: not null, Set: null or { Voters.IsDefault: false } } greeting
-                ? greeting
+            return JsonSerializer.Deserialize(contents, RegisterJson.Default.VoterHandshake) is { Voter.Address: not null, Set: null or { Voters.IsDefault: false } } handshake
+                ? handshake
                 : throw new MalformedException("The handshake does not identify its sender.");
         }
         catch (JsonException nonsense)

@@ -27,8 +27,8 @@ internal sealed partial class VoterSupervisor(
     /// <summary>
     /// Silos that are missing for this many ticks are contacted less often. They send a handshake themselves when they return.
     /// </summary>
-    private const int KnocksMax = 40;
-    private const int KnockSeldomEvery = 20;
+    private const int MaxProbes = 40;
+    private const int SlowProbeInterval = 20;
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMilliseconds(100);
 
@@ -38,7 +38,7 @@ internal sealed partial class VoterSupervisor(
     private string _duplicates = "";
     private bool _isSettled;
     private int _missed;
-    private int _knocks;
+    private int _probes;
 
     protected override ILogger Logger => logger;
 
@@ -66,7 +66,7 @@ internal sealed partial class VoterSupervisor(
     /// Returns the silos that can vote and are not leaving. A silo with a failing disk counts as unreachable and eventually loses its vote.
     /// </summary>
     /// <remarks>Silos that share a voter id have copies of one disk. Neither knows what the other has promised, so neither is able.</remarks>
-    internal static Voter[] Able(IReadOnlyCollection<Greeting> silos) =>
+    internal static Voter[] Able(IReadOnlyCollection<VoterHandshake> silos) =>
         [.. silos.Except(Duplicates(silos)).Where(static silo => silo is { IsLeaving: false, Trouble: null }).Select(static silo => silo.Voter)];
 
     protected override async Task RunAsync(CancellationToken stopping)
@@ -74,13 +74,13 @@ internal sealed partial class VoterSupervisor(
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         for (int tick = 0; await timer.WaitForNextTickAsync(stopping); tick++)
         {
-            await KnockAsync(stopping);
+            await ProbeAsync(stopping);
 
             // A removed voter receives no requests, so send one to make it retry its disk.
             if (node.Voter.Trouble is not null)
                 await node.Voter.AskAsync(node.Voter.Id, Guid.Empty, 0, new ReadRequest(""));
-            if (node.Neighbours.IsNeeded)
-                node.Neighbours.Write([.. membership.CurrentSnapshot.Members.Values.Where(static member => member.Status == SiloStatus.Active).Select(static member => member.SiloAddress.Endpoint)]);
+            if (node.Remembered.IsNeeded)
+                node.Remembered.Write([.. membership.CurrentSnapshot.Members.Values.Where(static member => member.Status == SiloStatus.Active).Select(static member => member.SiloAddress.Endpoint)]);
             if (tick % PlanEvery != 0 || node.Set is not { } set || !IsFirst())
                 continue;
             MembershipVersion version = membership.CurrentSnapshot.Version;
@@ -117,7 +117,7 @@ internal sealed partial class VoterSupervisor(
     }
 
     /// <summary>Sends a handshake to the expected silos that are not connected.</summary>
-    private Task KnockAsync(CancellationToken stopping)
+    private Task ProbeAsync(CancellationToken stopping)
     {
         HostPort[] missed = [.. (node.Set?.Voters ?? [])
             .Where(voter => voter.Id != node.Voter.Id)
@@ -126,11 +126,11 @@ internal sealed partial class VoterSupervisor(
             .Concat(node.Settings.Silos)
             .Distinct()
             .Where(address => address.ToString() != node.Settings.Address.ToString() && !node.Peers.IsOpen(address))];
-        (_knocks, _missed) = (missed.Length > _missed ? 1 : _knocks + 1, missed.Length);
-        return _knocks > KnocksMax && _knocks % KnockSeldomEvery != 0 ? Task.CompletedTask : Task.WhenAll(missed.Select(address => node.Peers.GreetAsync(address, stopping)));
+        (_probes, _missed) = (missed.Length > _missed ? 1 : _probes + 1, missed.Length);
+        return _probes > MaxProbes && _probes % SlowProbeInterval != 0 ? Task.CompletedTask : Task.WhenAll(missed.Select(address => node.Peers.GreetAsync(address, stopping)));
     }
 
-    private static IEnumerable<Greeting> Duplicates(IReadOnlyCollection<Greeting> silos) =>
+    private static IEnumerable<VoterHandshake> Duplicates(IReadOnlyCollection<VoterHandshake> silos) =>
         silos.Where(silo => silos.Any(other => other.Voter.Id == silo.Voter.Id && other.Voter.Address != silo.Voter.Address));
 
     private bool IsFirst()
@@ -142,7 +142,7 @@ internal sealed partial class VoterSupervisor(
     /// <returns>True if there is nothing left to do.</returns>
     private async Task<bool> PlanAsync(VoterSet set, CancellationToken stopping)
     {
-        List<Greeting> silos = await AskAllAsync(stopping);
+        List<VoterHandshake> silos = await AskAllAsync(stopping);
         string duplicates = string.Join(", ", Duplicates(silos).Select(static silo => silo.Voter.Address).Order(StringComparer.Ordinal));
         if (duplicates.Length > 0 && duplicates != _duplicates)
             LogDuplicates(duplicates);
@@ -176,14 +176,14 @@ internal sealed partial class VoterSupervisor(
         return now - _missedSince[voter.Id] < ReturnMs && able.All(one => one.Address != voter.Address);
     }
 
-    private async Task<List<Greeting>> AskAllAsync(CancellationToken stopping)
+    private async Task<List<VoterHandshake>> AskAllAsync(CancellationToken stopping)
     {
-        Greeting?[] answers = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
+        VoterHandshake?[] answers = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
             .Where(static member => member.Status == SiloStatus.Active)
             .Select(member => member.SiloAddress.Endpoint)
             .Where(at => !at.Equals(node.Settings.Address))
             .Select(at => node.Peers.GreetAsync(new HostPort(at.Address.ToString(), at.Port), stopping)));
-        return [node.Greeting, .. answers.OfType<Greeting>().Where(node.IsOfCluster)];
+        return [node.VoterHandshake, .. answers.OfType<VoterHandshake>().Where(node.IsOfCluster)];
     }
 
     private async Task<bool> ChangeAsync(VoterSet set, ImmutableArray<Voter> next, CancellationToken stopping)

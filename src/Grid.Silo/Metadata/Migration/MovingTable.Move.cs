@@ -30,8 +30,8 @@ internal sealed partial class MovingTable
                 return there.Id;
             if (here is not null)
                 return here.HasMoved && here.Store == next.Name ? "" : throw new OrleansConfigurationException($"{here.Reason}.");
-            if (there is null && TableMark.Silos(to).FirstOrDefault(static row => row.Status != SiloStatus.Dead) is { } stranger)
-                throw new OrleansConfigurationException($"{next.Name} (Clustering:Next) already has a cluster with this name, including silo {stranger.SiloAddress.Endpoint}. If that cluster is permanently gone, empty the store; otherwise, specify another store.");
+            if (there is null && TableMark.Silos(to).FirstOrDefault(static row => row.Status != SiloStatus.Dead) is { } foreign)
+                throw new OrleansConfigurationException($"{next.Name} (Clustering:Next) already has a cluster with this name, including silo {foreign.SiloAddress.Endpoint}. If that cluster is permanently gone, empty the store; otherwise, specify another store.");
             await new TableMark(next.Present, HasMoved: false, Guid.NewGuid().ToString("N")).PutAsync(next.Table, to, cancellation).ConfigureAwait(false);
         }
     }

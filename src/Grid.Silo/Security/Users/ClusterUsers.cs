@@ -31,7 +31,7 @@ internal sealed partial class ClusterUsers(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     private readonly UserCopy _copy = new(options.Value.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "users"));
-    private readonly Troubles _troubles = services.GetRequiredService<Troubles>();
+    private readonly FailureReporter _failureReports = services.GetRequiredService<FailureReporter>();
 
     /// <summary>The users as known to this silo.</summary>
     public IReadOnlyList<UserRecord> Users => Known.Users;
@@ -52,8 +52,8 @@ internal sealed partial class ClusterUsers(
             (UserRecord[] users, problem) = change(there.Users);
 
             // Before the first user is added, every silo must support authentication. An older silo would accept any client.
-            if (problem is null && there.Users.Count == 0 && await NotifyOthersAsync() is [string stranger, ..])
-                problem = $"silo {stranger} did not respond, or its version does not support users; upgrade all silos first, then the clients";
+            if (problem is null && there.Users.Count == 0 && await NotifyOthersAsync() is [string foreign, ..])
+                problem = $"silo {foreign} did not respond, or its version does not support users; upgrade all silos first, then the clients";
             return problem is null ? new UserState { Version = there.Version + 1, Users = [.. users], Taken = there.Taken } : null;
         });
         return new UserAnswer(problem, untold);
@@ -62,18 +62,18 @@ internal sealed partial class ClusterUsers(
     /// <summary>Retries quickly until the users are loaded, because no client is accepted before then.</summary>
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        string told = "";
+        string reported = "";
         while (!callers.Known.IsCompleted)
         {
             try
             {
-                await LookAsync();
+                await InspectAsync();
             }
             catch (Exception failure) when (!stopping.IsCancellationRequested)
             {
-                if (failure.Message != told)
-                    LogNotRead(told = failure.Message);
-                LogNotLooked(failure);
+                if (failure.Message != reported)
+                    LogNotRead(reported = failure.Message);
+                LogLoadFailed(failure);
                 await Task.Delay(Pause, stopping);
             }
         }
@@ -102,27 +102,27 @@ internal sealed partial class ClusterUsers(
     protected override void GoBy(UserState state) => callers.Learn(new UserTable(state.Users));
 
     /// <summary>Saves the users to disk after every load, because an earlier save may have failed.</summary>
-    protected override void OnLooked(UserState state)
+    protected override void OnPolled(UserState state)
     {
         try
         {
             _copy.Keep(state);
-            _troubles.Works(Copying, null, "the silo saved the cluster's users to disk");
+            _failureReports.Works(Copying, null, "the silo saved the cluster's users to disk");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            _troubles.Failed(Copying, EventSeverity.Warning, null, $"the silo cannot save the cluster's users to disk: {failure.Message}");
+            _failureReports.Failed(Copying, EventSeverity.Warning, null, $"the silo cannot save the cluster's users to disk: {failure.Message}");
         }
     }
 
     /// <inheritdoc/>
-    protected override ValueTask Tell(IGridSiloService there) => there.LearnUsersAsync();
+    protected override ValueTask Announce(IGridSiloService there) => there.LearnUsersAsync();
 
     /// <inheritdoc/>
-    protected override void OnNotifyFailed(string silo, string reason) => LogNotTold(silo, reason);
+    protected override void OnNotifyFailed(string silo, string reason) => LogNotifyFailed(silo, reason);
 
     /// <inheritdoc/>
-    protected override void OnPollFailed(Exception failure) => LogNotLooked(failure);
+    protected override void OnPollFailed(Exception failure) => LogLoadFailed(failure);
 
     [LoggerMessage(EventId = 2704, Level = LogLevel.Error,
         Message = "The metadata store had lost the cluster's {Users} users; this silo restored them")]
@@ -133,8 +133,8 @@ internal sealed partial class ClusterUsers(
     private partial void LogNotRead(string reason);
 
     [LoggerMessage(EventId = 2706, Level = LogLevel.Debug, Message = "Failed to load the cluster's users; retrying")]
-    private partial void LogNotLooked(Exception failure);
+    private partial void LogLoadFailed(Exception failure);
 
     [LoggerMessage(EventId = 2707, Level = LogLevel.Warning, Message = "Failed to notify silo {Silo} that the users changed: {Reason}")]
-    private partial void LogNotTold(string silo, string reason);
+    private partial void LogNotifyFailed(string silo, string reason);
 }

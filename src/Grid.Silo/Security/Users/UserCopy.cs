@@ -12,7 +12,7 @@ namespace Grid.Silo.Security.Users;
 /// <param name="file">The file path, or null if the silo has no data directory.</param>
 internal sealed class UserCopy(string? file)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private long _kept;
 
     /// <summary>Returns the saved state, or null if there is none.</summary>
@@ -26,9 +26,9 @@ internal sealed class UserCopy(string? file)
             UserState? state = JsonSerializer.Deserialize<UserState>(File.ReadAllText(file));
             return state is null || IsWhole(state) ? state : throw new JsonException("A field is missing or a user is listed twice.");
         }
-        catch (JsonException damaged)
+        catch (JsonException corrupt)
         {
-            throw new InvalidDataException($"the metadata store has no users, and their local copy {file} is corrupt. If you delete the file, the cluster has no users unless {NamedAdministrator.Key} names one", damaged);
+            throw new InvalidDataException($"the metadata store has no users, and their local copy {file} is corrupt. If you delete the file, the cluster has no users unless {NamedAdministrator.Key} names one", corrupt);
         }
     }
 
@@ -42,7 +42,7 @@ internal sealed class UserCopy(string? file)
     /// <exception cref="UnauthorizedAccessException">Access to the file is denied.</exception>
     public void Keep(UserState state)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (file is null || state.Version <= _kept)
                 return;

@@ -58,7 +58,7 @@ internal static class UserRules
         : new UserState { Version = known.Version, Users = known.Users, Taken = known.Taken, IsWrittenBack = true };
 
     /// <summary>Ensures that at least one user is an administrator.</summary>
-    private static (UserRecord[] Next, string? Problem) Checked(UserRecord[] next) => next.Any(static user => new KnownUser(user).Everywhere.HasFlag(GridRights.Administer))
+    private static (UserRecord[] Next, string? Problem) Checked(UserRecord[] next) => next.Any(static user => new KnownUser(user).Everywhere.HasFlag(GridPermissions.Administer))
         ? (next, null)
         : Not("the cluster would have no administrator; the first user, and at least one user at all times, must have *=administer or *=all");
 

@@ -15,7 +15,7 @@ public sealed class BackupPlanTests
     [InlineData(24, 100, false)]
     [InlineData(3, 1_600_000, true)]
     [InlineData(3, 1_700_000, false)]
-    public void A_shard_is_written_whole_when_its_changes_have_become_too_many(int files, long bytes, bool isBuiltOn)
+    public void A_shard_is_written_in_full_when_it_has_too_many_changes(int files, long bytes, bool isBuiltOn)
     {
         ShardBackup last = Shard(10_000_000, files, bytes);
         Assert.Equal(isBuiltOn ? new BackupPoint(Lineage, 1, 100 + files) : null, BackupPlan.Since(last));
@@ -23,7 +23,7 @@ public sealed class BackupPlanTests
     }
 
     [Fact]
-    public void Few_changes_never_cause_a_new_base() => Assert.NotNull(BackupPlan.Since(Shard(100, 1, 1_000_000)));
+    public void Few_changes_never_cause_a_new_checkpoint() => Assert.NotNull(BackupPlan.Since(Shard(100, 1, 1_000_000)));
 
     [Theory]
     [InlineData(1, "1,2,3,4,5")]
@@ -31,7 +31,7 @@ public sealed class BackupPlanTests
     [InlineData(3, "1,2")]
     [InlineData(4, "")]
     [InlineData(5, "")]
-    public void A_backup_that_cannot_be_read_counts_for_none_and_goes_with_those_of_its_time(int keep, string outdated)
+    public void An_unreadable_backup_is_not_counted_and_is_deleted_with_others_of_its_age(int keep, string outdated)
     {
         // Manifests 2 and 4 are corrupt.
         Assert.Equal(outdated, string.Join(",", BackupPlan.Outdated([1, 2, 3, 4, 5, 6], [1, 3, 5, 6], keep)));

@@ -75,7 +75,7 @@ public sealed class BackupRunTests
     }
 
     [Fact]
-    public async Task Whenever_the_power_goes_the_last_backup_is_whole_and_the_next_one_works()
+    public async Task After_a_power_failure_at_any_point_the_last_backup_is_intact_and_the_next_one_works()
     {
         bool ended = false;
         for (int call = 1; !ended; call++)
@@ -132,7 +132,7 @@ public sealed class BackupRunTests
     }
 
     [Fact]
-    public async Task Every_damaged_or_missing_file_is_named_and_the_next_backup_does_not_build_on_it()
+    public async Task Every_corrupt_or_missing_file_is_named_and_the_next_backup_does_not_build_on_it()
     {
         using TemporaryFolder home = new();
         File.WriteAllText(home.File("notes.txt"), "mine");
@@ -155,9 +155,9 @@ public sealed class BackupRunTests
                 byte[] bytes = File.ReadAllBytes(home.File(name));
                 foreach (int at in new[] { 0, bytes.Length / 2, bytes.Length - 10 })
                 {
-                    byte[] damaged = [.. bytes];
-                    damaged[at] ^= 1;
-                    File.WriteAllBytes(home.File(name), damaged);
+                    byte[] corrupt = [.. bytes];
+                    corrupt[at] ^= 1;
+                    File.WriteAllBytes(home.File(name), corrupt);
                     Assert.Contains(name, (await Assert.ThrowsAsync<BackupException>(() => BackupTesting.RestoreAsync(folder, 3))).Message);
                 }
 

@@ -31,8 +31,8 @@ public sealed class ManifestTests
         string text = Text();
         for (int at = 0; at < text.LastIndexOf('"'); at++)
         {
-            string damaged = $"{text[..at]}{(char)(text[at] ^ 1)}{text[(at + 1)..]}";
-            Assert.Contains(Name, Assert.Throws<BackupException>(() => ManifestText.Read(damaged, Name)).Message);
+            string corrupt = $"{text[..at]}{(char)(text[at] ^ 1)}{text[(at + 1)..]}";
+            Assert.Contains(Name, Assert.Throws<BackupException>(() => ManifestText.Read(corrupt, Name)).Message);
         }
 
         Assert.Throws<BackupException>(() => ManifestText.Read(text[..(text.Length / 2)], Name));
@@ -47,7 +47,7 @@ public sealed class ManifestTests
         Assert.Equal(expected, Assert.Throws<BackupException>(() => ManifestText.Read(text, Name)).Message);
 
     [Fact]
-    public void One_that_contradicts_itself_is_refused()
+    public void An_inconsistent_one_is_rejected()
     {
         BackupManifest right = ManifestText.Read(Text(), Name);
         ShardBackup shard = right.Shards[1];

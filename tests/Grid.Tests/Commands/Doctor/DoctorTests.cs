@@ -24,7 +24,7 @@ public sealed partial class DoctorTests
 
     private static readonly GridOptions Sound = new() { Replicas = 2, MinInSync = 1 };
 
-    private static readonly (string Check, Severity Severity, Action<Findings> Look)[] Cases =
+    private static readonly (string Check, Severity Severity, Action<Findings> Poll)[] Cases =
     [
         ("store.development", Severity.Warning, all => ConfigurationChecks.CheckSettings(Sound, ClusteringProvider.Development, 60, "", all)),
         ("replicas.none", Severity.Warning, all => Settings(new GridOptions { Replicas = 0 }, all)),
@@ -42,11 +42,11 @@ public sealed partial class DoctorTests
         ("records.names", Severity.Error, all => RecordChecks.Check(Embedded(("Clustering:Silos", "nobody.invalid:11111")), all)),
         ("records.names", Severity.Warning, all => RecordChecks.Check(Embedded(("Clustering:Silos", "127.0.0.1:11111,nobody.invalid:11111")), all)),
         ("records.folder", Severity.Error, all => RecordChecks.Check(Embedded(("Grid:DataDirectory", Own())), all)),
-        ("records.majority", Severity.Error, all => RecordChecks.Check(Kept(RecordKeepers.Votes, RecordKeepers.Away, RecordKeepers.Forgot), all)),
-        ("records.away", Severity.Warning, all => RecordChecks.Check(Kept(RecordKeepers.Votes, RecordKeepers.Votes, RecordKeepers.Away), all)),
-        ("records.disk", Severity.Error, all => RecordChecks.Check(Kept(RecordKeepers.Votes, RecordKeepers.Votes, RecordKeepers.Failing), all)),
-        ("records.few", Severity.Warning, all => RecordChecks.Check(Kept(RecordKeepers.Votes), all)),
-        ("records.memory", Severity.Note, all => RecordChecks.Check(Kept(RecordKeepers.Votes, RecordKeepers.Votes, RecordKeepers.Votes), all)),
+        ("records.majority", Severity.Error, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Away, VoterStatus.Forgot), all)),
+        ("records.away", Severity.Warning, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Away), all)),
+        ("records.disk", Severity.Error, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Failing), all)),
+        ("records.few", Severity.Warning, all => RecordChecks.Check(Kept(VoterStatus.Votes), all)),
+        ("records.memory", Severity.Note, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Votes), all)),
         ("security.open", Severity.Warning, all => SecurityChecks.Check(Embedded(("Silo:Address", "192.0.2.1")), all)),
         ("security.open", Severity.Warning, all => SecurityChecks.Check(Embedded(("Silo:HttpAddress", "192.0.2.1"), ("Silo:HttpPort", "8080")), all)),
         ("security.open", Severity.Note, all => SecurityChecks.Check(Embedded(("Silo:Address", "192.0.2.1"), ("Security:AllowInsecure", "true")), all)),
@@ -89,10 +89,10 @@ public sealed partial class DoctorTests
     [Fact]
     public void Each_problem_is_reported_with_its_fix()
     {
-        foreach ((string check, Severity severity, Action<Findings> look) in Cases)
+        foreach ((string check, Severity severity, Action<Findings> poll) in Cases)
         {
             Findings all = new();
-            look(all);
+            poll(all);
             Finding? found = all.All.FirstOrDefault(finding => finding.Check == check);
             Assert.True(found?.Severity == severity, $"{check} is not found as {severity}, but {string.Join(", ", all.All)}.");
             Assert.EndsWith(".", found.What);
@@ -112,8 +112,8 @@ public sealed partial class DoctorTests
         SecurityChecks.Check(Embedded(), all);
         DiskChecks.Check(Disks(OnDisk(), OnDisk()), all);
         DiskChecks.Check(Disks(null, null), all);
-        ClusterStatus kept = Kept(RecordKeepers.Votes, RecordKeepers.Votes, RecordKeepers.Votes);
-        RecordChecks.Check(kept with { Records = kept.Records! with { Keepers = [.. kept.Records.Keepers.Select(static keeper => keeper with { Durable = true })] } }, all);
+        ClusterStatus kept = Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Votes);
+        RecordChecks.Check(kept with { Records = kept.Records! with { Keepers = [.. kept.Records.Keepers.Select(static voter => voter with { Durable = true })] } }, all);
         Assert.Empty(all.All);
     }
 
@@ -178,8 +178,8 @@ public sealed partial class DoctorTests
         Findings all = new();
         foreach (Severity severity in severities)
             all.Add(severity, "x", "What.", "Change.");
-        Assert.Equal(code, DoctorVerb.ExitCodeOf(all.All));
-        Assert.Equal(severities.Contains(Severity.Error) ? 1 : 0, DoctorVerb.ExitCodeOf(all.All, allowWarnings: true));
+        Assert.Equal(code, DoctorCommand.ExitCodeOf(all.All));
+        Assert.Equal(severities.Contains(Severity.Error) ? 1 : 0, DoctorCommand.ExitCodeOf(all.All, allowWarnings: true));
         Assert.Equal(severities.OrderDescending(), all.All.Select(finding => finding.Severity));
     }
 
@@ -220,7 +220,7 @@ public sealed partial class DoctorTests
 
     private static ClusterStatus Kept(params string[] states) => Status(Shard(0)) with
     {
-        Records = new RecordsStatus { Keepers = [.. states.Select(static (state, i) => new RecordKeeper { Address = $"10.0.0.{i}:11111", State = state, Problem = state == RecordKeepers.Failing ? "no space" : null })], Majority = (states.Length / 2) + 1 },
+        Records = new RecordsStatus { Keepers = [.. states.Select(static (state, i) => new RecordKeeper { Address = $"10.0.0.{i}:11111", State = state, Problem = state == VoterStatus.Failing ? "no space" : null })], Majority = (states.Length / 2) + 1 },
     };
 
     private static DiskStatus OnDisk() => new() { Folder = "/var/lib/grid", UsedBytes = GiB, FreeBytes = 3 * GiB };

@@ -15,7 +15,7 @@ public sealed class StatusViewTests
     private const string C = "127.0.0.1:11113@7";
 
     [Fact]
-    public void What_the_last_windows_decided_shows_when_the_syncs_are_over()
+    public void The_decisions_of_the_last_windows_are_shown_after_the_syncs()
     {
         string text = Render(
             Shard(0, Window("lz4", "every_member_decodes")),
@@ -39,7 +39,7 @@ public sealed class StatusViewTests
     }
 
     [Fact]
-    public void Without_a_sync_there_is_nothing_to_say_of_one() =>
+    public void Without_a_sync_no_sync_is_reported() =>
         Assert.DoesNotContain("Last full syncs", Render(Shard(0, null)), StringComparison.Ordinal);
 
     [Theory]
@@ -58,14 +58,14 @@ public sealed class StatusViewTests
     [InlineData("Votes", "Votes", "Metadata: stored on alpha, beta and gamma, quorum 2; in memory.", "good", 0)]
     [InlineData("Votes", "Away", "Metadata: stored on alpha, beta and gamma (away), quorum 2; in memory.", "warn", 1)]
     [InlineData("Forgot", "Away", "Metadata: stored on alpha, beta (restarted without its state) and gamma (away), quorum of 2 lost; in memory.", "bad", 1)]
-    public void Who_keeps_the_records_is_one_line_and_what_the_loss_of_some_stops_a_warning(string second, string third, string line, string mood, int warnings)
+    public void The_voters_take_one_line_and_a_lack_of_redundancy_is_a_warning(string second, string third, string line, string severity, int warnings)
     {
         RecordsStatus records = new() { Keepers = [Keeper("127.0.0.1:11111", "Votes"), Keeper("127.0.0.1:11112", second), Keeper("127.0.0.1:11113", third)], Majority = 2 };
         ClusterStatus status = new() { Silos = [Silo("127.0.0.1:11111@7", "alpha"), Silo(B, "beta"), Silo(C, "gamma")], Shards = [], Replicas = 1, Warnings = [], Records = records };
-        Assert.Equal(new RecordsLine(line, mood), RecordsLine.Of(status));
-        string[] said = [.. RegisterWarnings.Of(records)];
-        Assert.Equal(warnings, said.Length);
-        Assert.All(said, warning => Assert.Contains(mood == "bad" ? "reads and writes continue" : "no shard can fail over", warning, StringComparison.Ordinal));
+        Assert.Equal(new RecordsLine(line, severity), RecordsLine.Of(status));
+        string[] printed = [.. RegisterWarnings.Of(records)];
+        Assert.Equal(warnings, printed.Length);
+        Assert.All(printed, warning => Assert.Contains(severity == "bad" ? "reads and writes continue" : "no shard can fail over", warning, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class StatusViewTests
     }
 
     [Fact]
-    public void What_silos_and_keyspaces_hold_of_what_they_may_is_shown_where_there_are_bounds()
+    public void The_usage_of_silos_and_keyspaces_is_shown_where_there_are_limits()
     {
         string text = Render(new ClusterStatus
         {

@@ -18,7 +18,7 @@ public sealed class ExportTargetTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task A_file_is_replaced_once_the_new_one_is_whole_and_keeps_its_permissions()
+    public async Task A_file_is_replaced_once_the_new_one_is_complete_and_keeps_its_permissions()
     {
         string file = _folder.File("backup.rdb");
         await File.WriteAllTextAsync(file, "old", Cancellation);
@@ -73,7 +73,7 @@ public sealed class ExportTargetTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_link_stays_one_and_what_it_leads_to_is_written(bool exists)
+    public async Task A_symbolic_link_is_kept_and_its_target_is_written(bool exists)
     {
         Directory.CreateDirectory(_folder.File("disk"));
         string real = _folder.File("disk/real.rdb"), link = _folder.File("latest.rdb");

@@ -19,7 +19,7 @@ public sealed class ImportCollectionsTests
 
     [Theory]
     [MemberData(nameof(Encodings))]
-    public async Task Every_encoding_is_imported_whole_or_byte_by_byte(string name)
+    public async Task Every_encoding_is_imported_at_once_or_byte_by_byte(string name)
     {
         (string header, byte type, byte[] value, string command, string reply) = All[name];
         byte[] file = File(header, type, value);
@@ -110,7 +110,7 @@ public sealed class ImportCollectionsTests
     }
 
     [Fact]
-    public async Task Collections_keep_their_place_among_the_commands_that_a_server_took_while_it_wrote_the_file()
+    public async Task Collections_keep_their_order_among_commands_that_a_server_accepted_while_it_wrote_the_file()
     {
         byte[] dump = LongList(new RdbBytes("VALKEY081").Raw(242).Raw(Log("RPUSH list replaced")), 0).Raw(242).Raw(Log("LTRIM list -1 -1")).End();
         MemoryTarget target = new();

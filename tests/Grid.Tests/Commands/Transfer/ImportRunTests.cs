@@ -45,7 +45,7 @@ public sealed class ImportRunTests
     }
 
     [Fact]
-    public async Task Commands_before_a_damage_are_applied_like_entries_before_it()
+    public async Task Commands_before_a_corruption_are_applied_like_entries_before_it()
     {
         MemoryTarget target = new();
         byte[] dump = new RdbBytes("VALKEY081").Entry("a", "1").Raw(242).Raw(Log("SET a 2")).Entry("b", "1").Key(77, "k").End();
@@ -91,7 +91,7 @@ public sealed class ImportRunTests
     }
 
     [Fact]
-    public async Task Of_a_value_that_is_too_long_no_part_is_left_when_the_log_changes_it()
+    public async Task An_oversized_value_leaves_no_part_behind_when_the_log_changes_it()
     {
         byte[] basis = new RdbBytes("REDIS0010").Raw(0xFA).String("aof-base").String("1").Key(0, "big").String(new byte[GridLimits.ValueBytesMax + 1]).End();
         byte[] commands = Log("APPEND big tail", $"SETRANGE grown {GridLimits.ValueBytesMax - 1} xy", "APPEND grown tail", "SET again x", $"SETRANGE again {GridLimits.ValueBytesMax - 1} xy", "SET again y", "APPEND again z");
@@ -115,7 +115,7 @@ public sealed class ImportRunTests
     }
 
     [Fact]
-    public async Task Commands_that_a_server_took_while_it_wrote_the_file_are_applied_in_their_place()
+    public async Task Commands_that_a_server_accepted_while_it_wrote_the_file_are_applied_in_order()
     {
         byte[] dump = new RdbBytes("VALKEY081")
             .Entry("a", "1").Raw(242).Raw(Log("SET a 2")).Raw(0xFE, 1).Entry("n", "5").Raw(242).Raw(Log("INCR n")).Entry("a", "first").Raw(242).Raw(Log("DEL a")).End();
@@ -141,7 +141,7 @@ public sealed class ImportRunTests
     }
 
     [Fact]
-    public async Task What_a_KeyDB_server_took_over_from_another_is_named_and_leaves_the_string_that_there_was()
+    public async Task Data_that_a_KeyDB_server_merged_from_another_is_named_and_leaves_the_existing_string()
     {
         MemoryTarget target = new();
         ImportReport report = await ImportAsync(target, isLog: true, Log("SET a 1", "KEYDB.MVCCRESTORE a 1 0 payload", "SET b 1", "ZUNIONSTORE b 1 z"));

@@ -76,7 +76,7 @@ public sealed class ImportSourceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_log_that_is_damaged_is_refused_before_anything_is_written()
+    public async Task A_corrupt_log_is_rejected_before_anything_is_written()
     {
         byte[] log = ImportRunTests.Log("SET a 2", "SET b 1", "SET c 1");
         log[40] = 0;
@@ -92,7 +92,7 @@ public sealed class ImportSourceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_that_is_no_log_says_what_is_in_it()
+    public async Task The_error_for_a_folder_that_is_not_a_log_lists_its_contents()
     {
         Directory.CreateDirectory(_folder.File("appendonlydir"));
         File.WriteAllText(_folder.File("appendonlydir/x.manifest"), "");
@@ -102,7 +102,7 @@ public sealed class ImportSourceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_can_be_opened_and_not_read_is_told_like_one_that_cannot_be_opened()
+    public async Task An_unreadable_file_is_reported_like_one_that_cannot_be_opened()
     {
         // The start of a process's memory is unmapped, so reading it fails.
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux has such a file.");

@@ -31,7 +31,7 @@ internal sealed class JournalRun
     private readonly List<BaseFile> _late = [];
     private SimFolder _folder;
     private CopyJournal _journal;
-    private bool _wasDamaged;
+    private bool _wasCorrupt;
 
     private JournalRun(ulong seed, PagePool pages)
     {
@@ -206,7 +206,7 @@ internal sealed class JournalRun
         _journal.Dispose();
         bool powerWasLost = _folder.IsDark || _random.Chance(0.5);
         _folder = _folder.Next(powerWasLost);
-        _wasDamaged |= _random.Chance(0.2) && _folder.List().Count > 0 && _folder.Flip() is not null;
+        _wasCorrupt |= _random.Chance(0.2) && _folder.List().Count > 0 && _folder.Flip() is not null;
         _journal = CopyJournal.Open(_folder, Options);
         _late.Clear();
         for (int shard = 0; shard < Shards; shard++)
@@ -219,7 +219,7 @@ internal sealed class JournalRun
             if (restored is not null && restored.Name == before?.Name && restored.CommittedSeen > before.CommittedSeen)
                 throw new SimulationException($"Shard {shard}: it was committed up to {before.CommittedSeen}, and what came back takes {restored.CommittedSeen} for it.");
 
-            if (!_wasDamaged && (found?.Flaw ?? (_journal.Damages is [string damage, ..] ? damage : null)) is { } flaw)
+            if (!_wasCorrupt && (found?.Flaw ?? (_journal.Damages is [string corruption, ..] ? corruption : null)) is { } flaw)
                 throw new SimulationException($"Shard {shard}: nothing was damaged, and {flaw}.");
 
             // If the only record with a copy's name is corrupt, the journal reports corruption and the copy is missing.

@@ -20,7 +20,7 @@ public sealed class AofReaderTests
     }
 
     [Fact]
-    public void Every_cut_leaves_the_commands_before_it_and_tells_that_one_is_torn()
+    public void Every_truncation_keeps_the_earlier_commands_and_reports_the_torn_one()
     {
         byte[] log = Encoding.ASCII.GetBytes(Log);
         int[] ends = [16, 39, 70, log.Length];
@@ -38,7 +38,7 @@ public sealed class AofReaderTests
     }
 
     [Fact]
-    public void Arguments_beyond_the_bounds_are_passed_over_and_the_next_commands_are_read()
+    public void Arguments_beyond_the_limits_are_skipped_and_the_next_commands_are_read()
     {
         string log = $"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$11\r\n{new string('x', 11)}\r\n*5\r\n$4\r\nMSET\r\n$1\r\na\r\n$9\r\n{new string('y', 9)}\r\n$1\r\nb\r\n$9\r\n{new string('z', 9)}\r\n*1\r\n$4\r\nPING\r\n";
         AofReader reader = new(argumentBytesMax: 10, commandBytesMax: 20);
@@ -61,7 +61,7 @@ public sealed class AofReaderTests
     [InlineData("*99999999999\r\n", 10, "is out of range")]
     [InlineData("*1\r\n$3\r\nPING\r\n", 11, "an argument is longer than its declared length")]
     [InlineData("*1\r\n$4\r\nPING\r\n\0\0\0", 14, "expected '*' at the start of a command, found 0x00")]
-    public void What_is_no_command_is_told_with_its_place_and_sticks(string log, long at, string expected)
+    public void An_invalid_command_is_reported_with_its_position_and_the_error_persists(string log, long at, string expected)
     {
         AofFormatException e = Assert.Throws<AofFormatException>(() => Read(log, 100, new AofReader(startsAt: 1000), out _));
         Assert.Equal((PayloadFault.Corrupt, at + 1000), (e.Fault, e.Offset));
@@ -82,7 +82,7 @@ public sealed class AofReaderTests
     [InlineData("file a seq 1 type i\nfile b seq 1 type i", "a second file with sequence number 1")]
     [InlineData("file ../../etc/passwd seq 1 type b", "is not the name of a file in this folder")]
     [InlineData("file a seq x type b", "'x' is not a sequence number")]
-    public void What_is_no_manifest_is_told_with_its_line(string text, string expected) =>
+    public void An_invalid_manifest_is_reported_with_its_line(string text, string expected) =>
         Assert.Contains(expected, Assert.Throws<AofFormatException>(() => AofManifest.Parse(text)).Message, StringComparison.Ordinal);
 
     private static List<string> Read(string log, int piece, AofReader reader, out long consumed)

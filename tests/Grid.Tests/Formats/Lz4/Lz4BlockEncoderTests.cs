@@ -40,7 +40,7 @@ public sealed class Lz4BlockEncoderTests
     }
 
     [Fact]
-    public void Nothing_is_written_outside_of_the_room_that_the_worst_block_needs()
+    public void Nothing_is_written_beyond_the_worst_case_size_of_a_block()
     {
         const byte canary = 0xA5;
         Lz4BlockCompressor compressor = new();
@@ -72,7 +72,7 @@ public sealed class Lz4BlockEncoderTests
     [Theory]
     [InlineData('T')]
     [InlineData('J')]
-    public void Scattered_JSON_records_take_less_room_than_with_the_usual_encoder(char name)
+    public void Scattered_JSON_records_compress_better_than_with_the_usual_encoder(char name)
     {
         DataSet records = DataSet.All.Single(set => set.Name == name);
         byte[] value = new byte[DataSet.ValueBytesMax];

@@ -47,7 +47,7 @@ public sealed class RdbNewTypesTests
     }
 
     [Fact]
-    public void An_unknown_type_of_a_newer_version_is_named_with_its_place_and_the_version()
+    public void An_unknown_type_of_a_newer_version_is_named_with_its_position_and_the_version()
     {
         using RdbReader reader = new(new RdbEvents(), new RdbReaderOptions { AllowNewerVersions = true });
         byte[] file = new RdbBytes("REDIS0099").Entry("a", "1").Key(77, "k").String("x").End();
@@ -56,7 +56,7 @@ public sealed class RdbNewTypesTests
     }
 
     [Fact]
-    public void What_modules_and_commands_attach_to_a_key_leaves_it_its_expiry()
+    public void Module_data_and_commands_on_a_key_keep_its_expiry()
     {
         byte[] file = new RdbBytes("REDIS0017")
             .Raw(0xFC).Raw(BitConverter.GetBytes(1_700_000_000_123)).Raw(241)
@@ -74,7 +74,7 @@ public sealed class RdbNewTypesTests
     }
 
     [Fact]
-    public void Commands_that_a_server_took_while_it_wrote_are_told_in_their_place()
+    public void Commands_that_a_server_accepted_while_it_wrote_are_returned_in_order()
     {
         byte[] file = new RdbBytes("VALKEY081").Entry("a", "1").Raw(242).Raw(Encoding.ASCII.GetBytes("*3\r\n$3\r\nset\r\n$1\r\na\r\n$2\r\n22\r\n")).Entry("b", "2").End();
         Assert.Equal(["header 81 valkey", "a=1", "command set a 22", "b=2", "end"], RdbEvents.Read(file));
@@ -111,7 +111,7 @@ public sealed class RdbNewTypesTests
     }
 
     [Fact]
-    public void What_follows_the_end_is_left_to_the_caller()
+    public void Bytes_after_the_end_are_left_to_the_caller()
     {
         byte[] file = new RdbBytes().Entry("a", "1").End();
         byte[] longer = [.. file, .. "1c886cdc80ae71c8b17750ca6491bdcebeeecc5a3"u8];

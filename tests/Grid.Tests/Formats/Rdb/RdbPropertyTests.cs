@@ -16,7 +16,7 @@ public sealed class RdbPropertyTests
         }, iter: 300);
 
     [Fact]
-    public void Any_split_of_a_damaged_file_gives_the_same_events_and_the_same_error() =>
+    public void Any_split_of_a_corrupt_file_gives_the_same_events_and_the_same_error() =>
         Gen.Select(Gen.Int, Gen.Int[1, 300]).Sample((seed, longest) =>
         {
             byte[] file = Mutate(RandomFile(seed), seed);

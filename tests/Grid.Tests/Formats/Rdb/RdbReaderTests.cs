@@ -161,7 +161,7 @@ public sealed class RdbReaderTests
     }
 
     [Fact]
-    public void A_wrong_checksum_is_told_unless_it_is_zero_or_not_wanted()
+    public void A_wrong_checksum_is_reported_unless_it_is_zero_or_ignored()
     {
         byte[] file = new RdbBytes().Entry("a", "1").End();
         Assert.Equal("end", RdbEvents.Read(file)[^1]);
@@ -182,7 +182,7 @@ public sealed class RdbReaderTests
     }
 
     [Fact]
-    public void Strings_over_the_bounds_are_too_large_before_they_arrive()
+    public void Strings_over_the_limits_are_rejected_before_they_arrive()
     {
         RdbReaderOptions options = new() { KeyBytesMax = 100, ValueBytesMax = 1000 };
         Assert.Equal("error TooLarge", RdbEvents.Read(new RdbBytes().Raw(0).Length(101).WithoutEnd(), options)[^1]);
@@ -219,7 +219,7 @@ public sealed class RdbReaderTests
     }
 
     [Fact]
-    public void An_error_names_its_place()
+    public void An_error_names_its_position()
     {
         using RdbReader reader = new(new RdbEvents());
         byte[] file = new RdbBytes().Entry("a", "1").Raw(100).WithoutEnd();

@@ -41,7 +41,7 @@ public sealed class RdbWriterTests
     [InlineData(8_192)]
     [InlineData(8_193)]
     [InlineData(1_000_000)]
-    public void Lengths_take_their_shortest_form_and_come_back(int length)
+    public void Lengths_use_their_shortest_form_and_round_trip(int length)
     {
         byte[] value = Samples.RandomBytes(length);
         ArrayBufferWriter<byte> sink = new();

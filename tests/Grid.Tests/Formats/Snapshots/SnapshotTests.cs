@@ -148,7 +148,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void An_empty_snapshot_is_whole()
+    public void An_empty_snapshot_is_complete()
     {
         foreach (SnapshotCodec codec in Enum.GetValues<SnapshotCodec>())
         {
@@ -219,7 +219,7 @@ public sealed class SnapshotTests
 
     [Theory]
     [MemberData(nameof(Contradictions))]
-    public void A_file_that_contradicts_itself_is_told(string what, string fault, byte[] file)
+    public void An_inconsistent_file_is_reported(string what, string fault, byte[] file)
     {
         Assert.NotEmpty(what);
         Assert.Equal(Enum.Parse<PayloadFault>(fault), new SnapshotCollector().Read(file));
@@ -237,7 +237,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void The_bound_on_the_whole_holds()
+    public void The_total_limit_holds()
     {
         byte[] raw = SnapshotTesting.Write(SnapshotTesting.Entries(500, seed: 3), out _);
         foreach (SnapshotCodec codec in Enum.GetValues<SnapshotCodec>())

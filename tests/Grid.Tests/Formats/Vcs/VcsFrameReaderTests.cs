@@ -28,7 +28,7 @@ public sealed class VcsFrameReaderTests
     }
 
     [Fact]
-    public void Every_byte_of_the_envelope_mutated_is_told_apart()
+    public void Every_mutated_byte_of_the_envelope_is_detected()
     {
         byte[] frame = VcsTesting.Frame("content"u8);
         for (int at = 0; at < 7; at++)
@@ -223,7 +223,7 @@ public sealed class VcsFrameReaderTests
     [InlineData(65_536, VcsError.OutputLimit, 65_536)]
     [InlineData(99_999, VcsError.OutputLimit, 65_536)]
     [InlineData(100_000, null, 100_000)]
-    public void The_output_bound_of_a_frame_cannot_be_passed(long bound, VcsError? error, int produced)
+    public void The_output_limit_of_a_frame_cannot_be_exceeded(long bound, VcsError? error, int produced)
     {
         VcsOutcome outcome = VcsTesting.Read(VcsTesting.Frame(Samples.Text(100_000)), new VcsReaderOptions { OutputBytesMax = bound });
         Assert.Equal(error, outcome.Error);
@@ -234,7 +234,7 @@ public sealed class VcsFrameReaderTests
     [InlineData(0, VcsError.OutputLimit, 0)]
     [InlineData(999, VcsError.OutputLimit, 999)]
     [InlineData(1000, null, 1000)]
-    public void The_output_bound_of_plaintext_cannot_be_passed(long bound, VcsError? error, int produced)
+    public void The_output_limit_of_plaintext_cannot_be_exceeded(long bound, VcsError? error, int produced)
     {
         byte[] text = Samples.Text(1000);
         VcsReaderOptions options = new() { OutputBytesMax = bound };

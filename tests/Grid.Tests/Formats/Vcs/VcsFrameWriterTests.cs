@@ -207,7 +207,7 @@ public sealed class VcsFrameWriterTests
     }
 
     [Fact]
-    public void Compression_backs_off_while_the_content_is_incompressible_and_comes_back()
+    public void Compression_backs_off_while_the_content_is_incompressible_and_then_resumes()
     {
         ArrayBufferWriter<byte> sink = new();
         using VcsFrameWriter writer = new(sink, VcsStreamKind.Commands, Lz4FrameSettings.Commands);

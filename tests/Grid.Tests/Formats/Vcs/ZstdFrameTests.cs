@@ -56,7 +56,7 @@ public sealed class ZstdFrameTests
     }
 
     [Fact]
-    public void Any_split_of_a_damaged_frame_gives_the_same_output_and_the_same_error()
+    public void Any_split_of_a_corrupt_frame_gives_the_same_output_and_the_same_error()
     {
         byte[] frame = Frame([.. Samples.Mixed(150_000), .. new byte[200_000]], VcsStreamKind.Snapshot);
         HashSet<VcsError?> seen = [];
@@ -64,13 +64,13 @@ public sealed class ZstdFrameTests
             (seed, longest) =>
             {
                 Random random = new(seed);
-                byte[] damaged = (byte[])frame.Clone();
+                byte[] corrupt = (byte[])frame.Clone();
                 if (random.Next(4) > 0)
-                    damaged[random.Next(2) == 0 ? random.Next(20) : random.Next(damaged.Length)] ^= (byte)(1 << random.Next(8));
+                    corrupt[random.Next(2) == 0 ? random.Next(20) : random.Next(corrupt.Length)] ^= (byte)(1 << random.Next(8));
                 if (random.Next(4) == 0)
-                    damaged = damaged[..random.Next(damaged.Length)];
+                    corrupt = corrupt[..random.Next(corrupt.Length)];
                 VcsReaderOptions options = new() { AllowPlaintext = false, OutputBytesMax = random.Next(4) == 0 ? 200_000 : long.MaxValue };
-                VcsOutcome whole = VcsTesting.Read(damaged, options: options), cut = VcsTesting.Read(Samples.Cut(damaged, seed, longest), options: options);
+                VcsOutcome whole = VcsTesting.Read(corrupt, options: options), cut = VcsTesting.Read(Samples.Cut(corrupt, seed, longest), options: options);
                 lock (seen)
                     seen.Add(whole.Error);
                 return whole.Error == cut.Error && whole.Output.AsSpan().SequenceEqual(cut.Output);

@@ -5,12 +5,12 @@ internal sealed class Blows(RegisterWorld world)
 {
     public async Task RunAsync()
     {
-        while (!world.IsCalm)
+        while (!world.IsQuiet)
         {
             TaskCompletionSource next = new();
             world.At(world.Random.Below(2 * world.Plan.BlowEveryMs), next.SetResult);
             await next.Task.ConfigureAwait(false);
-            if (!world.IsCalm)
+            if (!world.IsQuiet)
                 Strike();
         }
     }
@@ -26,7 +26,7 @@ internal sealed class Blows(RegisterWorld world)
                 break;
             case 3:
                 // All silos lose power.
-                foreach (SimSilo one in world.Silos.Where(static one => !one.IsForgetful))
+                foreach (SimSilo one in world.Silos.Where(static one => !one.IsDiskless))
                     Crash(one, forgets: false, world.Random.Between(1, 50));
                 break;
             case 4:
@@ -49,7 +49,7 @@ internal sealed class Blows(RegisterWorld world)
     /// <summary>Crashes a silo, unless that would destroy the last copy of some state.</summary>
     private void Crash(SimSilo silo, bool forgets, int forMs)
     {
-        if (silo.Process is null || ((forgets || silo.IsForgetful) && !world.Sets.MayForget(silo)))
+        if (silo.Process is null || ((forgets || silo.IsDiskless) && !world.Sets.MayForget(silo)))
             return;
         silo.Crash(forgets);
         world.At(forMs, () =>

@@ -6,7 +6,7 @@ namespace Grid.Tests.Registers.Simulated;
 /// <summary>Runs one seed: a chaos phase, then a calm phase, after which the cluster must be healthy.</summary>
 internal static class RegisterSimulation
 {
-    private const int CalmMsMax = 20_000;
+    private const int MaxQuietMs = 20_000;
     private const int RoundsMax = 60;
 
     /// <summary>The statistics of a run.</summary>
@@ -44,7 +44,7 @@ internal static class RegisterSimulation
         // Messages still in flight, however old, must not change anything.
         world.Run(static () => false);
         foreach (string key in Keys(world))
-            world.History.Check(key, Finish(world, [world.Silos[0].Process!.Work.CallAsync(key, writes: false, CalmMsMax)])[0].Value);
+            world.History.Check(key, Finish(world, [world.Silos[0].Process!.Work.CallAsync(key, writes: false, MaxQuietMs)])[0].Value);
         return new Outcome(world.Steps, world.History.Count, world.Sets.Count, rounds);
     }
 
@@ -54,10 +54,10 @@ internal static class RegisterSimulation
     {
         while (process.Proposer.Set is null)
             await process.PauseAsync(10).ConfigureAwait(false);
-        RegisterCall read = await process.Work.CallAsync(key, writes: false, CalmMsMax).ConfigureAwait(false);
-        RegisterCall write = await process.Work.CallAsync(key, writes: true, CalmMsMax).ConfigureAwait(false);
+        RegisterCall read = await process.Work.CallAsync(key, writes: false, MaxQuietMs).ConfigureAwait(false);
+        RegisterCall write = await process.Work.CallAsync(key, writes: true, MaxQuietMs).ConfigureAwait(false);
         return read.ReturnedAt is null || write.ReturnedAt is null
-            ? throw new SimulationException($"Nothing was wrong any more for {CalmMsMax} ms, and yet there was no answer at {process.Silo.Address}: {process.Proposer.Set}; {read}; {write}")
+            ? throw new SimulationException($"Nothing was wrong any more for {MaxQuietMs} ms, and yet there was no answer at {process.Silo.Address}: {process.Proposer.Set}; {read}; {write}")
             : Math.Max(read.Rounds, write.Rounds);
     }
 
@@ -73,10 +73,10 @@ internal static class RegisterSimulation
     /// <summary>Advances time until all the tasks complete.</summary>
     private static T[] Finish<T>(RegisterWorld world, Task<T>[] tasks)
     {
-        long endMs = world.NowMs + (3 * CalmMsMax);
+        long endMs = world.NowMs + (3 * MaxQuietMs);
         world.Run(() => tasks.All(static task => task.IsCompleted) || world.NowMs > endMs);
         return tasks.All(static task => task.IsCompleted)
             ? [.. tasks.Select(static task => task.GetAwaiter().GetResult())]
-            : throw new SimulationException($"Nothing was wrong any more for {3 * CalmMsMax} ms, and yet it does not end. Voters: {string.Join("; ", world.Silos.Select(silo => $"{silo.Voter} works with {silo.Process?.Proposer.Set}, votes in {silo.VotesIn?.Number}"))}");
+            : throw new SimulationException($"Nothing was wrong any more for {3 * MaxQuietMs} ms, and yet it does not end. Voters: {string.Join("; ", world.Silos.Select(silo => $"{silo.Voter} works with {silo.Process?.Proposer.Set}, votes in {silo.VotesIn?.Number}"))}");
     }
 }

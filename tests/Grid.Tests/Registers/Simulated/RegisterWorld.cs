@@ -18,7 +18,7 @@ internal sealed class RegisterWorld
         Plan = RunPlan.Draw(Random);
         Plan = change?.Invoke(Plan) ?? Plan;
         Sets = new SetsOfRun(this);
-        Silos = [.. Enumerable.Range(0, Plan.Silos).Select(i => new SimSilo(this, i, isForgetful: i >= Plan.Silos - Plan.Forgetful))];
+        Silos = [.. Enumerable.Range(0, Plan.Silos).Select(i => new SimSilo(this, i, isDiskless: i >= Plan.Silos - Plan.DisklessSilos))];
     }
 
     public SimRandom Random { get; }
@@ -37,7 +37,7 @@ internal sealed class RegisterWorld
     public long Steps { get; private set; }
 
     /// <summary>Whether fault injection has ended.</summary>
-    public bool IsCalm { get; private set; }
+    public bool IsQuiet { get; private set; }
 
     /// <summary>The failure that a task threw, if any.</summary>
     public Exception? Broken { get; private set; }
@@ -78,7 +78,7 @@ internal sealed class RegisterWorld
     /// <summary>Ends fault injection. From now on all messages arrive and all silos run.</summary>
     public void EndFaults()
     {
-        IsCalm = true;
+        IsQuiet = true;
         _cuts.Clear();
         foreach (SimSilo silo in Silos)
         {
@@ -119,10 +119,10 @@ internal sealed class RegisterWorld
             return;
         }
 
-        bool isLost = !IsCalm && Random.Chance(Plan.Loss);
-        for (int copies = isLost ? 0 : !IsCalm && Random.Chance(Plan.Doubles) ? 2 : 1; copies > 0; copies--)
+        bool isLost = !IsQuiet && Random.Chance(Plan.Loss);
+        for (int copies = isLost ? 0 : !IsQuiet && Random.Chance(Plan.Doubles) ? 2 : 1; copies > 0; copies--)
         {
-            bool isLate = !IsCalm && Random.Chance(Plan.Late);
+            bool isLate = !IsQuiet && Random.Chance(Plan.Late);
             At(isLate ? Random.Between(50, Random.Pick([500, 5000, 120_000])) : Random.Between(1, 5), () =>
             {
                 if (Reaches(from, to))

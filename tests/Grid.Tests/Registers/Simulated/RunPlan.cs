@@ -4,9 +4,9 @@ namespace Grid.Tests.Registers.Simulated;
 
 /// <summary>
 /// A deliberate bug in the runtime around the voters. Mutants of the voters themselves are in
-/// tests/Grid.Mistakes.Tests/Mistakes/registers.txt.
+/// tests/Grid.Mutants.Tests/Mutants/registers.txt.
 /// </summary>
-internal enum ShellMistake
+internal enum ShellMutant
 {
     None,
 
@@ -20,7 +20,7 @@ internal enum ShellMistake
     UsesBallotAgain,
 
     /// <summary>The right to the next ballot survives a change of the voter set.</summary>
-    KeepsRightsOverChange,
+    KeepsPromisesAcrossChange,
 }
 
 /// <summary>The parameters of one run, derived from its seed.</summary>
@@ -34,10 +34,10 @@ internal sealed record RunPlan
     public required int Voters { get; init; }
 
     /// <summary>The number of silos without a data directory.</summary>
-    public required int Forgetful { get; init; }
+    public required int DisklessSilos { get; init; }
 
     /// <summary>Whether any silo may propose an arbitrary voter set at any time, instead of following the planner.</summary>
-    public required bool HasFools { get; init; }
+    public required bool HasArbitraryChanges { get; init; }
 
     /// <summary>Whether all messages and persistent state are round-tripped through their encoding.</summary>
     public required bool Encodes { get; init; }
@@ -61,13 +61,13 @@ internal sealed record RunPlan
     /// <summary>The mean time between a silo's reviews of the voter set.</summary>
     public required int PlanEveryMs { get; init; }
 
-    public ShellMistake Mistake { get; init; }
+    public ShellMutant Mutant { get; init; }
 
     /// <summary>Returns this plan, adjusted so that the given bug is detected quickly.</summary>
-    public RunPlan For(ShellMistake mistake) => mistake switch
+    public RunPlan For(ShellMutant mutant) => mutant switch
     {
-        ShellMistake.PromisesBeforeFlush or ShellMistake.AcceptsBeforeFlush => this with { BlowEveryMs = 50, DiskMsMax = 25, Forgetful = 0, Loss = 0.05 },
-        ShellMistake.UsesBallotAgain => this with { BlowEveryMs = 1000, Loss = 0.4, PlanEveryMs = 500 },
+        ShellMutant.PromisesBeforeFlush or ShellMutant.AcceptsBeforeFlush => this with { BlowEveryMs = 50, DiskMsMax = 25, DisklessSilos = 0, Loss = 0.05 },
+        ShellMutant.UsesBallotAgain => this with { BlowEveryMs = 1000, Loss = 0.4, PlanEveryMs = 500 },
         _ => this,
     };
 
@@ -79,8 +79,8 @@ internal sealed record RunPlan
             Silos = silos,
             Keys = random.Between(1, 3),
             Voters = random.Pick([3, 3, 5]),
-            Forgetful = random.Chance(0.5) ? 0 : random.Between(0, silos),
-            HasFools = random.Chance(0.4),
+            DisklessSilos = random.Chance(0.5) ? 0 : random.Between(0, silos),
+            HasArbitraryChanges = random.Chance(0.4),
             Encodes = random.Chance(0.05),
             ChaosMs = random.Between(500, 3000),
             Loss = random.Pick([0, 0, 0.01, 0.05, 0.2]),

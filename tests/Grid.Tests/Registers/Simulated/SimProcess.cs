@@ -59,28 +59,28 @@ internal sealed class SimProcess
     {
         VoterRequest request = _world.Plan.Encodes ? Recode(question.Request, VoterCodec.Write, static (ref from) => VoterCodec.ReadRequest(ref from)) : question.Request;
         VoterStep step = _voter.Handle(question.To.Id, question.Set.Cluster, question.Set.Number, request);
-        VoterAnswer told = _world.Plan.Encodes ? Recode(step.Answer, VoterCodec.Write, static (ref from) => VoterCodec.ReadAnswer(ref from)) : step.Answer;
+        VoterAnswer reported = _world.Plan.Encodes ? Recode(step.Answer, VoterCodec.Write, static (ref from) => VoterCodec.ReadAnswer(ref from)) : step.Answer;
         if (step.Entry is { } entry)
         {
             _world.Sets.OnEntry(entry);
-            if (!Silo.IsForgetful)
+            if (!Silo.IsDiskless)
                 Unflushed.Add(_world.Plan.Encodes ? Recode(entry, VoterCodec.Write, static (ref from) => VoterCodec.ReadEntry(ref from)) : entry);
             _entries++;
         }
 
-        bool isEarly = _world.Plan.Mistake switch
+        bool isEarly = _world.Plan.Mutant switch
         {
-            ShellMistake.PromisesBeforeFlush => request is PrepareRequest,
-            ShellMistake.AcceptsBeforeFlush => request is AcceptRequest,
+            ShellMutant.PromisesBeforeFlush => request is PrepareRequest,
+            ShellMutant.AcceptsBeforeFlush => request is AcceptRequest,
             _ => false,
         };
-        if (Silo.IsForgetful || isEarly)
+        if (Silo.IsDiskless || isEarly)
         {
-            answer(told);
+            answer(reported);
             return;
         }
 
-        _waiting.Enqueue((_entries, () => answer(told)));
+        _waiting.Enqueue((_entries, () => answer(reported)));
         Flush();
     }
 

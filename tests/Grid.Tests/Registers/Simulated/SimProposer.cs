@@ -8,7 +8,7 @@ namespace Grid.Tests.Registers.Simulated;
 /// </summary>
 internal sealed class SimProposer(RegisterWorld world, SimProcess process)
 {
-    private readonly Dictionary<string, Prepared> _rights = [];
+    private readonly Dictionary<string, Prepared> _promises = [];
     private readonly long _name = world.Random.NextId();
     private long _number;
 
@@ -27,14 +27,14 @@ internal sealed class SimProposer(RegisterWorld world, SimProcess process)
             if (proposal.End == ConversationEnd.Done)
             {
                 if (proposal.Prepared is { } next)
-                    _rights[call.Key] = next;
+                    _promises[call.Key] = next;
                 world.History.End(call, proposal.Value);
                 return;
             }
 
-            if (world.Plan.Mistake == ShellMistake.UsesBallotAgain && right is not null && proposal.End == ConversationEnd.Unreachable)
+            if (world.Plan.Mutant == ShellMutant.UsesBallotAgain && right is not null && proposal.End == ConversationEnd.Unreachable)
             {
-                _rights[call.Key] = right;
+                _promises[call.Key] = right;
                 return;
             }
 
@@ -90,10 +90,10 @@ internal sealed class SimProposer(RegisterWorld world, SimProcess process)
 
     private Prepared? TakeRight(string key, VoterSet set)
     {
-        if (!_rights.TryGetValue(key, out Prepared? right))
+        if (!_promises.TryGetValue(key, out Prepared? right))
             return null;
-        _rights.Remove(key);
-        if (world.Plan.Mistake == ShellMistake.KeepsRightsOverChange)
+        _promises.Remove(key);
+        if (world.Plan.Mutant == ShellMutant.KeepsPromisesAcrossChange)
             return right with { Ballot = right.Ballot with { Set = set.Number } };
         return right.Ballot.Set == set.Number ? right : null;
     }

@@ -3,7 +3,7 @@ using Grid.Replication.Consensus;
 namespace Grid.Tests.Registers.Simulated;
 
 /// <summary>A machine, with its address, its disk and its process.</summary>
-internal sealed class SimSilo(RegisterWorld world, int index, bool isForgetful)
+internal sealed class SimSilo(RegisterWorld world, int index, bool isDiskless)
 {
     private readonly List<VoterEntry> _disk = [];
     private Guid _id = world.Random.NextGuid();
@@ -13,7 +13,7 @@ internal sealed class SimSilo(RegisterWorld world, int index, bool isForgetful)
     public string Zone { get; } = index % 4 == 3 ? "" : $"z{index % 4}";
 
     /// <summary>Whether the silo has no data directory.</summary>
-    public bool IsForgetful => isForgetful;
+    public bool IsDiskless => isDiskless;
 
     /// <summary>The running process, or null while the silo is down.</summary>
     public SimProcess? Process { get; private set; }
@@ -25,7 +25,7 @@ internal sealed class SimSilo(RegisterWorld world, int index, bool isForgetful)
     public Voter Voter => new(_id, Address, Zone);
 
     /// <summary>The set in which the voter would vote if the process crashed now.</summary>
-    public VoterSet? VotesIn => isForgetful ? Process?.VotesIn : _disk.OfType<InstallEntry>().LastOrDefault()?.Next.Set;
+    public VoterSet? VotesIn => isDiskless ? Process?.VotesIn : _disk.OfType<InstallEntry>().LastOrDefault()?.Next.Set;
 
     public void Start()
     {
@@ -53,7 +53,7 @@ internal sealed class SimSilo(RegisterWorld world, int index, bool isForgetful)
         Process = null;
         _disk.AddRange(process.Unflushed.Take(world.Random.Below(process.Unflushed.Count + 1)));
         process.IsDead = true;
-        if (!forgets && !isForgetful)
+        if (!forgets && !isDiskless)
             return;
         _disk.Clear();
         _id = world.Random.NextGuid();

@@ -7,7 +7,7 @@ namespace Grid.Tests.Registers.Simulated;
 /// <summary>The workload of a process: it discovers the cluster, reads and writes, and plans the voter set.</summary>
 internal sealed class SimWork(RegisterWorld world, SimProcess process)
 {
-    private static readonly int[] FoolishSizes = [1, 2, 3, 3, 5];
+    private static readonly int[] ArbitrarySetSizes = [1, 2, 3, 3, 5];
 
     private readonly Dictionary<string, Guid> _seen = [];
     private readonly HashSet<string> _writing = [];
@@ -23,7 +23,7 @@ internal sealed class SimWork(RegisterWorld world, SimProcess process)
     {
         while (process.Proposer.Set is null)
         {
-            if (Newest is not { } heard || !await process.Proposer.TakeAsync(heard, waitsForAll: false).ConfigureAwait(false))
+            if (Newest is not { } received || !await process.Proposer.TakeAsync(received, waitsForAll: false).ConfigureAwait(false))
                 await process.PauseAsync(20).ConfigureAwait(false);
         }
 
@@ -51,7 +51,7 @@ internal sealed class SimWork(RegisterWorld world, SimProcess process)
     {
         VoterSet set = process.Proposer.Set!;
         Voter[] able = [.. Others().Append(process).Select(static one => one.Silo.Voter)];
-        Guid[] expected = [.. set.Voters.Select(static voter => voter.Id).Where(id => !world.IsCalm && able.All(voter => voter.Id != id) && world.Random.Chance(0.7))];
+        Guid[] expected = [.. set.Voters.Select(static voter => voter.Id).Where(id => !world.IsQuiet && able.All(voter => voter.Id != id) && world.Random.Chance(0.7))];
         if (VoterPlan.Next(set, able, expected, world.Plan.Voters) is { } next)
         {
             await process.Proposer.ChangeAsync(set, next).ConfigureAwait(false);
@@ -63,7 +63,7 @@ internal sealed class SimWork(RegisterWorld world, SimProcess process)
 
     private async Task CallAsync()
     {
-        while (!world.IsCalm)
+        while (!world.IsQuiet)
         {
             await process.PauseAsync(world.Random.Below(40)).ConfigureAwait(false);
             await CallAsync($"r{world.Random.Below(world.Plan.Keys)}", world.Random.Chance(0.6), world.Random.Between(100, 1500)).ConfigureAwait(false);
@@ -72,21 +72,21 @@ internal sealed class SimWork(RegisterWorld world, SimProcess process)
 
     private async Task ThinkAsync()
     {
-        while (!world.IsCalm)
+        while (!world.IsQuiet)
         {
             await process.PauseAsync(world.Random.Below(2 * world.Plan.PlanEveryMs)).ConfigureAwait(false);
-            if (world.Plan.HasFools)
-                await process.Proposer.ChangeAsync(process.Proposer.Set!, Foolish()).ConfigureAwait(false);
+            if (world.Plan.HasArbitraryChanges)
+                await process.Proposer.ChangeAsync(process.Proposer.Set!, ArbitraryVoters()).ConfigureAwait(false);
             else if (Others().All(other => string.CompareOrdinal(other.Silo.Address, process.Silo.Address) > 0))
                 await PlanAsync().ConfigureAwait(false);
         }
     }
 
-    private ImmutableArray<Voter> Foolish()
+    private ImmutableArray<Voter> ArbitraryVoters()
     {
         List<Voter> left = [.. process.Proposer.Set!.Voters.Union(world.Silos.Select(static silo => silo.Voter))];
         List<Voter> chosen = [];
-        for (int count = world.Random.Pick(FoolishSizes); count > 0 && left.Count > 0; count--)
+        for (int count = world.Random.Pick(ArbitrarySetSizes); count > 0 && left.Count > 0; count--)
         {
             chosen.Add(world.Random.Pick(left));
             left.Remove(chosen[^1]);

@@ -5,10 +5,10 @@ using Grid.Formats.Operations;
 namespace Grid.Tests.Replication.Rigs;
 
 /// <summary>A change in a form that tests can compare.</summary>
-internal sealed record Told(MutationKind Kind, string Key, ulong Version, string Value = "", EntryRemoval Removal = EntryRemoval.Deleted);
+internal sealed record Reported(MutationKind Kind, string Key, ulong Version, string Value = "", EntryRemoval Removal = EntryRemoval.Deleted);
 
 /// <summary>The reply to a poll for changes.</summary>
-internal sealed record ChangeAnswer(ulong Next, long Lineage, bool Missed, IReadOnlyList<Told> Changes);
+internal sealed record ChangeAnswer(ulong Next, long Lineage, bool Missed, IReadOnlyList<Reported> Changes);
 
 /// <summary>A client that watches a keyspace by polling the current primary.</summary>
 internal sealed class ChangeWatcher(ulong client = 99, string prefix = "", int entriesMax = 100)
@@ -29,9 +29,9 @@ internal sealed class ChangeWatcher(ulong client = 99, string prefix = "", int e
         if (ticket.IsWaiting || ticket.Done.Status != BatchStatus.Ok)
             return null;
         ChangePageReader page = new(ticket.Done.Only.Bytes);
-        List<Told> changes = [];
+        List<Reported> changes = [];
         while (page.TryRead(out EntryChange change))
-            changes.Add(new Told(change.Kind, Encoding.UTF8.GetString(change.Key), change.Version, Encoding.UTF8.GetString(change.Value), change.Removal));
+            changes.Add(new Reported(change.Kind, Encoding.UTF8.GetString(change.Key), change.Version, Encoding.UTF8.GetString(change.Value), change.Removal));
         (Next, Lineage) = (page.Next, page.Lineage);
         return new ChangeAnswer(page.Next, page.Lineage, page.Missed, changes);
     }

@@ -14,7 +14,7 @@ namespace Grid.Tests.Replication.Rigs;
 /// <content>The steps of a scenario script.</content>
 internal sealed partial class Stage
 {
-    private const int PatienceMs = 30_000;
+    private const int WaitLimitMs = 30_000;
 
     private Func<byte[], byte[]>? _changesPayload;
     private Func<byte[], byte[]>? _changesFile;
@@ -143,7 +143,7 @@ internal sealed partial class Stage
     }
 
     /// <summary>Corrupts the next snapshot's payload before it is split into pieces, so that the items' own checksums are valid.</summary>
-    public void SpoilNextPayload(string how, Func<byte[], byte[]> change)
+    public void CorruptNextPayload(string how, Func<byte[], byte[]> change)
     {
         Act($"the next snapshot: {how}");
         _changesPayload = change;
@@ -157,14 +157,14 @@ internal sealed partial class Stage
     }
 
     /// <summary>Corrupts the next saved snapshot when it is sent.</summary>
-    public void SpoilNextFile(string how, Func<byte[], byte[]> change)
+    public void CorruptNextFile(string how, Func<byte[], byte[]> change)
     {
         Act($"the next file that is sent: {how}");
         _changesFile = change;
     }
 
     /// <summary>Corrupts the saved snapshot file, which affects all later transfers.</summary>
-    public void DamageFile(string how, Action<byte[]> change)
+    public void CorruptFile(string how, Action<byte[]> change)
     {
         Act($"the saved snapshot: {how}");
         change(Primary.OnlyFile);
@@ -200,8 +200,8 @@ internal sealed partial class Stage
 
     public void Until(string what, Func<bool> condition)
     {
-        for (long end = Ms + PatienceMs; !condition(); Step())
-            Assert.True(Ms < end, $"After {PatienceMs} ms it is still not so that {what}:\n{_transcript}");
+        for (long end = Ms + WaitLimitMs; !condition(); Step())
+            Assert.True(Ms < end, $"After {WaitLimitMs} ms it is still not so that {what}:\n{_transcript}");
     }
 
     /// <summary>Runs until the replicas are in sync.</summary>
@@ -239,13 +239,13 @@ internal sealed partial class Stage
     {
         Act("how things stand");
         ShardPrimary core = Primary.Core;
-        Say(Primary.Silo, $"reigns in epoch {core.Epoch}: log ends at {Primary.Copy.Position}, committed {core.Committed}, in sync [{string.Join(", ", core.Record.InSync)}], {_waiting.Count} replies wait");
+        Print(Primary.Silo, $"reigns in epoch {core.Epoch}: log ends at {Primary.Copy.Position}, committed {core.Committed}, in sync [{string.Join(", ", core.Record.InSync)}], {_waiting.Count} replies wait");
         SortedDictionary<string, string> expected = Contents(Primary.Copy);
         foreach (StageSilo silo in Followers())
         {
             bool same = silo.Copy.Applied == core.LogEnd && expected.SequenceEqual(Contents(silo.Copy));
             string state = silo.Copy.State == CopyState.Complete ? $"at {silo.Copy.Position}, applied {silo.Copy.Applied}, {silo.Copy.Store.Entries} entries" : "no whole copy";
-            Say(silo.Name, $"is {silo.Replica!.Phase}: {state}{(same ? ", the same as the primary's" : "")}{(silo.Replica.IsFaulted ? "; faulted" : "")}");
+            Print(silo.Name, $"is {silo.Replica!.Phase}: {state}{(same ? ", the same as the primary's" : "")}{(silo.Replica.IsFaulted ? "; faulted" : "")}");
         }
     }
 

@@ -69,7 +69,7 @@ internal sealed partial class Stage
             Assert.Equal(RecordOutcome.Written, outcome);
             long waitMs = plan.WaitMs(silo.Copy, Now.MonotonicMs);
             if (waitMs > 0)
-                Say(silo.Name, $"has written the record, and waits {waitMs} ms until what it granted epoch {silo.Copy.GrantedEpoch} has ended");
+                Print(silo.Name, $"has written the record, and waits {waitMs} ms until what it granted epoch {silo.Copy.GrantedEpoch} has ended");
             At(Ms + waitMs, () => BeginTerm(silo, record));
         });
     }
@@ -88,8 +88,8 @@ internal sealed partial class Stage
     public void HandOver(string receiver)
     {
         Act($"hand over to {receiver}");
-        if (Primary.Core.HandOver(receiver, Now) is { } obstacle)
-            Say(Primary.Silo, obstacle);
+        if (Primary.Core.HandOver(receiver, Now) is { } problem)
+            Print(Primary.Silo, problem);
         Pump();
     }
 
@@ -101,15 +101,15 @@ internal sealed partial class Stage
         Dictionary<string, PolledCopy?> answers = _silos.Values.Where(silo => _alive.Contains(silo.Name) && !_cutOff.Contains(silo.Name))
             .ToDictionary(silo => silo.Name, silo => silo.Copy.State == CopyState.Empty ? null : (PolledCopy?)Poll(silo));
         LossPlan plan = LossPlan.Decide(Store.Current, answers, _alive);
-        if (plan.Obstacle is { } obstacle)
+        if (plan.Obstacle is { } problem)
         {
-            Act($"accept the loss: refused, {obstacle}");
+            Act($"accept the loss: refused, {problem}");
             return false;
         }
 
         Act($"accept the loss: [{string.Join(", ", plan.Lost)}] are gone, {(plan.Best is { } best ? $"{best.Name} at {best.Position} is the best that is left" : "nothing is left")}");
         if (plan.Best is null)
-            MakeEmptyWhole(Silo(emptyOn!), plan.Epoch - 1);
+            MakeEmptyComplete(Silo(emptyOn!), plan.Epoch - 1);
         CopyName chosen = plan.Best?.Name ?? Silo(emptyOn!).Copy.Name;
         ShardRecord next = plan.Next(Store.Current, chosen, Entropy.NextGuid(), Entropy.NextGuid());
         Store.Write("operator", next, Store.Current.Nonce, () => true, (outcome, _) => Assert.Equal(RecordOutcome.Written, outcome));
@@ -158,7 +158,7 @@ internal sealed partial class Stage
         new(silo.Copy.Name, silo.Copy.State, silo.Copy.Position, silo.Copy.EpochSeen, _primary?.Silo == silo.Name, silo.Surrendered, RecordVersionSeen: silo.Copy.RecordVersionSeen);
 
     /// <summary>Marks an empty copy as complete, after an operator has accepted the loss of all data.</summary>
-    private static void MakeEmptyWhole(StageSilo silo, long epochSeen)
+    private static void MakeEmptyComplete(StageSilo silo, long epochSeen)
     {
         silo.EndReplica();
         silo.Copy.Observe(epochSeen, 0);

@@ -97,7 +97,7 @@ internal sealed partial class Stage : IDisposable
 
     public void Act(string what) => _transcript.Act(Ms, what);
 
-    public void Say(string silo, string what) => _transcript.Say(Ms, silo, what);
+    public void Print(string silo, string what) => _transcript.Print(Ms, silo, what);
 
     public void Pass(string from, string arrow, string to, string what) => _transcript.Pass(Ms, from, arrow, to, what);
 
@@ -125,7 +125,7 @@ internal sealed partial class Stage : IDisposable
         _waiting.Remove(call);
         call.Answer = answer;
         if (call.Label is not null)
-            Say("client", $"{call.Label}: {answer.Status}{(answer.Results.Count == 1 ? $", {answer.Only.Status}{(answer.Only.Value is { } value ? $" {value}" : "")}" : "")}");
+            Print("client", $"{call.Label}: {answer.Status}{(answer.Results.Count == 1 ? $", {answer.Only.Status}{(answer.Only.Value is { } value ? $" {value}" : "")}" : "")}");
     }
 
     /// <summary>Performs a compare-and-set, which takes one step.</summary>

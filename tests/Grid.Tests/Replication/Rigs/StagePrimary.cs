@@ -33,7 +33,7 @@ internal sealed class StagePrimary : IPrimaryOutput
     public StageSnapshot? Snapshot { get; private set; }
 
     /// <summary>Whether a snapshot is being taken.</summary>
-    public bool IsMaking { get; private set; }
+    public bool IsProducing { get; private set; }
 
     /// <summary>The number of saved snapshot files.</summary>
     public int Files => _files.Count;
@@ -48,7 +48,7 @@ internal sealed class StagePrimary : IPrimaryOutput
     {
         if (IsGone)
             return;
-        if (IsMaking)
+        if (IsProducing)
             MakeSnapshot();
         foreach (StageSending sending in _sendings.ToArray())
             Send(sending);
@@ -81,7 +81,7 @@ internal sealed class StagePrimary : IPrimaryOutput
     public void Vanish()
     {
         IsGone = true;
-        IsMaking = false;
+        IsProducing = false;
         Snapshot?.Dispose();
         _sendings.Clear();
     }
@@ -119,7 +119,7 @@ internal sealed class StagePrimary : IPrimaryOutput
         _stage.Rounds++;
         Snapshot?.Dispose();
         Snapshot = new StageSnapshot(_stage, plan);
-        IsMaking = true;
+        IsProducing = true;
         if (plan.Transport == SyncTransport.Diskless)
             Announce(plan.Announcement, plan.Members);
     }
@@ -163,19 +163,19 @@ internal sealed class StagePrimary : IPrimaryOutput
     {
         if (surrendered)
             _stage.Silo(Silo).Surrendered = new SurrenderedReign(Core.Epoch, receiver);
-        _stage.Say(Silo, surrendered ? $"surrenders: {details}" : $"hand-over to {receiver} given up: {details}");
+        _stage.Print(Silo, surrendered ? $"surrenders: {details}" : $"hand-over to {receiver} given up: {details}");
     }
 
     void IPrimaryOutput.StepDown(string reason)
     {
-        _stage.Say(Silo, $"steps down: {reason}");
+        _stage.Print(Silo, $"steps down: {reason}");
         _stage.Call(() => _stage.Gone(this));
     }
 
     void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details)
     {
         _stage.Events.Add((what, silo, details));
-        _stage.Say(Silo, silo == Silo ? $"{what}: {details}" : $"{what} ({silo}): {details}");
+        _stage.Print(Silo, silo == Silo ? $"{what}: {details}" : $"{what} ({silo}): {details}");
     }
 
     /// <summary>Repeats the announcement on the snapshot stream of each member that has one.</summary>
@@ -190,7 +190,7 @@ internal sealed class StagePrimary : IPrimaryOutput
         StageSnapshot snapshot = Snapshot!;
         if (snapshot.Step() is not { } payload)
             return;
-        IsMaking = false;
+        IsProducing = false;
         snapshot.Dispose();
         if (snapshot.Plan.Transport == SyncTransport.Diskless)
         {
@@ -217,9 +217,9 @@ internal sealed class StagePrimary : IPrimaryOutput
     /// </summary>
     private void Cancel(long snapshotId)
     {
-        if (IsMaking && Snapshot?.Plan.SnapshotId == snapshotId)
+        if (IsProducing && Snapshot?.Plan.SnapshotId == snapshotId)
         {
-            IsMaking = false;
+            IsProducing = false;
             Snapshot.Dispose();
         }
 
@@ -249,7 +249,7 @@ internal sealed class StagePrimary : IPrimaryOutput
     {
         bool holds = Core.HoldsLease(_stage.Now);
         if (holds != _heldLease && _stage.Settings.ShowsLeases && !Core.IsDown)
-            _stage.Say(Silo, holds ? $"holds the lease of epoch {Core.Epoch}" : $"holds the lease of epoch {Core.Epoch} no more");
+            _stage.Print(Silo, holds ? $"holds the lease of epoch {Core.Epoch}" : $"holds the lease of epoch {Core.Epoch} no more");
         _heldLease = holds;
     }
 }

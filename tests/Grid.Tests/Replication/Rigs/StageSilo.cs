@@ -141,7 +141,7 @@ internal sealed class StageSilo : IReplicaOutput
 
     void IReplicaOutput.Dismiss()
     {
-        _stage.Say(Name, "is not wanted and goes");
+        _stage.Print(Name, "is not wanted and goes");
         _stage.Call(EndReplica);
     }
 
@@ -149,6 +149,6 @@ internal sealed class StageSilo : IReplicaOutput
     {
         Events.Add((what, details));
         if (what != ReplicaEvent.Attaching)
-            _stage.Say(Name, $"{what}: {details}");
+            _stage.Print(Name, $"{what}: {details}");
     }
 }

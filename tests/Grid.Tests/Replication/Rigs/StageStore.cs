@@ -10,7 +10,7 @@ namespace Grid.Tests.Replication.Rigs;
 internal sealed class StageStore(Stage stage, ShardRecord first)
 {
     /// <summary>How long a writer waits for a reply before it reads the record back.</summary>
-    private const int PatienceMs = 300;
+    private const int WaitLimitMs = 300;
 
     private Fault? _next;
 
@@ -41,20 +41,20 @@ internal sealed class StageStore(Stage stage, ShardRecord first)
             if (fault is null)
                 Settle(write, "");
             else
-                stage.Say("store", $"v{write.Record.Version} of {write.Writer} {(lands ? "takes effect" : fault.Lands ? "comes too late: the record is another one by now" : "is lost")}");
+                stage.Print("store", $"v{write.Record.Version} of {write.Writer} {(lands ? "takes effect" : fault.Lands ? "comes too late: the record is another one by now" : "is lost")}");
         });
         if (fault is not null)
-            stage.At(stage.Ms + PatienceMs, () => Look(write));
+            stage.At(stage.Ms + WaitLimitMs, () => Poll(write));
     }
 
     /// <summary>Resolves a timed-out write. The writer's own nonce or a newer record settles it; the old record proves nothing.</summary>
-    private void Look(Pending write)
+    private void Poll(Pending write)
     {
         if (write.IsSettled || !write.StillWanted())
             return;
         if (Current.Nonce == write.Expected)
         {
-            stage.Say(write.Writer, $"still reads v{Current.Version}: its write may yet land, so it is sent again as it was");
+            stage.Print(write.Writer, $"still reads v{Current.Version}: its write may yet land, so it is sent again as it was");
             Attempt(write);
         }
         else
@@ -69,7 +69,7 @@ internal sealed class StageStore(Stage stage, ShardRecord first)
             return;
         write.IsSettled = true;
         if (how.Length > 0)
-            stage.Say(write.Writer, how);
+            stage.Print(write.Writer, how);
         write.Done(Current.Nonce == write.Record.Nonce ? RecordOutcome.Written : RecordOutcome.Conflict, Current);
     }
 

@@ -22,7 +22,7 @@ internal enum Fate
     Cut,
 
     /// <summary>The body is corrupt but the item's checksum is valid, so the body's own format must detect it.</summary>
-    Spoilt,
+    Corrupted,
 
     /// <summary>Only the first half of the body arrives, with a valid checksum.</summary>
     Short,
@@ -144,8 +144,8 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
             bytes[^1] ^= 0x10;
         if (fate == Fate.Cut)
             bytes = bytes[..(bytes.Length / 2)];
-        if (fate is Fate.Spoilt or Fate.Short or Fate.Foreign or Fate.Newer)
-            bytes = Spoil(item.Span, fate.Value);
+        if (fate is Fate.Corrupted or Fate.Short or Fate.Foreign or Fate.Newer)
+            bytes = InjectFault(item.Span, fate.Value);
         target.OnItem(bytes, isSnapshot);
         if (fate == Fate.Repeated)
             target.OnItem(bytes, isSnapshot);
@@ -163,22 +163,22 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
         }
     }
 
-    private static byte[] Spoil(ReadOnlySpan<byte> item, Fate fate)
+    private static byte[] InjectFault(ReadOnlySpan<byte> item, Fate fate)
     {
-        PooledBuffer spoilt = PooledBuffer.Rent(item.Length);
-        spoilt.Write(item);
+        PooledBuffer corrupted = PooledBuffer.Rent(item.Length);
+        corrupted.Write(item);
         int middle = LinkItem.HeadLength + ((item.Length - LinkItem.HeadLength) / 2);
-        if (fate == Fate.Spoilt)
-            spoilt.WritableSpan[middle] ^= 0x20;
+        if (fate == Fate.Corrupted)
+            corrupted.WritableSpan[middle] ^= 0x20;
         if (fate == Fate.Short)
-            spoilt.Truncate(middle);
+            corrupted.Truncate(middle);
         if (fate == Fate.Foreign)
-            spoilt.WritableSpan[LinkItem.HeadLength + 3]++;
+            corrupted.WritableSpan[LinkItem.HeadLength + 3]++;
         if (fate == Fate.Newer)
-            spoilt.WritableSpan[0]++;
-        LinkItem.Seal(spoilt);
-        byte[] bytes = spoilt.Span.ToArray();
-        spoilt.Release();
+            corrupted.WritableSpan[0]++;
+        LinkItem.Seal(corrupted);
+        byte[] bytes = corrupted.Span.ToArray();
+        corrupted.Release();
         return bytes;
     }
 
@@ -226,8 +226,8 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
             _committedShown = head.Committed;
         }
 
-        if (fate is { } told)
-            what += $" ({told.ToString().ToLowerInvariant()})";
+        if (fate is { } reported)
+            what += $" ({reported.ToString().ToLowerInvariant()})";
         stage.Pass(stage.Primary.Silo, isSnapshot ? "=>" : "->", target.Name, what);
     }
 }

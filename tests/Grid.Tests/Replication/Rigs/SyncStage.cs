@@ -15,7 +15,7 @@ internal sealed class SyncStage : IFullSyncLinks
     public SyncStage(PrimaryOptions options)
     {
         IPrimaryOutput output = DispatchProxy.Create<IPrimaryOutput, Recorder>();
-        ((Recorder)(object)output).Said = Said;
+        ((Recorder)(object)output).Configured = Configured;
         Syncs = new FullSyncs(PrimaryRig.NewCopy("a"), Links, new CountedEntropy(1), output, this) { Options = options };
     }
 
@@ -24,7 +24,7 @@ internal sealed class SyncStage : IFullSyncLinks
     public LinkTable Links { get; } = new();
 
     /// <summary>The names of the recorded effects.</summary>
-    public List<string> Said { get; } = [];
+    public List<string> Configured { get; } = [];
 
     public bool AreAllLinked { get; set; }
 
@@ -68,32 +68,32 @@ internal sealed class SyncStage : IFullSyncLinks
     /// <summary>Returns the effects recorded since the last call.</summary>
     public string[] Take()
     {
-        string[] said = [.. Said.Where(name => name != nameof(IPrimaryOutput.Report))];
-        Said.Clear();
-        return said;
+        string[] printed = [.. Configured.Where(name => name != nameof(IPrimaryOutput.Report))];
+        Configured.Clear();
+        return printed;
     }
 
     public void End(PrimaryLink link, LinkEndReason why, string details, Instant now)
     {
-        Said.Add($"End {link.Silo}");
+        Configured.Add($"End {link.Silo}");
         Links.Remove(link.Silo);
         if (link.Phase == LinkPhase.Syncing)
             Syncs.OnMemberLeft(link);
     }
 
-    public void Announce(PrimaryLink link, SyncAnnouncement announcement, Instant now) => Said.Add($"Announce {link.Silo}");
+    public void Announce(PrimaryLink link, SyncAnnouncement announcement, Instant now) => Configured.Add($"Announce {link.Silo}");
 
-    public void SendMutations(PrimaryLink link, Instant now) => Said.Add($"SendMutations {link.Silo}");
+    public void SendMutations(PrimaryLink link, Instant now) => Configured.Add($"SendMutations {link.Silo}");
 
     /// <summary>Records the requested effects.</summary>
     [SuppressMessage("Performance", "CA1852", Justification = "A proxy is derived from it at run time.")]
     public class Recorder : DispatchProxy
     {
-        public List<string> Said { get; set; } = [];
+        public List<string> Configured { get; set; } = [];
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
-            Said.Add(targetMethod!.Name);
+            Configured.Add(targetMethod!.Name);
             return null;
         }
     }

@@ -22,7 +22,7 @@ internal sealed partial class Transcript
     public void Act(long ms, string what) => Add(ms, $"> {what}");
 
     /// <summary>Records an event on one silo.</summary>
-    public void Say(long ms, string silo, string what) => Add(ms, $"{silo,-7} {what}");
+    public void Print(long ms, string silo, string what) => Add(ms, $"{silo,-7} {what}");
 
     /// <summary>Records a message from one silo to another.</summary>
     public void Pass(long ms, string from, string arrow, string to, string what) => Add(ms, $"{from} {arrow} {to}  {what}");

@@ -9,7 +9,7 @@ namespace Grid.Tests.Replication.Scenarios;
 public sealed class BoundScenarios
 {
     [Fact]
-    public void At_the_bound_on_kept_mutations_the_replica_is_sent_no_more_until_it_is_loaded()
+    public void At_the_limit_on_retained_mutations_the_replica_gets_no_more_until_it_has_loaded()
     {
         using Stage stage = new();
         stage.Write(30);
@@ -31,7 +31,7 @@ public sealed class BoundScenarios
     }
 
     [Fact]
-    public void A_load_at_that_bound_may_take_any_time_as_long_as_its_pieces_come()
+    public void A_load_at_that_limit_may_take_any_time_while_pieces_arrive()
     {
         using Stage stage = new(new StageSettings { ShowsCommands = false, PieceBytes = 100 });
         stage.Write(30, bytes: 60, compressible: false);
@@ -72,7 +72,7 @@ public sealed class BoundScenarios
     }
 
     [Fact]
-    public void A_backlog_overrun_during_the_load_ends_the_laggard_and_not_the_clients()
+    public void A_backlog_overrun_during_the_load_disconnects_the_slow_replica_and_not_the_clients()
     {
         using Stage stage = new(new StageSettings { Primary = Small });
         stage.Write(30);
@@ -89,7 +89,7 @@ public sealed class BoundScenarios
     }
 
     [Fact]
-    public void A_snapshot_that_keeps_too_much_of_what_is_overwritten_is_given_up_and_tried_again()
+    public void A_snapshot_that_retains_too_many_overwritten_values_is_aborted_and_retried()
     {
         using Stage stage = new(new StageSettings { Primary = new PrimaryOptions { Replicas = 1, SnapshotKeptBytesMax = 2000 }, ShowsCommands = false });
         stage.Write(40, bytes: 500);
@@ -103,7 +103,7 @@ public sealed class BoundScenarios
     }
 
     [Fact]
-    public void Who_overruns_its_budget_gets_twice_as_much_and_at_the_cap_is_told_that_it_cannot_keep_up()
+    public void A_replica_that_overruns_its_budget_gets_twice_as_much_and_is_reported_at_the_cap()
     {
         using Stage stage = new(new StageSettings { Primary = Small with { SyncPinBytesMax = 200_000 }, ShowsCommands = false, PieceBytes = 2000 });
         stage.Write(30);
@@ -126,7 +126,7 @@ public sealed class BoundScenarios
     }
 
     [Fact]
-    public void A_required_member_that_stands_still_leaves_the_set_and_the_writes_go_on()
+    public void A_stalled_required_member_leaves_the_set_and_writes_continue()
     {
         using Stage stage = new();
         stage.Write(4);

@@ -29,11 +29,11 @@ public sealed class BrokenSyncScenarios
         CostsOneLoad(variant, lz4, "its second half is missing", payload => payload[..(payload.Length / 2)], ReplicaEvent.LoadTruncated);
 
     [Fact]
-    public void A_piece_lost_on_the_way_ends_the_load_before_the_announced_size() =>
+    public void A_piece_lost_in_transit_ends_the_load_before_the_announced_size() =>
         CostsOneLoad(LinkItemKind.SnapshotChunk, Fate.Lost, ReplicaEvent.LoadTruncated, "but expected piece");
 
     [Fact]
-    public void An_end_lost_on_the_way_is_noticed_though_the_command_stream_lives() =>
+    public void A_lost_end_item_is_detected_although_the_command_stream_is_alive() =>
         CostsOneLoad(LinkItemKind.SnapshotEnd, Fate.Lost, ReplicaEvent.LoadStalled, "no piece of the snapshot arrived");
 
     [Theory]
@@ -53,7 +53,7 @@ public sealed class BrokenSyncScenarios
         using Stage stage = new(new StageSettings { PieceBytes = 50_000 });
         stage.Write(Entries, bytes: 20_000, compressible: false);
         StageSilo b = stage.Join("b");
-        stage.SpoilNextPayload("a bit behind two thirds of it is flipped", payload => Flip(payload, payload.Length * 2 / 3));
+        stage.CorruptNextPayload("a bit behind two thirds of it is flipped", payload => Flip(payload, payload.Length * 2 / 3));
         Heals(stage, b, ReplicaEvent.LoadCorrupt);
         int loaded = int.Parse(Failure(b).Split(" bytes, ")[^1].Split(' ')[0], CultureInfo.InvariantCulture);
         Assert.InRange(loaded, Entries / 3, Entries * 2 / 3);
@@ -94,11 +94,11 @@ public sealed class BrokenSyncScenarios
     [Theory]
     [InlineData("flipped", Fate.Flipped)]
     [InlineData("cut", Fate.Cut)]
-    public void An_item_damaged_on_the_way_is_told_from_its_own_checksum(string variant, object fate) =>
+    public void An_item_corrupted_in_transit_is_detected_by_its_checksum(string variant, object fate) =>
         CostsOneLoad(LinkItemKind.SnapshotChunk, (Fate)fate, ReplicaEvent.LoadDamaged, "checksum mismatch", variant: variant);
 
     [Fact]
-    public void A_piece_that_comes_twice_is_taken_once()
+    public void A_duplicate_piece_is_applied_once()
     {
         using Stage stage = Loading(lz4: false, out StageSilo b);
         b.Snapshots.Next(LinkItemKind.SnapshotChunk, Fate.Repeated, count: 2);
@@ -114,7 +114,7 @@ public sealed class BrokenSyncScenarios
         for (int i = 1; i <= 3; i++)
         {
             int failures = i;
-            stage.SpoilNextPayload("a bit in its middle is flipped", payload => Flip(payload, payload.Length / 2));
+            stage.CorruptNextPayload("a bit in its middle is flipped", payload => Flip(payload, payload.Length / 2));
             stage.Until($"load {i} has failed", () => b.FailedLoads.Count() == failures);
         }
 
@@ -131,7 +131,7 @@ public sealed class BrokenSyncScenarios
     {
         using Stage stage = AboutToLoad(lz4, out StageSilo b);
         int sent = 0;
-        stage.SpoilNextPayload("it is cut behind a third", payload => payload[..(sent = payload.Length / 3)]);
+        stage.CorruptNextPayload("it is cut behind a third", payload => payload[..(sent = payload.Length / 3)]);
         Heals(stage, b, ReplicaEvent.LoadTruncated);
         Assert.Contains($"(after {sent} bytes", Failure(b), StringComparison.Ordinal);
         stage.Ends(variant);
@@ -165,7 +165,7 @@ public sealed class BrokenSyncScenarios
     }
 
     [Fact]
-    public void A_snapshot_that_fails_when_one_member_is_online_is_begun_anew_for_the_others_alone()
+    public void A_snapshot_that_fails_when_one_member_is_online_restarts_only_for_the_others()
     {
         using Stage stage = LoadingButForTheEndAtC(dualChannel: true, out StageSilo b);
         long attach = b.LastAttach;
@@ -177,7 +177,7 @@ public sealed class BrokenSyncScenarios
     }
 
     [Fact]
-    public void A_member_that_stalls_is_left_behind_and_the_survivor_completes()
+    public void A_stalled_member_is_dropped_and_the_other_completes()
     {
         using Stage stage = Loading(lz4: true, out StageSilo b, others: "c");
         stage.Silo("c").Snapshots.Hold();
@@ -242,10 +242,10 @@ public sealed class BrokenSyncScenarios
     }
 
     /// <summary>Asserts that a corrupt payload costs one load. The transcript is named after the calling test.</summary>
-    private static void CostsOneLoad(string variant, bool lz4, string how, Func<byte[], byte[]> spoil, ReplicaEvent what, string reason = "", [CallerMemberName] string test = "")
+    private static void CostsOneLoad(string variant, bool lz4, string how, Func<byte[], byte[]> corruptBytes, ReplicaEvent what, string reason = "", [CallerMemberName] string test = "")
     {
         using Stage stage = AboutToLoad(lz4, out StageSilo b);
-        stage.SpoilNextPayload(how, spoil);
+        stage.CorruptNextPayload(how, corruptBytes);
         Heals(stage, b, what, reason);
         stage.Ends(variant, test);
     }

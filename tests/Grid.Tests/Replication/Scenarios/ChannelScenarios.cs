@@ -45,7 +45,7 @@ public sealed class ChannelScenarios
     [Theory]
     [InlineData("dual", true)]
     [InlineData("single", false)]
-    public void A_replica_that_ends_in_mid_sync_on_either_kind_of_channel_begins_anew(string variant, bool dualChannel)
+    public void A_replica_that_stops_during_a_sync_on_either_kind_of_channel_starts_over(string variant, bool dualChannel)
     {
         using Stage stage = new(new StageSettings { PieceBytes = 120 });
         stage.Write(30);
@@ -139,7 +139,7 @@ public sealed class ChannelScenarios
     [InlineData("lost", Fate.Lost)]
     [InlineData("flipped", Fate.Flipped)]
     [InlineData("cut", Fate.Cut)]
-    public void A_command_item_that_does_not_arrive_whole_ends_in_a_partial_resync(string variant, object fate)
+    public void An_incomplete_command_item_causes_a_partial_resync(string variant, object fate)
     {
         using Stage stage = InSync(out StageSilo b);
         b.Commands.Next(LinkItemKind.Mutations, (Fate)fate);
@@ -153,7 +153,7 @@ public sealed class ChannelScenarios
     }
 
     [Fact]
-    public void A_command_item_that_comes_twice_is_taken_once()
+    public void A_duplicate_command_item_is_applied_once()
     {
         using Stage stage = InSync(out StageSilo b);
         b.Commands.Next(LinkItemKind.Mutations, Fate.Repeated);
@@ -164,7 +164,7 @@ public sealed class ChannelScenarios
     }
 
     [Fact]
-    public void A_replica_that_starts_anew_from_its_copy_gets_a_partial_resync()
+    public void A_replica_that_restarts_from_its_copy_gets_a_partial_resync()
     {
         using Stage stage = InSync(out StageSilo b);
         stage.RestartReplica("b");
@@ -177,7 +177,7 @@ public sealed class ChannelScenarios
     [Theory]
     [InlineData("one-replica", 1)]
     [InlineData("two-wanted", 2)]
-    public void A_dropped_copy_gets_a_full_sync_once_the_record_has_let_it_go(string variant, int replicas)
+    public void A_dropped_copy_gets_a_full_sync_once_the_record_no_longer_names_it(string variant, int replicas)
     {
         using Stage stage = InSync(out StageSilo b, replicas);
         stage.DropCopy("b");
@@ -190,7 +190,7 @@ public sealed class ChannelScenarios
     }
 
     [Fact]
-    public void After_a_change_of_primary_a_replica_goes_on_from_its_own_log()
+    public void After_a_change_of_primary_a_replica_continues_from_its_own_log()
     {
         using Stage stage = InSync(out _);
         stage.Join("c");

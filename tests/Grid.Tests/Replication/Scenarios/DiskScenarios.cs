@@ -25,7 +25,7 @@ public sealed class DiskScenarios
         if (finished)
             stage.UntilInSync("b");
         else
-            stage.Until("the save is running", () => stage.Primary.IsMaking);
+            stage.Until("the save is running", () => stage.Primary.IsProducing);
         stage.Set("since the save began");
         stage.Join("c", lz4: joiner);
         stage.UntilInSync("b", "c");
@@ -38,7 +38,7 @@ public sealed class DiskScenarios
     public void Writes_while_the_file_is_written_follow_behind_the_load()
     {
         using Stage stage = Saving(lz4: true);
-        stage.Until("the save is running", () => stage.Primary.IsMaking);
+        stage.Until("the save is running", () => stage.Primary.IsProducing);
         stage.Write(4, "while");
         stage.UntilInSync("b");
         stage.Ends();
@@ -48,7 +48,7 @@ public sealed class DiskScenarios
     public void A_file_that_ends_before_the_announced_size_is_truncated_and_another_one_is_made()
     {
         using Stage stage = Saving(lz4: true);
-        stage.SpoilNextFile("its last byte is missing", file => file[..^1]);
+        stage.CorruptNextFile("its last byte is missing", file => file[..^1]);
         stage.UntilInSync("b");
         (ReplicaEvent what, string details) = Assert.Single(stage.Silo("b").FailedLoads);
         Assert.Equal(ReplicaEvent.LoadTruncated, what);
@@ -60,11 +60,11 @@ public sealed class DiskScenarios
     [Theory]
     [InlineData("plaintext", false)]
     [InlineData("lz4", true)]
-    public void A_file_that_is_damaged_where_it_lies_costs_one_load_and_no_loop(string variant, bool lz4)
+    public void A_file_that_is_corrupt_on_disk_costs_one_load_and_no_loop(string variant, bool lz4)
     {
         using Stage stage = Saving(lz4);
         stage.UntilInSync("b");
-        stage.DamageFile("a bit of it flips", file => file[file.Length / 2] ^= 4);
+        stage.CorruptFile("a bit of it flips", file => file[file.Length / 2] ^= 4);
         stage.Join("c", lz4);
         stage.UntilInSync("b", "c");
         Assert.Equal(ReplicaEvent.LoadCorrupt, Assert.Single(stage.Silo("c").FailedLoads).What);
@@ -109,7 +109,7 @@ public sealed class DiskScenarios
     public void A_file_with_bytes_after_its_announced_end_is_corrupt()
     {
         using Stage stage = Saving(lz4: true);
-        stage.SpoilNextFile("a byte follows its end", file => [.. file, 0]);
+        stage.CorruptNextFile("a byte follows its end", file => [.. file, 0]);
         stage.UntilInSync("b");
         Assert.Equal(ReplicaEvent.LoadCorrupt, Assert.Single(stage.Silo("b").FailedLoads).What);
         stage.Ends();
@@ -117,7 +117,7 @@ public sealed class DiskScenarios
 
     /// <summary>The file is sent to the same replica twice. Leftover pieces of the first transfer belong to the previous attach.</summary>
     [Fact]
-    public void What_was_left_of_a_file_on_its_way_is_not_taken_for_the_file_that_is_sent_again()
+    public void A_partially_transferred_file_is_not_mistaken_for_the_resent_file()
     {
         using Stage stage = Saving(lz4: true);
         StageSilo b = stage.Silo("b");
@@ -152,7 +152,7 @@ public sealed class DiskScenarios
         stage.UntilInSync("b");
         stage.Run(1200);
         stage.Join("c");
-        stage.Until("the save is running", () => stage.Primary.IsMaking);
+        stage.Until("the save is running", () => stage.Primary.IsProducing);
         stage.Kill("a");
         stage.TakeOver();
         stage.UntilInSync("c");

@@ -106,7 +106,7 @@ public sealed class FlippedSettingScenarios
         if (made)
             stage.UntilLoading("b", wireBytes: 200);
         else
-            stage.Until("the snapshot is being made", () => stage.Primary.IsMaking);
+            stage.Until("the snapshot is being made", () => stage.Primary.IsProducing);
         return stage;
     }
 

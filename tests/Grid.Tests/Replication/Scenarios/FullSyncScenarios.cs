@@ -62,7 +62,7 @@ public sealed class FullSyncScenarios
     }
 
     [Fact]
-    public void Each_round_decides_its_codec_anew()
+    public void Each_round_selects_its_codec_again()
     {
         using Stage stage = new();
         stage.Write(8);
@@ -144,7 +144,7 @@ public sealed class FullSyncScenarios
     }
 
     [Fact]
-    public void Who_comes_while_a_snapshot_is_sent_gets_the_next_one()
+    public void A_replica_that_attaches_while_a_snapshot_is_sent_gets_the_next_one()
     {
         using Stage stage = new();
         stage.Write(24);

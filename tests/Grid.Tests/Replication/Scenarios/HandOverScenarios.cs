@@ -34,7 +34,7 @@ public sealed class HandOverScenarios
     }
 
     [Fact]
-    public void A_hand_over_whose_receiver_stands_still_is_given_up_and_what_was_held_is_executed_in_order()
+    public void A_handover_to_a_stalled_receiver_is_aborted_and_held_requests_run_in_order()
     {
         using Stage stage = InSync();
         stage.Silo("b").Commands.Hold();
@@ -50,7 +50,7 @@ public sealed class HandOverScenarios
     }
 
     [Fact]
-    public void A_hand_over_whose_receiver_dies_when_the_shard_is_sealed_goes_back()
+    public void A_handover_is_reverted_if_its_receiver_dies_after_the_shard_is_sealed()
     {
         using Stage stage = InSync();
         stage.Silo("b").Commands.Hold();
@@ -90,7 +90,7 @@ public sealed class HandOverScenarios
     }
 
     [Fact]
-    public void Who_is_not_in_sync_cannot_receive_the_shard()
+    public void A_replica_that_is_not_in_sync_cannot_receive_the_shard()
     {
         using Stage stage = InSync();
         stage.Join("d");

@@ -17,7 +17,7 @@ public sealed class InSyncScenarios
     public void A_shrink_whose_outcome_is_not_known_counts_only_once_it_is(string variant)
     {
         using Stage stage = InSync("b");
-        Spoil(stage, variant);
+        InjectFault(stage, variant);
         stage.Kill("b");
         StageCall write = stage.Set("k");
         stage.Run(290);
@@ -31,7 +31,7 @@ public sealed class InSyncScenarios
     }
 
     [Fact]
-    public void A_shrink_that_comes_behind_a_takeover_ends_the_reign()
+    public void A_shrink_after_a_takeover_ends_the_term()
     {
         using Stage stage = InSync("b");
         StagePrimary former = stage.Primary;
@@ -69,7 +69,7 @@ public sealed class InSyncScenarios
         stage.Write(6);
         StageSilo b = stage.Join("b");
         stage.UntilLoading("b");
-        Spoil(stage, variant);
+        InjectFault(stage, variant);
         stage.Until("a wants b in the set", () => stage.Primary.Core.ProposedRecord is not null);
         b.Commands.Hold();
         StageCall write = stage.Set("k");
@@ -96,7 +96,7 @@ public sealed class InSyncScenarios
         stage.Ends();
     }
 
-    private static void Spoil(Stage stage, string variant)
+    private static void InjectFault(Stage stage, string variant)
     {
         switch (variant)
         {

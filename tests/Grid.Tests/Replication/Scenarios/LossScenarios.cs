@@ -10,7 +10,7 @@ namespace Grid.Tests.Replication.Scenarios;
 public sealed class LossScenarios
 {
     [Fact]
-    public void After_a_loss_the_best_copy_that_is_left_goes_on_in_a_new_line_of_data()
+    public void After_a_loss_the_best_remaining_copy_continues_in_a_new_lineage()
     {
         using Stage stage = InSync("b", "c", "d");
         stage.Set("k", "old");
@@ -38,7 +38,7 @@ public sealed class LossScenarios
     }
 
     [Fact]
-    public void After_a_loss_of_everything_the_shard_begins_anew_and_empty()
+    public void After_the_loss_of_all_copies_the_shard_restarts_empty()
     {
         using Stage stage = InSync("b");
         stage.Set("k", "gone for good");

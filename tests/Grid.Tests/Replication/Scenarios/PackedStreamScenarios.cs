@@ -45,7 +45,7 @@ public sealed class PackedStreamScenarios
     /// Compressing incompressible data wastes CPU time. After 256 KiB of it, the link stores data uncompressed, and it retries after 1 MiB.
     /// </summary>
     [Fact]
-    public void While_data_are_incompressible_the_link_backs_off_and_status_says_so_until_they_compress_again()
+    public void The_link_backs_off_and_status_shows_it_while_data_is_incompressible()
     {
         using Stage stage = InSync(out StageSilo b);
         stage.Write(4, "noise", bytes: 60_000, compressible: false);
@@ -77,10 +77,10 @@ public sealed class PackedStreamScenarios
     [InlineData("stream-breaks", null, null)]
     [InlineData("item-lost", Fate.Lost, ReplicaEvent.Gap)]
     [InlineData("item-cut", Fate.Cut, ReplicaEvent.CommandDamaged)]
-    [InlineData("frame-corrupt", Fate.Spoilt, ReplicaEvent.CommandsCorrupt)]
+    [InlineData("frame-corrupt", Fate.Corrupted, ReplicaEvent.CommandsCorrupt)]
     [InlineData("frame-short", Fate.Short, ReplicaEvent.CommandsTruncated)]
     [InlineData("item-newer", Fate.Newer, ReplicaEvent.CommandsIncompatible)]
-    public void A_disconnect_in_mid_frame_converges_with_a_new_frame(string variant, object? fate, ReplicaEvent? told)
+    public void A_disconnect_in_mid_frame_converges_with_a_new_frame(string variant, object? fate, ReplicaEvent? reported)
     {
         using Stage stage = InSync(out StageSilo b);
         stage.Write(2, "before", bytes: 2000);
@@ -93,7 +93,7 @@ public sealed class PackedStreamScenarios
         stage.Settle();
         Assert.Equal(1, stage.Rounds);
         Assert.Contains(b.Events, e => e.What == ReplicaEvent.PartialResync);
-        Assert.Equal(told is { } one ? [one] : [], Errors(b));
+        Assert.Equal(reported is { } one ? [one] : [], Errors(b));
         stage.Ends(variant);
     }
 
@@ -113,7 +113,7 @@ public sealed class PackedStreamScenarios
     }
 
     [Fact]
-    public void An_item_that_unpacks_to_more_than_is_allowed_is_over_the_limit_and_comes_plain_after_three()
+    public void An_item_that_decompresses_beyond_the_limit_is_sent_plain_after_three_attempts()
     {
         using Stage stage = new();
         stage.Write(8);
@@ -135,7 +135,7 @@ public sealed class PackedStreamScenarios
         for (int i = 1; i <= 3; i++)
         {
             int times = i;
-            b.Commands.Next(LinkItemKind.PackedMutations, Fate.Spoilt);
+            b.Commands.Next(LinkItemKind.PackedMutations, Fate.Corrupted);
             stage.Write(1, $"spoilt{i}-", bytes: 2000);
             stage.Until($"frame {i} was found corrupt", () => b.Events.Count(e => e.What == ReplicaEvent.CommandsCorrupt) == times);
             stage.Settle();

@@ -81,7 +81,7 @@ public sealed class TakeoverScenarios
     }
 
     [Fact]
-    public void The_copy_with_the_highest_offset_is_adopted_and_the_others_go_on_from_its_log()
+    public void The_copy_with_the_highest_offset_is_adopted_and_the_others_continue_from_its_log()
     {
         using Stage stage = Led(by: new PrimaryOptions { Replicas = 3, ReplicaTimeoutMs = 5000, HeartbeatMs = 500 }, "d");
         stage.Silo("b").Commands.Next(LinkItemKind.Mutations, Fate.Lost, count: 3);
@@ -101,7 +101,7 @@ public sealed class TakeoverScenarios
     }
 
     [Fact]
-    public void A_primary_that_lives_but_does_not_answer_is_not_taken_over_from()
+    public void A_live_but_silent_primary_is_not_replaced()
     {
         using Stage stage = Led(by: new PrimaryOptions { Replicas = 2, ReplicaTimeoutMs = 5000, HeartbeatMs = 500 });
         stage.CutOff("a");

@@ -46,7 +46,7 @@ public sealed class TransportScenarios
     [Theory]
     [InlineData("lost", Fate.Lost)]
     [InlineData("flipped", Fate.Flipped)]
-    public void A_piece_that_does_not_arrive_whole_on_a_single_channel_ends_the_load(string variant, object fate)
+    public void An_incomplete_piece_on_a_single_channel_ends_the_load(string variant, object fate)
     {
         using Stage stage = new();
         stage.Write(40);

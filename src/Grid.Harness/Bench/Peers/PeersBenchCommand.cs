@@ -1,0 +1,74 @@
+using System.CommandLine;
+using Grid.Harness.Processes;
+using Grid.Server;
+using Grid.Server.Terminals;
+
+namespace Grid.Harness.Bench.Peers;
+
+/// <summary><c>grid bench peers</c>: compares Grid with Redis, Valkey and Garnet.</summary>
+internal static class PeersBenchCommand
+{
+    public static Command Create()
+    {
+        PeersOptions defaults = new();
+        Option<string?> rows = new("--rows") { Description = $"The rows to measure, separated by commas: {string.Join(", ", PeersRow.All.Select(static row => row.Name))}, or the groups collections, resp and embedded. Default: all rows outside these groups.", HelpName = "NAME,..." };
+        Option<string?> peers = new("--peers") { Description = $"The servers to measure: {string.Join(", ", Peer.All.Select(static peer => peer.Name))}. Default: all that are installed.", HelpName = "NAME,..." };
+        Option<int> rounds = new("--rounds") { Description = "The number of rounds. The report shows their median and range.", DefaultValueFactory = _ => defaults.Rounds };
+        Option<double> seconds = new("--seconds", "-t")
+        {
+            Description = "The duration of each measurement, in seconds. Default: 3, or 0.6 for only resp and embedded rows.",
+        };
+        Option<double> warmUp = new("--warm-up")
+        {
+            Description = "The warm-up before each row, in seconds. Grid and Garnet also warm up at least ten times as long after they start. " +
+                "Default: 2, or 0.4 for only resp and embedded rows.",
+        };
+        Option<int> keys = new("--keys")
+        {
+            Description = "The number of keys to load into each server. Default: 1000000, or 100000 for only resp and embedded rows.",
+        };
+        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        Command bench = new("peers", "Compare Grid with redis-server, valkey-server and garnet-server in interleaved rounds on this machine.") { rows, peers, rounds, seconds, warmUp, keys, json };
+        rounds.Limit(1, 100);
+        seconds.Limit(0.1, 3600);
+        warmUp.Limit(0, 300);
+        keys.Limit(1, 100_000_000);
+        bench.SetAction((parsed, cancellation) => RunErrors.ReportedAsync(async () =>
+        {
+            IReadOnlyList<Peer> wanted = PeersOptions.Choose("--peers", parsed.GetValue(peers), Peer.All, static peer => peer.Name);
+            string[] missing = [.. wanted.Select(static peer => peer.Program).OfType<string>().Where(static program => InstalledProgram.Find(program) is null)];
+            PeersOptions standard = PeersOptions.For(PeersRow.Choose(parsed.GetValue(rows)));
+            PeersOptions options = standard with
+            {
+                Peers = [.. wanted.Where(peer => peer.Program is null || !missing.Contains(peer.Program))],
+                Rounds = parsed.GetValue(rounds),
+                Duration = parsed.GetResult(seconds) is null ? standard.Duration : TimeSpan.FromSeconds(parsed.GetValue(seconds)),
+                WarmUp = parsed.GetResult(warmUp) is null ? standard.WarmUp : TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
+                Keys = parsed.GetResult(keys) is null ? standard.Keys : parsed.GetValue(keys),
+            };
+            ReportMissing(missing, areNamed: parsed.GetValue(peers) is not null);
+            if (!options.Peers.Any(peer => options.Rows.Any(row => peer.Setups.Contains(row.Setup))))
+                throw new CommandException(ExitCode.Usage, "none of the selected servers supports any of the selected rows. Change --peers or --rows.");
+            if (options.Rows.Any(static row => row.Command is not null))
+                _ = RespBenchmarkDriver.FindProgram();
+            PeersReport report = await new PeersBench(options, Console.Error.WriteLine).RunAsync(missing, cancellation);
+            if (parsed.GetValue(json))
+                Terminal.WriteJson(report);
+            else
+                PeersTable.Show(report);
+            return report.Failed == 0 ? ExitCode.Done : ExitCode.Failed;
+        }));
+        return bench;
+    }
+
+    /// <summary>Reports missing programs: as an error if <c>--peers</c> named them, otherwise as a note.</summary>
+    private static void ReportMissing(string[] missing, bool areNamed)
+    {
+        if (missing.Length == 0)
+            return;
+        string message = $"not found: {string.Join(", ", missing)}. Install the missing servers, or specify their paths, as in {InstalledProgram.VariableOf(missing[0])}=/path/to/{missing[0]}.";
+        if (areNamed)
+            throw new CommandException(ExitCode.Failed, message);
+        Terminal.Note(message);
+    }
+}

@@ -1,0 +1,114 @@
+using System.CommandLine;
+using System.Globalization;
+using Grid.Client.Contracts.Operator;
+using Grid.Server.Clusters;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Operations;
+
+/// <summary><c>grid drain</c>: moves all shard copies off a silo.</summary>
+internal static class DrainCommand
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>The maximum time to wait for a silo that does not respond but has not been declared dead.</summary>
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromMinutes(2);
+
+    public static Command Create()
+    {
+        Argument<string> silo = new("NODE") { Description = "The silo's name or address." };
+        Option<bool> cancel = new("--cancel") { Description = "Cancel the drain so that the silo accepts shard copies again." };
+        Option<bool> noWait = new("--no-wait") { Description = "Return without waiting for the drain to finish." };
+        ConnectOptions connect = new();
+        Command drain = new("drain",
+            "Hand over a silo's primaries and move its copies to other silos. The silo stays in the cluster, holding no copies, until it " +
+            "is stopped or the drain is canceled.")
+        { silo, cancel, noWait };
+        connect.AddTo(drain);
+        drain.SetAction(async (parsed, cancellation) =>
+        {
+            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+            string address = SiloNames.Find(status, parsed.GetValue(silo)!);
+            string name = SiloNames.Of(status, address);
+            bool draining = !parsed.GetValue(cancel);
+            if (await cluster.Operator.SetDrainingAsync(address, draining) is { } problem)
+                throw new CommandException(ExitCode.Failed, $"{problem}.");
+            if (!draining)
+                await Console.Out.WriteLineAsync($"{name} accepts shard copies again.");
+            else if (parsed.GetValue(noWait))
+                await Console.Out.WriteLineAsync($"{name} is draining; follow the progress with 'grid status --watch'.");
+            else
+                return await WaitAsync(cluster.Operator, address, name, TimeProvider.System, cancellation);
+            return ExitCode.Done;
+        });
+        return drain;
+    }
+
+    internal static async Task<int> WaitAsync(IGridOperatorGrain grid, string address, string name, TimeProvider time, CancellationToken cancellation)
+    {
+        ClusterStatus first = await AskAsync(grid, address, name, time, cancellation);
+        int total = Held(first, address).Length;
+        ClusterStatus last = await Terminal.ProgressAsync($"Draining {name}", total, bytes: false, async report =>
+        {
+            while (true)
+            {
+                ClusterStatus status = await AskAsync(grid, address, name, time, cancellation);
+                ShardStatus[] held = Held(status, address);
+                report(total - held.Length);
+                if (held.Length == 0 || Unmovable(status, held, address))
+                    return status;
+                await Task.Delay(Pause, cancellation);
+            }
+        });
+        if (last.Silos.All(silo => silo.Address != address))
+            throw new CommandException(ExitCode.Failed,
+                $"{name} left the cluster before the drain was confirmed complete. If it was stopped gracefully, it handed over what it " +
+                $"could. Check 'grid status' for missing copies.");
+        ShardStatus[] left = Held(last, address);
+        if (left.Length == 0)
+        {
+            await Console.Out.WriteLineAsync(
+                $"{name} is drained ({total} copies moved). Stop it, or undo the drain with 'grid drain {name} --cancel'. After a restart, " +
+                $"it accepts shard copies again.");
+            return ExitCode.Done;
+        }
+
+        await Console.Out.WriteLineAsync(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{name} holds {left.Length} copies that cannot be moved: each shard needs {last.Replicas + 1} copies, and only " +
+                $"{Targets(last)} other silo(s) accept copies. Those silos already hold every copy that they can."));
+        return ExitCode.No;
+    }
+
+    /// <summary>
+    /// Returns the cluster status once the silo has reported its copies or has left. A silo that does not respond within a second appears
+    /// in the status with no copies and zero weight.
+    /// </summary>
+    /// <exception cref="CommandException">The silo neither responds nor leaves in time.</exception>
+    private static async Task<ClusterStatus> AskAsync(IGridOperatorGrain grid, string address, string name, TimeProvider time, CancellationToken cancellation)
+    {
+        for (long began = time.GetTimestamp(); ;)
+        {
+            ClusterStatus status = await grid.AskStatusAsync(cancellation);
+            if (status.Silos.All(silo => silo.Address != address || silo.Weight > 0))
+                return status;
+            if (time.GetElapsedTime(began) > SilenceMax)
+                throw new CommandException(ExitCode.Failed,
+                    $"{name} has not reported its copies for {SilenceMax.TotalMinutes} minutes, but has not been declared dead. Check its " +
+                    $"log and load; 'grid status' shows whether it is draining.");
+            await Task.Delay(Pause, cancellation);
+        }
+    }
+
+    private static int Targets(ClusterStatus status) => status.Silos.Count(silo => silo is { State: "Active", Draining: false });
+
+    private static ShardStatus[] Held(ClusterStatus status, string address) => [.. status.Shards.Where(shard => shard.Copies.Any(copy => copy.Silo == address && copy.State != "Empty"))];
+
+    /// <summary>Returns whether there are too few other silos and each of them is already in sync for every remaining shard.</summary>
+    private static bool Unmovable(ClusterStatus status, ShardStatus[] held, string address)
+    {
+        string[] targets = [.. status.Silos.Where(silo => silo is { State: "Active", Draining: false } && silo.Address != address).Select(silo => silo.Address)];
+        return targets.Length <= status.Replicas && held.All(shard => targets.All(shard.InSync.Contains) && (targets.Length == 0 || shard.Primary != address));
+    }
+}

@@ -1,0 +1,194 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
+using Grid.Client.Keyspaces;
+using Grid.Server.Clusters;
+using Grid.Server.Commands.Entries;
+using Grid.Server.Commands.Status;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Operations;
+
+/// <summary><c>grid keyspace</c>: manages the keyspace settings stored in the cluster.</summary>
+internal static class KeyspaceCommand
+{
+    public static Command Create() => new("keyspace",
+        "Manage keyspace limits and entry lifetimes. The settings are stored in the cluster and apply on all silos.")
+    { CreateSet(), CreateReset(), CreateList() };
+
+    private static Command CreateSet()
+    {
+        Argument<string> name = Name();
+        Option<long?> entries = new("--entries-max")
+        {
+            Description = "The maximum number of entries across the cluster; 0 for no limit.",
+            HelpName = "COUNT",
+        };
+        Option<long?> bytes = new("--bytes-max")
+        {
+            Description = "The maximum memory for entries across the cluster, for example 512MiB; 0 for no limit.",
+            HelpName = "BYTES",
+            CustomParser = ReadBytes,
+        };
+        Option<KeyspaceEviction?> eviction = new("--eviction")
+        {
+            Description = "The eviction policy for when the keyspace or a silo is full: None, LeastRecentlyUsed, LeastFrequentlyUsed or " +
+                "SoonestToExpire.",
+            HelpName = "POLICY",
+        };
+        Option<TimeSpan?> ttl = new("--ttl")
+        {
+            Description = "The time to live of entries written without one, such as 30s, 15m, 12h or 7d; none for no expiry.",
+            HelpName = "TIME",
+            CustomParser = ReadTime,
+        };
+        Option<TimeSpan?> idle = new("--idle")
+        {
+            Description = "Remove entries that are not read or written for this long, such as 20m; none to keep them.",
+            HelpName = "TIME",
+            CustomParser = ReadTime,
+        };
+        Option<bool?> singleShard = new("--single-shard")
+        {
+            Description = "Keep the whole keyspace in one shard, so that any of its keys can be combined atomically; false to spread it " +
+                "again. The keyspace must be empty.",
+        };
+        ConnectOptions connect = new();
+        Command set = new("set",
+            "Change the settings of a keyspace. Unspecified settings keep their values.")
+        { name, entries, bytes, eviction, ttl, idle, singleShard };
+        connect.AddTo(set);
+        set.Validators.Add(result =>
+        {
+            if (new Option[] { entries, bytes, eviction, ttl, idle, singleShard }.All(option => result.GetResult(option) is null))
+                result.AddError("Specify at least one setting: --entries-max, --bytes-max, --eviction, --ttl, --idle or --single-shard.");
+        });
+        set.SetAction(async (parsed, cancellation) =>
+        {
+            string keyspace = Checked(parsed.GetValue(name)!);
+            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            KeyspaceSettingsCalls calls = CallsOf(cluster);
+            KeyspaceSettings there = await calls.GetAsync(keyspace, cancellation);
+            KeyspaceSettings next = there with
+            {
+                EntriesMax = Chosen(parsed.GetValue(entries), there.EntriesMax),
+                BytesMax = Chosen(parsed.GetValue(bytes), there.BytesMax),
+                Eviction = parsed.GetValue(eviction) ?? there.Eviction,
+                TimeToLive = Chosen(parsed.GetValue(ttl), there.TimeToLive),
+                IdleTime = Chosen(parsed.GetValue(idle), there.IdleTime),
+                SingleShard = parsed.GetValue(singleShard),
+            };
+            if (next.Problem() is { } problem)
+                throw new CommandException(ExitCode.Usage, $"nothing was changed: {problem}.");
+            Announce(await calls.SetAsync(keyspace, next, cancellation), keyspace);
+            return ExitCode.Done;
+        });
+        return set;
+    }
+
+    private static Command CreateReset()
+    {
+        Argument<string> name = Name();
+        ConnectOptions connect = new();
+        Command reset = new("reset",
+            "Remove the settings stored for a keyspace so that the silos' configuration applies again. Entries are kept.")
+        { name };
+        connect.AddTo(reset);
+        reset.SetAction(async (parsed, cancellation) =>
+        {
+            string keyspace = Checked(parsed.GetValue(name)!);
+            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            Announce(await CallsOf(cluster).SetAsync(keyspace, null, cancellation), keyspace);
+            return ExitCode.Done;
+        });
+        return reset;
+    }
+
+    private static Command CreateList()
+    {
+        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        ConnectOptions connect = new();
+        Command list = new("list", "List the keyspaces with their entries, bytes and settings.") { json };
+        connect.AddTo(list);
+        list.SetAction(async (parsed, cancellation) =>
+        {
+            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+            KeyspacePage stored = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
+            if (stored.Silent.Count > 0)
+                Terminal.Note($"warning: {string.Join(", ", stored.Silent)} did not respond, so the list may be incomplete.");
+            List<LimitedKeyspace> keyspaces = Merge(status.Limited ?? [], stored.Keyspaces);
+            if (parsed.GetValue(json))
+                Terminal.WriteJson(keyspaces);
+            else if (keyspaces.Count == 0)
+                await Console.Out.WriteLineAsync("No keyspace has entries or settings.");
+            else
+                Terminal.Out.Write(StatusView.Limited(keyspaces, "Keyspace"));
+            return ExitCode.Done;
+        });
+        return list;
+    }
+
+    /// <summary>Returns the keyspaces that have settings or entries, sorted by name.</summary>
+    internal static List<LimitedKeyspace> Merge(IEnumerable<LimitedKeyspace> withSettings, IEnumerable<KeyspaceReport> stored) =>
+    [
+        .. withSettings
+            .Concat(stored.Where(static one => one.Entries > 0).Select(static one =>
+                new LimitedKeyspace { Name = one.Name, Entries = one.Entries, Bytes = one.MemoryBytes, Evicted = one.Evicted }))
+            .DistinctBy(static one => one.Name)
+            .OrderBy(static one => one.Name, StringComparer.Ordinal),
+    ];
+
+    /// <summary>Describes the settings in plain text.</summary>
+    internal static string Describe(KeyspaceSettings settings) => string.Join(", ",
+        settings.EntriesMax is { } entries ? $"at most {Amounts.Count(entries)} entries" : "no entry limit",
+        settings.BytesMax is { } bytes ? $"at most {Amounts.Bytes(bytes)}" : "no size limit",
+        settings.Eviction == KeyspaceEviction.None ? "no eviction" : $"eviction {settings.Eviction}",
+        settings.TimeToLive is { } time ? $"default time to live {TimeText.Of(time)}" : "no default time to live",
+        settings.IdleTime is { } idle ? $"idle timeout {TimeText.Of(idle)}" : "no idle timeout")
+        + (settings.SingleShard is true ? ", in a single shard" : "");
+
+    private static void Announce(KeyspaceAnswer answer, string keyspace)
+    {
+        if (answer.Silent.Length > 0)
+            Terminal.Note($"{string.Join(", ", answer.Silent)} did not respond. Silos pick up the change within 10 s; those of an earlier " +
+                $"version use only their own configuration.");
+        Console.Out.WriteLine(
+            $"Keyspace '{keyspace}', as set by {(answer.Settings.Version > 0 ? "the cluster" : "the silos' configuration")}: " +
+            $"{Describe(answer.Settings)}.");
+    }
+
+    private static KeyspaceSettingsCalls CallsOf(ClusterConnection cluster) => new(cluster.Services, own: null, cluster.Plan.Timeout);
+
+    private static Argument<string> Name() => new("KEYSPACE") { Description = "The keyspace name." };
+
+    /// <summary>Returns the specified value (null if it is zero), or the current value if none was specified.</summary>
+    private static T? Chosen<T>(T? named, T? there)
+        where T : struct => named is not { } value ? there : value.Equals(default(T)) ? null : value;
+
+    private static string Checked(string keyspace)
+    {
+        try
+        {
+            Checks.KeyspaceName(keyspace);
+            return keyspace;
+        }
+        catch (ArgumentException wrong)
+        {
+            throw CommandException.Usage(wrong);
+        }
+    }
+
+    private static long? ReadBytes(ArgumentResult result)
+    {
+        if (Amounts.TryReadBytes(result.Tokens[^1].Value, out long bytes))
+            return bytes;
+        result.AddError($"'{result.Tokens[^1].Value}' is not a valid size; expected a value such as 536870912 or 512MiB.");
+        return null;
+    }
+
+    /// <summary>Parses a duration. Returns zero for <c>none</c>.</summary>
+    private static TimeSpan? ReadTime(ArgumentResult result) => result.Tokens[^1].Value is "none" ? TimeSpan.Zero : TimeText.Parse(result);
+}

@@ -1,0 +1,136 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Grid.Client.Contracts.Operator;
+using Grid.Formats.Rdb;
+using Grid.Server.Clusters;
+using Grid.Server.Terminals;
+using Grid.Silo;
+
+namespace Grid.Server.Commands.Transfer;
+
+/// <summary><c>grid export</c>: writes keyspaces to an RDB file.</summary>
+internal static class ExportCommand
+{
+    public static Command Create()
+    {
+        Argument<string> file = new("FILE")
+        {
+            Description = "The RDB file, or - for standard output. An existing file is replaced only when the new one is complete. A pipe " +
+                "or device is written directly.",
+        };
+        Option<Packing> compression = new("--compression")
+        {
+            Description = "none: a plain RDB file that redis-server can load. lz4: the same in a VCS frame; decompress it with 'tail -c +8 " +
+                "FILE | lz4 -d'. zstd: a third to a half smaller, but slower; decompress it with 'tail -c +8 FILE | zstd -d'. grid import " +
+                "and Valkey 9.2 load both compressed formats directly.",
+            HelpName = "none|lz4|zstd",
+            DefaultValueFactory = _ => Packing.None,
+        };
+        Option<string[]> keyspace = new("--keyspace", "-k")
+        {
+            Description = "Export only this keyspace. Can be repeated. Default: all.",
+            HelpName = "NAME",
+        };
+        Option<bool> newListpacks = new("--new-listpacks")
+        {
+            Description = "Write streams for Redis 8.8, Valkey 9.1 and later. This matters only for a few sizes of values, and a warning " +
+                "is printed if the file has one.",
+        };
+        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        ConnectOptions connect = new();
+        Command export = new("export",
+            "Export keyspaces to an RDB file, reading from in-sync replicas where possible. Each shard is captured at a single point in " +
+            "time, but that time differs between shards.")
+        { file, compression, keyspace, newListpacks, json };
+        connect.AddTo(export);
+        export.SetAction(async (parsed, cancellation) =>
+        {
+            ExportTarget target = ExportTarget.Find(parsed.GetValue(file)!);
+            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+            string[] chosen = parsed.GetValue(keyspace) ?? [];
+            KeyspacePage known = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
+            ExpectKnown(known, chosen);
+            ExportSettings settings = new(
+                parsed.GetValue(compression).ToCodec(),
+                parsed.GetValue(newListpacks) ? ListpackDialect.Revised : ListpackDialect.Original,
+                chosen.ToHashSet(StringComparer.Ordinal),
+                new DatabaseNumbers(
+                    chosen.Length > 0 ? chosen : known.Keyspaces.Select(static one => one.Name),
+                    await ReadRespDatabasesAsync(cluster.Operator, cancellation)),
+                await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? []);
+            RdbExport run = new(cluster.Operator, status.Shards.Count, settings, TimeProvider.System);
+            long began = Stopwatch.GetTimestamp();
+            ExportReport report = await WriteAsync(run, target, status.Shards.Count, cancellation);
+            Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
+            Warn(report, settings);
+            return ExitCode.Done;
+        });
+        return export;
+    }
+
+    /// <summary>Rejects unknown keyspaces. A mistyped name would otherwise produce an empty file that looks like a valid export.</summary>
+    private static void ExpectKnown(KeyspacePage page, string[] chosen)
+    {
+        string[] known = [.. page.Keyspaces.Select(static one => one.Name)];
+        if (page.Silent.Count == 0 && chosen.FirstOrDefault(name => !known.Contains(name, StringComparer.Ordinal)) is { } missing)
+            throw new CommandException(ExitCode.No, $"there is no keyspace '{missing}'; nothing was written. The keyspaces are: {(known.Length == 0 ? "none yet" : string.Join(", ", known))}.");
+    }
+
+    /// <summary>Returns the silos' <c>Grid:RespDatabases</c>. Silos without a Redis port may leave it empty.</summary>
+    private static async Task<string> ReadRespDatabasesAsync(IGridOperatorGrain grid, CancellationToken cancellation) =>
+        (await grid.ExamineAsync().WaitAsync(cancellation))
+            .Select(static silo => silo.Settings.GetValueOrDefault(nameof(GridOptions.RespDatabases)))
+            .FirstOrDefault(static listed => !string.IsNullOrEmpty(listed)) ?? "";
+
+    private static void Warn(ExportReport report, ExportSettings settings)
+    {
+        foreach (string keyspace in settings.Databases.Renumbered)
+            Terminal.Note($"warning: keyspace '{keyspace}' was not listed when the export began, and its database number was taken. It " +
+                $"is database {report.Databases[keyspace]} in the file. Export again to keep its number.");
+        if (report.DialectDependentKey is { } key)
+        {
+            Terminal.Note($"warning: stream {key} has a value of a size that servers encode differently. " +
+                (settings.Dialect == ListpackDialect.Original
+                    ? "Redis 8.8, Valkey 9.1 and later crash when they read it from this file; for those, export with --new-listpacks."
+                    : "Servers before Redis 8.8 and Valkey 9.1 crash when they read it from this file; for those, omit --new-listpacks."));
+        }
+    }
+
+    private static async Task<ExportReport> WriteAsync(RdbExport run, ExportTarget target, int shards, CancellationToken cancellation)
+    {
+        try
+        {
+            return await Terminal.ProgressAsync($"export {target.Name}", shards, bytes: false, progress => target.WriteAsync(stream => run.RunAsync(stream, progress, cancellation), cancellation));
+        }
+        catch (Exception failure) when (failure is InvalidOperationException or NotSupportedException or OrleansException or TimeoutException)
+        {
+            throw new CommandException(ExitCode.Failed, $"the export failed and {target.AfterFailure}: {failure.Message}", failure);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(ExitCode.Failed, $"{target.FullName} cannot be written: {failure.Message}", failure);
+        }
+    }
+
+    private static void Announce(ExportReport report, ExportTarget target, TimeSpan took, bool json)
+    {
+        // When the export goes to standard output, messages must not be mixed into it.
+        Action<string> print = target.IsStandardOutput ? Terminal.Note : Console.WriteLine;
+        if (json && !target.IsStandardOutput)
+        {
+            Terminal.WriteJson(new { File = target.FullName, report.Written, report.Expired, report.RawBytes, report.FileBytes, report.FromReplicas, report.FromPrimaries, Keyspaces = report.ByKeyspace, report.Databases, Seconds = Math.Round(took.TotalSeconds, 3) });
+            return;
+        }
+
+        string packed = report.FileBytes == report.RawBytes ? "" : $" ({Amounts.Bytes(report.RawBytes)} uncompressed)";
+        print($"{Amounts.Count(report.Written)} entries exported to {target.Name}, {Amounts.Bytes(report.FileBytes)}{packed} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.RawBytes, took)}; {report.FromReplicas} shards read from replicas, {report.FromPrimaries} from primaries.");
+        foreach ((string name, int number) in report.Databases.OrderBy(pair => pair.Value))
+            print($"  database {number}: keyspace '{name}', {Amounts.Count(report.ByKeyspace[name])} entries");
+        if (report.Expired > 0)
+            print($"{Amounts.Count(report.Expired)} entries had expired and were skipped.");
+        if (report.Databases.Values.Any(number => number >= DatabaseNumbers.RedisDatabases))
+            Terminal.Note($"warning: the file uses database numbers of {DatabaseNumbers.RedisDatabases} or higher. To load it, raise the " +
+                $"'databases' setting of redis-server.");
+    }
+}

@@ -1,0 +1,246 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Formats;
+using Grid.Formats.Collections;
+using Grid.Formats.Rdb;
+using Grid.Server.Clusters;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Transfer;
+
+/// <summary><c>grid import</c>: imports the entries of RDB files and append-only logs.</summary>
+internal static class ImportCommand
+{
+    public static Command Create()
+    {
+        Argument<string> file = new("FILE")
+        {
+            Description = "An RDB file from Redis, Valkey or grid export (plain or compressed), an append-only file, or the directory of a " +
+                "multi-part append-only log (appendonlydir). Use - to read an RDB file from standard input.",
+        };
+        Option<string[]> map = new("--map", "-m")
+        {
+            Description = "Map a database to a keyspace, for example --map 0=users. Default: the name stored in the file, or else " +
+                "'default' for database 0 and 'dbN' for database N.",
+            HelpName = "NUMBER=KEYSPACE",
+        };
+        Option<bool> baseOnly = new("--base-only")
+        {
+            Description = "Import only the base file of an append-only log, without the later writes.",
+        };
+        Option<bool> dryRun = new("--dry-run")
+        {
+            Description = "Read and verify the whole file and report what would be imported, without connecting to a cluster.",
+        };
+        Option<bool> listSkipped = new("--list-skipped")
+        {
+            Description = "Print the keyspace, reason and key of each skipped entry, separated by tabs. The summary goes to standard error.",
+        };
+        WritingOptions writing = new();
+        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        ConnectOptions connect = new(timeoutSeconds: 20);
+        Command import = new("import",
+            "Import the strings, hashes, lists, sets, sorted sets and streams of an RDB file or append-only log. Absolute expiry times " +
+            "are preserved. Expired entries, other types and the expiry of single fields are skipped and counted. Safe to repeat.")
+        { file, map, baseOnly, dryRun, listSkipped, json };
+        writing.AddTo(import);
+        connect.AddTo(import);
+        map.Validators.Add(result =>
+        {
+            foreach (string wrong in result.Tokens.Select(token => token.Value).Where(text => !KeyspaceNames.TryParse(text, out _, out _)))
+                result.AddError($"--map {wrong}: expected NUMBER=KEYSPACE, for example 0=users.");
+        });
+        import.Validators.Add(result =>
+        {
+            if (result.GetValue(listSkipped) && result.GetValue(json))
+                result.AddError("--list-skipped and --json are mutually exclusive.");
+        });
+        import.SetAction(async (parsed, cancellation) =>
+        {
+            ImportSource source = await FindAsync(parsed.GetValue(file)!, parsed.GetValue(baseOnly), cancellation);
+            ImportSettings settings = new()
+            {
+                Keyspaces = Keyspaces(parsed.GetValue(map) ?? []),
+                Concurrency = writing.Concurrency(parsed),
+                Durability = writing.Durability(parsed),
+                Skipped = parsed.GetValue(listSkipped) ? new SkippedKeys(Console.Out) : null,
+            };
+            bool isDryRun = parsed.GetValue(dryRun);
+            await using ClusterConnection? cluster = isDryRun ? null : await connect.OpenAsync(parsed, cancellation);
+            using DryRunTarget nowhere = new();
+            DefinitionRestorer? definitions = cluster is null || writing.IsEntriesOnly(parsed) ? null : new(cluster.Grid);
+            using ImportRun run = new(
+                cluster is null ? nowhere : new GridTarget(cluster.Grid, settings.Durability, definitions),
+                settings with { OnDefinition = definitions is null ? null : definition => definitions.PrepareAsync(definition, cancellation) },
+                TimeProvider.System);
+            long began = Stopwatch.GetTimestamp();
+            await RunAsync(run, source, isDryRun, cancellation);
+            TimeSpan took = Stopwatch.GetElapsedTime(began);
+            await (definitions?.CompleteAsync(cancellation) ?? Task.CompletedTask);
+            TextWriter? output = parsed.GetValue(json) ? null : settings.Skipped is null ? Console.Out : Console.Error;
+            if (output is null)
+                WriteJson(run.Report, definitions, took, isDryRun);
+            else
+                Announce(run.Report, took, isDryRun, output);
+            definitions?.Print(output);
+            return ExitCode.Done;
+        });
+        return import;
+    }
+
+    private static async Task<ImportSource> FindAsync(string path, bool baseOnly, CancellationToken cancellation)
+    {
+        try
+        {
+            return await ImportSource.FindAsync(path, baseOnly, cancellation);
+        }
+        catch (PayloadException corrupt)
+        {
+            throw new CommandException(ExitCode.Failed, $"{path} cannot be imported, and nothing was written: {corrupt.Message} {Advice(corrupt)}", corrupt);
+        }
+    }
+
+    private static Dictionary<int, string> Keyspaces(IEnumerable<string> maps)
+    {
+        Dictionary<int, string> keyspaces = [];
+        foreach (string map in maps)
+        {
+            if (KeyspaceNames.TryParse(map, out int database, out string keyspace))
+                keyspaces[database] = keyspace;
+        }
+
+        try
+        {
+            foreach (string name in keyspaces.Values)
+                Checks.KeyspaceName(name);
+            return keyspaces;
+        }
+        catch (ArgumentException outside)
+        {
+            throw CommandException.Usage(outside);
+        }
+    }
+
+    private static async Task RunAsync(ImportRun run, ImportSource source, bool isDryRun, CancellationToken cancellation)
+    {
+        try
+        {
+            await Terminal.ProgressAsync($"import {source.Title}", source.TotalBytes, bytes: true, async progress =>
+            {
+                await run.RunAsync(source, progress, cancellation);
+                return true;
+            });
+        }
+        catch (PayloadException stopped)
+        {
+            throw Stopped($"{stopped.Message} {Advice(stopped)}", stopped);
+        }
+        catch (NotSupportedException impossible)
+        {
+            throw Stopped(
+                $"{impossible.Message}. Load it into a redis-server and import the RDB file that the server saves.", impossible);
+        }
+        catch (GridException failure)
+        {
+            throw Stopped(
+                $"a write failed: {failure.Message} When 'grid status' shows the shards online, run the same command again; rewriting the " +
+                $"imported entries is harmless.", failure);
+        }
+        catch (ArgumentException outside)
+        {
+            throw Stopped(outside.Message, outside);
+        }
+        catch (IOException failure)
+        {
+            throw Stopped($"a read failed: {failure.Message}", failure);
+        }
+        catch (OperationCanceledException) when (!isDryRun)
+        {
+            throw new CommandException(ExitCode.Interrupted,
+                $"interrupted after writing {Amounts.Count(run.Report.Written)} entries of {source.Title}. Run the same command again to " +
+                $"finish.");
+        }
+
+        CommandException Stopped(string why, Exception failure) => new(
+            ExitCode.Failed,
+            $"the import of {source.Title} {(isDryRun ? "would stop" : "stopped")} after writing {Amounts.Count(run.Report.Written)} entries: {why}",
+            failure);
+    }
+
+    /// <summary>Returns advice for a file that cannot be parsed.</summary>
+    private static string Advice(PayloadException stopped) => stopped switch
+    {
+        { Fault: PayloadFault.Truncated } =>
+            "The file is truncated. Copy it again and rerun the command; rewriting the imported entries is harmless.",
+        RdbFormatException { Error: RdbError.Unsupported } =>
+            "The rest of the file was not read. A newer version of grid may support it. Otherwise, load the file into the server that " +
+            "wrote it, delete the keys of that type, save, and import the new file.",
+        { Fault: PayloadFault.Incompatible } =>
+            "A newer version of grid may support it. Otherwise, save the file without compression on the server that wrote it.",
+        _ => "The file is corrupt. Copy it again, or examine it with redis-check-rdb or redis-check-aof.",
+    };
+
+    private static void WriteJson(ImportReport report, DefinitionRestorer? definitions, TimeSpan took, bool isDryRun) => Terminal.WriteJson(new
+    {
+        report.Written,
+        report.Expired,
+        report.EmptyKeys,
+        report.TooLong,
+        TooLongKeys = report.TooLongNamed,
+        report.Repeated,
+        report.Bytes,
+        report.FileBytes,
+        report.Commands,
+        report.TornBytes,
+        Skipped = report.SkippedByType,
+        report.SkippedCommands,
+        report.UnappliedCommands,
+        Keyspaces = report.ByKeyspace,
+        Restored = definitions?.Restored ?? [],
+        NotRestored = definitions?.NotRestored ?? [],
+        Seconds = Math.Round(took.TotalSeconds, 3),
+        DryRun = isDryRun,
+    });
+
+    private static void Announce(ImportReport report, TimeSpan took, bool isDryRun, TextWriter output)
+    {
+        string where = string.Join(", ", report.ByKeyspace.Select(keyspace => $"{Amounts.Count(keyspace.Value)} in '{keyspace.Key}'"));
+        string totals = $"{(where.Length > 0 ? $" ({where})" : "")}, {Amounts.Bytes(report.Bytes)}";
+        output.WriteLine(isDryRun
+            ? $"Dry run: {Amounts.Count(report.Written)} entries would be imported{totals}. Nothing was written."
+            : $"{Amounts.Count(report.Written)} entries imported{totals} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, " +
+                $"{Amounts.ByteRate(report.Bytes, took)}.");
+        if (report.Expired > 0)
+            output.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped.");
+        if (report.Repeated > 0)
+            Terminal.Note($"{Amounts.Count(report.Repeated)} writes were retried because the cluster was changing.");
+        if (report.EmptyKeys > 0)
+            Terminal.Note($"warning: {Amounts.Count(report.EmptyKeys)} entries with an empty key were skipped; keys must be at least one " +
+                $"byte long.");
+        if (report.TooLong > 0)
+            Terminal.Note($"warning: {Amounts.Count(report.TooLong)} entries exceed the size limit ({GridLimits.KeyBytesMax >> 10} KiB for " +
+                $"keys, {GridLimits.ValueBytesMax >> 20} MiB for strings, {Item.MaxMemberBytes >> 20} MiB for fields and members, " +
+                $"{Item.MaxValueBytes >> 20} MiB for other elements) and were skipped: " +
+                $"{string.Join(", ", report.TooLongNamed)}{(report.TooLong > report.TooLongNamed.Count ? ", and others" : "")}.");
+        if (report.SkippedByType.Where(static one => one.Key != SkippedKeys.FieldExpiry).ToDictionary() is { Count: > 0 } types)
+            Terminal.Note($"warning: types that Grid does not have were skipped: {List(types)}.");
+        if (report.SkippedByType.TryGetValue(SkippedKeys.FieldExpiry, out long keys))
+            Terminal.Note($"warning: {Amounts.Count(keys)} entries had fields or members with their own expiry. Those are imported, but " +
+                $"no longer expire; --list-skipped names the keys.");
+        if (report.Commands > 0)
+            output.WriteLine($"{Amounts.Count(report.Commands)} commands from the log were applied.");
+        if (report.SkippedCommands.Count > 0)
+            Terminal.Note($"warning: commands for other types or for the expiry of single fields were skipped: {List(report.SkippedCommands)}.");
+        if (report.UnappliedCommands.Count > 0)
+            Terminal.Note($"warning: these commands may have changed entries but are not supported: {List(report.UnappliedCommands)}. " +
+                $"Their keys keep their previous values. For a complete import, load the log into a redis-server and import the RDB file " +
+                $"that it saves.");
+        if (report.TornBytes > 0)
+            Terminal.Note($"warning: the log ends with an incomplete command or transaction of {Amounts.Count(report.TornBytes)} bytes, " +
+                $"which is typical after a server crash. It was skipped, as a server would skip it.");
+    }
+
+    private static string List(IReadOnlyDictionary<string, long> counts) => string.Join(", ", counts.Select(static one => $"{Amounts.Count(one.Value)} {one.Key}"));
+}

@@ -1,0 +1,55 @@
+using System.CommandLine;
+using Grid.Server.Configuration;
+
+namespace Grid.Server.Serving;
+
+/// <summary><c>grid serve</c>: runs a silo until it receives a stop signal.</summary>
+internal static class ServeCommand
+{
+    public static Command Create()
+    {
+        LayerOptions options = new();
+        Option<int?> siloPort = new("--silo-port") { Description = "The port for other silos (Silo:SiloPort).", HelpName = "PORT" };
+        Option<int?> gatewayPort = new("--gateway-port") { Description = "The port for clients (Silo:GatewayPort).", HelpName = "PORT" };
+        Option<int?> httpPort = new("--http-port")
+        {
+            Description = "The port for health probes, metrics and the admin page (Silo:HttpPort); 0 disables it.",
+            HelpName = "PORT",
+        };
+        Option<int?> respPort = new("--resp-port") { Description = "The port for Redis clients (Grid:RespPort); off by default.", HelpName = "PORT" };
+        Option<bool> singleShard = new("--resp-single-shard")
+        {
+            Description = "Keep each Redis database in one shard, so that any keys can be used together (Grid:RespSingleShard).",
+        };
+        Option<string?> name = new("--name") { Description = "The silo's name in status output and logs (Silo:Name).", HelpName = "NAME" };
+        Option<string?> first = new("--first")
+        {
+            Description = "The first silo's address and silo port, for development clustering (Clustering:FirstSilo).",
+            HelpName = "HOST:PORT",
+        };
+        Option<string?> join = new("--join")
+        {
+            Description = "The addresses and silo ports of the cluster's seed silos (Clustering:Silos).",
+            HelpName = "HOST:PORT,...",
+        };
+        Command serve = new("serve", "Run a silo until SIGTERM or Ctrl-C.") { siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first };
+        options.AddTo(serve);
+        serve.SetAction((parsed, _) => RunAsync(ServerSettings.Read(options.Load(
+            parsed,
+            ("Silo:SiloPort", parsed.GetValue(siloPort)?.ToString()),
+            ("Silo:GatewayPort", parsed.GetValue(gatewayPort)?.ToString()),
+            ("Silo:HttpPort", parsed.GetValue(httpPort)?.ToString()),
+            ("Grid:RespPort", parsed.GetValue(respPort)?.ToString()),
+            ("Grid:RespSingleShard", parsed.GetValue(singleShard) ? "true" : null),
+            ("Silo:Name", parsed.GetValue(name)),
+            ("Clustering:Silos", parsed.GetValue(join)),
+            ("Clustering:FirstSilo", parsed.GetValue(first))))));
+        return serve;
+    }
+
+    private static async Task<int> RunAsync(ServerSettings settings)
+    {
+        await new DefaultClustering(settings).ResolveAsync();
+        return await SiloProcess.RunAsync(settings);
+    }
+}

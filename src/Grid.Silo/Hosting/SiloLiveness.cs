@@ -1,0 +1,55 @@
+using Grid.Silo.Contracts;
+using Grid.Silo.Copies;
+using Grid.Silo.Services;
+using Grid.Silo.Time;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>
+/// Detects that this silo hangs. Calls the silo's own service every second, which exercises only its messaging, scheduler and thread pool.
+/// </summary>
+/// <remarks>Thread-safe. One call is in flight at a time.</remarks>
+internal sealed class SiloLiveness(IGridSiloServiceClient silos, CopyHost host, InitialCopiesReadiness fill, TimeProvider time, ILogger<SiloLiveness> logger) : SiloLoop
+{
+    /// <summary>A silo that has not responded for this long is hung. Garbage collections and CPU starvation cause shorter pauses.</summary>
+    public static readonly TimeSpan StallMax = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(5);
+
+    private long _last;
+
+    /// <inheritdoc/>
+    protected override ILogger Logger => logger;
+
+    /// <summary>The time since the last successful call; zero before the silo is active and once it is stopping.</summary>
+    public TimeSpan Stall => Volatile.Read(ref _last) is var last && last != 0 && !Stopping.IsCancellationRequested ? time.GetElapsedTime(last) : TimeSpan.Zero;
+
+    protected override Task PrepareAsync(CancellationToken cancellation)
+    {
+        Beat();
+        return Task.CompletedTask;
+    }
+
+    protected override async Task RunAsync(CancellationToken stopping)
+    {
+        IGridSiloService own = silos.At(SiloAddress.FromParsableString(host.Silo));
+        using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
+        while (await timer.WaitForNextTickAsync(stopping))
+        {
+            try
+            {
+                await own.GetFactsAsync().AsTask().WaitAsync(AnswerTime, time, stopping);
+                Beat();
+                fill.Poll();
+            }
+            catch (Exception failure) when (failure is TimeoutException or OrleansException)
+            {
+                // The stall keeps growing, and the health check reports it.
+            }
+        }
+    }
+
+    private void Beat() => Volatile.Write(ref _last, Math.Max(1, time.GetTimestamp()));
+}

@@ -1,0 +1,116 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
+using Grid.Replication.Consensus;
+using Grid.Silo.Time;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Silo.Metadata.Consensus;
+
+/// <summary>Reports the metadata voters and their health to operators. Polls them periodically and on request.</summary>
+internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<VoterStatus> logger) : SiloLoop
+{
+    public const string Votes = nameof(Votes);
+    public const string Behind = nameof(Behind);
+    public const string Away = nameof(Away);
+    public const string Forgot = nameof(Forgot);
+    public const string Failing = nameof(Failing);
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StartPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long a starting silo waits for all voters before it reports ready anyway, because a voter may be permanently gone.
+    /// </summary>
+    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(30);
+
+    private volatile RecordsStatus? _last;
+    private volatile bool _wasHealthy;
+    private long _began;
+
+    /// <summary>The result of the last poll, or null before the first.</summary>
+    public RecordsStatus? Last => _last;
+
+    protected override ILogger Logger => logger;
+
+    /// <summary>The reason why joining is taking long, or null.</summary>
+    public string? Waiting => node.Waiting;
+
+    /// <summary>Counts the voters that can vote. A voter that is behind counts, because it is updated on demand.</summary>
+    public static int CountVoting(RecordsStatus records) => records.Keepers.Count(static keeper => keeper.State is Votes or Behind);
+
+    /// <summary>
+    /// Returns the reason why a rolling restart must wait, or null. Either this silo cannot write metadata to disk, or it has just started
+    /// and some voters are still missing, so that the next restart could lose the quorum. A lost quorum alone is not a reason, because the
+    /// silo still serves requests.
+    /// </summary>
+    public string? Obstacle()
+    {
+        if (node.Voter.Trouble is { } failureReason)
+            return $"the silo cannot write the cluster metadata to disk: {failureReason}";
+        if (_wasHealthy || _last is not { } records || time.GetElapsedTime(_began) > StartTime)
+            return null;
+        return $"only {CountVoting(records)} of the {records.Keepers.Count} metadata voters are available so far";
+    }
+
+    /// <summary>Returns the display text for a voter's state.</summary>
+    public static string Word(RecordKeeper keeper) => keeper.State switch
+    {
+        Votes => "votes",
+        Behind => "behind",
+        Forgot => "restarted without its state",
+        Failing => $"cannot write to disk: {keeper.Problem}",
+        _ => "away",
+    };
+
+    /// <summary>
+    /// Polls all voters, or returns null if this silo has not found them yet. A voter that does not respond within a second is reported as
+    /// away.
+    /// </summary>
+    public async Task<RecordsStatus?> AskAsync(CancellationToken cancellation)
+    {
+        if (node.Set is not { } set)
+            return null;
+        RecordsStatus records = await AskAsync(set, cancellation).ConfigureAwait(false);
+        _wasHealthy |= CountVoting(records) == records.Keepers.Count;
+        return _last = records;
+    }
+
+    /// <summary>Polls the voters of the given set.</summary>
+    public async Task<RecordsStatus> AskAsync(VoterSet set, CancellationToken cancellation) => new()
+    {
+        Keepers = [.. (await Task.WhenAll(set.Voters.Select(voter => AskAsync(set, voter, cancellation))).ConfigureAwait(false)).OrderBy(static keeper => keeper.Address, StringComparer.Ordinal)],
+        Majority = set.Majority,
+    };
+
+    protected override async Task RunAsync(CancellationToken stopping)
+    {
+        _began = time.GetTimestamp();
+        using PeriodicTimer timer = new(StartPeriod, AlignedTime.Of(time));
+        do
+        {
+            await AskAsync(stopping);
+            timer.Period = _wasHealthy || time.GetElapsedTime(_began) > StartTime ? Period : StartPeriod;
+        }
+        while (await timer.WaitForNextTickAsync(stopping));
+    }
+
+    private async Task<RecordKeeper> AskAsync(VoterSet set, Voter voter, CancellationToken cancellation)
+    {
+        HostPort? address = node.Peers.AddressOf(voter);
+        VoterHandshake? handshake = voter.Id == node.Voter.Id ? node.VoterHandshake : address is { } at ? await node.Peers.GreetAsync(at, cancellation).ConfigureAwait(false) : null;
+        return new RecordKeeper
+        {
+            Address = handshake?.Voter.Address ?? address?.ToString() ?? voter.Address,
+            State = handshake switch
+            {
+                null => Away,
+                _ when handshake.Voter.Id != voter.Id => Forgot,
+                { Trouble: not null } => Failing,
+                _ when handshake.VotesIn < set.Number => Behind,
+                _ => Votes,
+            },
+            Durable = handshake?.IsDurable ?? false,
+            Problem = handshake?.Trouble,
+        };
+    }
+}
