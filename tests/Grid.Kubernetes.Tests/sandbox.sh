@@ -17,7 +17,7 @@ mount --bind "$work/resolv.conf" /etc/resolv.conf
 
 # Keep kubectl and Helm away from the user's clusters, settings and proxies.
 unset "${!HELM_@}" "${!KUBE@}" {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
-export KUBECONFIG=$work/kubeconfig HOME=$work/home
+export KUBECONFIG=$work/kubeconfig HOME=$work/home TMPDIR=$work
 export XDG_CONFIG_HOME=$HOME/config XDG_CACHE_HOME=$HOME/cache XDG_DATA_HOME=$HOME/data
 mkdir "$HOME"
 
