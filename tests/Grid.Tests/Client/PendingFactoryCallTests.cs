@@ -11,7 +11,7 @@ public sealed class PendingFactoryCallTests
     private static readonly (string, string) Place = ("k", "a");
 
     private readonly PendingFactoryCalls _factoryCalls = new();
-    private readonly TaskCompletionSource _lock = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _release = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _made;
     private string? _stored;
 
@@ -19,7 +19,7 @@ public sealed class PendingFactoryCallTests
     public async Task One_caller_creates_the_value_and_the_others_get_it()
     {
         Task<GetOrAddResult<string>>[] calls = [.. Enumerable.Range(0, 50).Select(_ => GetAsync())];
-        _lock.SetResult();
+        _release.SetResult();
         GetOrAddResult<string>[] results = await Task.WhenAll(calls);
         Assert.Equal(1, _made);
         Assert.All(results, static result => Assert.Equal("value 1", result.Value));
@@ -34,7 +34,7 @@ public sealed class PendingFactoryCallTests
     public async Task A_factory_exception_reaches_all_waiters_and_the_next_caller_retries()
     {
         Task<GetOrAddResult<string>>[] calls = [.. Enumerable.Range(0, 5).Select(_ => GetAsync(fails: true))];
-        _lock.SetResult();
+        _release.SetResult();
         foreach (Task call in calls)
             Assert.Equal("failed 1", (await Assert.ThrowsAsync<InvalidOperationException>(() => call)).Message);
         Assert.Equal("value 2", (await GetAsync()).Value);
@@ -49,7 +49,7 @@ public sealed class PendingFactoryCallTests
         Task<GetOrAddResult<string>>[] calls = [.. Enumerable.Range(0, 3).Select(i => GetAsync(token: i == which ? cancel.Token : default))];
         await cancel.CancelAsync();
         Assert.Equal(cancel.Token, (await Assert.ThrowsAnyAsync<OperationCanceledException>(() => calls[which])).CancellationToken);
-        _lock.SetResult();
+        _release.SetResult();
         foreach (Task<GetOrAddResult<string>> call in calls.Where((_, i) => i != which))
             Assert.Equal("value 1", (await call).Value);
         Assert.Equal(1, _made);
@@ -64,7 +64,7 @@ public sealed class PendingFactoryCallTests
         Task<GetOrAddResult<string>> second = GetAsync();
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
-        _lock.SetResult();
+        _release.SetResult();
         Assert.Equal("value 2", (await second).Value);
     }
 
@@ -90,7 +90,7 @@ public sealed class PendingFactoryCallTests
             cancel.Token).AsTask());
         turns.RunNext();
         Task<GetOrAddResult<string>> second = GetAsync();
-        _lock.SetResult();
+        _release.SetResult();
         await cancel.CancelAsync();
         turns.RunNext();
         Assert.False(first.IsCompleted);
@@ -107,14 +107,14 @@ public sealed class PendingFactoryCallTests
         await cancel.CancelAsync();
         foreach (Task call in calls)
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
-        _lock.SetResult();
+        _release.SetResult();
         Assert.Equal("value 2", (await GetAsync()).Value);
     }
 
     [Fact]
     public async Task A_factory_that_wants_its_own_key_does_not_wait_for_itself()
     {
-        _lock.SetResult();
+        _release.SetResult();
         GetOrAddResult<string> result = await _factoryCalls.GetOrMakeAsync(
             Place, Read, async token => new((await GetAsync(token: token)).Value + " within", true, 1), TestContext.Current.CancellationToken);
         Assert.Equal("value 1 within", result.Value);
@@ -126,7 +126,7 @@ public sealed class PendingFactoryCallTests
         async abandoned =>
         {
             int number = Interlocked.Increment(ref _made);
-            await _lock.Task.WaitAsync(abandoned);
+            await _release.Task.WaitAsync(abandoned);
             if (fails)
                 throw new InvalidOperationException($"failed {number}");
             _stored = $"value {number}";

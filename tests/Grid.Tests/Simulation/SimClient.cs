@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
@@ -12,6 +13,7 @@ namespace Grid.Tests.Simulation;
 /// <summary>
 /// An application with a real Grid client. It starts calls in bursts without awaiting them, and records the outcome of each one.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Its only timer is on the simulated clock, which ends with the run.")]
 internal sealed class SimClient : IClusterInfoSource
 {
     /// <summary>The maximum number of operations in a batch, and of calls in a burst.</summary>

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Grid.Commands;
-using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
