@@ -5,17 +5,17 @@ using Grid.Benchmarks.Grains;
 using Grid.Benchmarks.Registers;
 using Grid.Benchmarks.Replication;
 
-if (args is [SessionCost.Verb])
+if (args is [SessionCost.CommandName])
     SessionCost.Run();
-else if (args is [RecordCost.Verb])
+else if (args is [RecordCost.CommandName])
     await RecordCost.RunAsync();
-else if (args is [JournalCost.Verb, .. string[] folder])
+else if (args is [JournalCost.CommandName, .. string[] folder])
     JournalCost.Run(folder.FirstOrDefault());
-else if (args is [CacheCost.Verb, .. string[] part])
+else if (args is [CacheCost.CommandName, .. string[] part])
     await CacheCost.RunAsync(part);
-else if (args is [HitRates.Verb])
+else if (args is [HitRates.CommandName])
     await HitRates.RunAsync();
-else if (args is [GrainCallCost.Verb])
+else if (args is [GrainCallCost.CommandName])
     await GrainCallCost.RunAsync();
 else
     BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args);

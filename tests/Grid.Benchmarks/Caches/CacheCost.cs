@@ -17,7 +17,7 @@ namespace Grid.Benchmarks.Caches;
 /// </summary>
 internal static class CacheCost
 {
-    public const string Verb = "caches";
+    public const string CommandName = "caches";
 
     private const string Silo = "silo";
     private const int SiloPort = 28511;
@@ -47,7 +47,7 @@ internal static class CacheCost
         await using RedisServer? redis = await RedisServer.StartAsync();
         if (redis is null)
             return;
-        using Process server = Process.Start(new ProcessStartInfo(Environment.ProcessPath!, [Verb, Silo]) { RedirectStandardInput = true })!;
+        using Process server = Process.Start(new ProcessStartInfo(Environment.ProcessPath!, [CommandName, Silo]) { RedirectStandardInput = true })!;
         using IHost client = await CacheHosts.StartAsync(static builder => builder.AddGridClient(), $"ConnectionStrings:grid=127.0.0.1:{GatewayPort}");
         using IHost silo = await CacheHosts.StartSiloAsync();
         Contestant[] all =

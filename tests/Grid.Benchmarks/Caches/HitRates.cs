@@ -14,7 +14,7 @@ namespace Grid.Benchmarks.Caches;
 /// </summary>
 internal static class HitRates
 {
-    public const string Verb = "hits";
+    public const string CommandName = "hits";
 
     private const int MemoryMiB = 64;
     private const int Keys = 1_000_000;

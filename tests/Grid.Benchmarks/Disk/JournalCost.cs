@@ -17,7 +17,7 @@ namespace Grid.Benchmarks.Disk;
 internal static class JournalCost
 {
     /// <summary>The command name. An optional argument selects a folder on the disk to measure.</summary>
-    public const string Verb = "journal";
+    public const string CommandName = "journal";
 
     private const int Shards = 64;
     private const int Keys = 40_000;

@@ -17,7 +17,7 @@ namespace Grid.Benchmarks.Grains;
 /// </summary>
 internal static class GrainCallCost
 {
-    public const string Verb = "grain-calls";
+    public const string CommandName = "grain-calls";
 
     private const int Rounds = 7;
     private const int MaxCallers = 64;

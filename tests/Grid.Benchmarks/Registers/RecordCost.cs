@@ -17,7 +17,7 @@ namespace Grid.Benchmarks.Registers;
 /// </summary>
 internal static class RecordCost
 {
-    public const string Verb = "records";
+    public const string CommandName = "records";
 
     private const int Turns = 40;
     private const int WritesPerTurn = 25;

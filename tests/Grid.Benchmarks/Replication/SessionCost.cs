@@ -10,7 +10,7 @@ namespace Grid.Benchmarks.Replication;
 internal static class SessionCost
 {
     /// <summary>The command name.</summary>
-    public const string Verb = "sessions";
+    public const string CommandName = "sessions";
 
     private const int Rounds = 60;
     private const int Batches = 2000;

@@ -34,7 +34,7 @@ public sealed class ClusterWatchTests
             .AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _storage)
             .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>()
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
-            .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
+            .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();
         services.GetRequiredService<ClusterBootstrap>().Known = _storage.State;
         ClusterWatch watch = ActivatorUtilities.CreateInstance<ClusterWatch>(services);

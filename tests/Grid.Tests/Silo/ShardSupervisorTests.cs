@@ -33,7 +33,7 @@ public sealed class ShardSupervisorTests
             .AddKeyedSingleton(options.Value.RecordStorage, DispatchProxy.Create<IGrainStorage, MadeCluster>())
             .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>()
             .AddSingleton<DevelopmentTable>().AddSingleton<IClusterMembershipService>(seen).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton(membership)
-            .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
+            .AddSingleton<GridSettings>().AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();
         IGrainFactory grains = DispatchProxy.Create<IGrainFactory, OneGrain>();
         using SiloRole role = new();

@@ -153,7 +153,7 @@ public sealed partial class TidyTests
     public void A_command_is_in_the_file_named_after_it()
     {
         IEnumerable<string> files = Sources().Where(file => Shown(file).Split('/') is ["src", "Grid.Server" or "Grid.Harness", ..]).Select(file => Path.GetFileName(file));
-        Assert.Empty(GridCommand.Create().Subcommands.Select(command => $"{char.ToUpperInvariant(command.Name[0])}{command.Name[1..]}Verb.cs").Except(files));
+        Assert.Empty(GridCommand.Create().Subcommands.Select(command => $"{char.ToUpperInvariant(command.Name[0])}{command.Name[1..]}Command.cs").Except(files));
     }
 
     private static Dictionary<string, string[]> ReadLayers()
