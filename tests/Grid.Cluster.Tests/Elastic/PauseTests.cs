@@ -11,14 +11,13 @@ namespace Grid.Cluster.Tests.Elastic;
 [Collection(Processes.Name)]
 public sealed class PauseTests
 {
-    private const int Paused = 1;
     private const int Keys = 64;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     /// <summary>The silo that is paused votes in the embedded metadata store, and owns a part of Orleans' grain directory.</summary>
     private static readonly string[] Settings =
     [
-        "--Clustering:Provider=Embedded", "--Grid:ShardCount=8", "--Grid:BootstrapSilos=3", "--Grid:Rebalance=false",
+        "--Clustering:Provider=Embedded", "--Grid:ShardCount=12", "--Grid:BootstrapSilos=3", "--Grid:Rebalance=false",
         "--Grid:JoinGraceMs=0", "--Grid:StallGraceMs=0",
     ];
 
@@ -33,20 +32,23 @@ public sealed class PauseTests
             IsHealthy(status) && status.Records?.Keepers.Count == 3);
         await WriteAllAsync(cluster, "before");
         ClusterStatus before = await cluster.UntilAsync("all copies are in sync", Timeout, IsHealthy);
-        string address = before.Silos.Single(silo => silo.Name == $"silo-{Paused}").Address;
+
+        // Placement depends on the random addresses. The client uses the first silo, so one of the others is paused.
+        int paused = before.Shards.Any(shard => shard.Primary == AddressOf(1, before)) ? 1 : 2;
+        string address = AddressOf(paused, before);
         Assert.Contains(before.Shards, shard => shard.Primary == address);
 
         // The first attempts wait in the paused silo's sockets, and it reads them when it continues.
-        cluster.Silo(Paused).Freeze();
+        cluster.Silo(paused).Freeze();
         await WriteAllAsync(cluster, "stale");
         await WriteAllAsync(cluster, "during");
         ClusterStatus during = await cluster.StatusAsync();
         Assert.Equal("Suspended", during.Silos.Single(silo => silo.Address == address).State);
         Assert.All(during.Shards, shard => Assert.DoesNotContain(address, shard.InSync));
 
-        cluster.Silo(Paused).Thaw();
+        cluster.Silo(paused).Thaw();
         ClusterStatus after = await cluster.UntilAsync("the silo has caught up", Timeout, IsHealthy);
-        Assert.False(cluster.Silo(Paused).HasExited);
+        Assert.False(cluster.Silo(paused).HasExited);
 
         // A full sync gives a copy a new ID.
         Assert.Equal(CopiesOn(address, before), CopiesOn(address, after));
@@ -54,13 +56,15 @@ public sealed class PauseTests
         Assert.Equal([EventKind.SiloSuspended, EventKind.SiloResumed], events.Events.Where(e => e.About == address).Select(e => e.Kind).TakeLast(2));
 
         // The copies that caught up are good enough to take over.
-        cluster.Silo(2).Kill();
+        cluster.Silo(3 - paused).Kill();
         for (int key = 0; key < Keys; key++)
             Assert.Equal("during", await ReadAsync(cluster, key));
     }
 
     private static bool IsHealthy(ClusterStatus status) =>
         status.Silos.Count(static silo => silo.State == "Active") == 3 && GridProcesses.IsWhole(status, copies: 2);
+
+    private static string AddressOf(int silo, ClusterStatus status) => status.Silos.Single(each => each.Name == $"silo-{silo}").Address;
 
     private static string[] CopiesOn(string silo, ClusterStatus status) =>
         [.. status.Shards.SelectMany(static shard => shard.Copies).Where(copy => copy.Silo == silo).Select(static copy => copy.CopyId)];
