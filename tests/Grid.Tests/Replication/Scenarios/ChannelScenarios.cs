@@ -143,7 +143,7 @@ public sealed class ChannelScenarios
     {
         using Stage stage = InSync(out StageSilo b);
         b.Commands.Next(LinkItemKind.Mutations, (Fate)fate);
-        stage.Set("spoilt");
+        stage.Set("broken");
         stage.Set("next");
         stage.Settle();
         Assert.Equal(1, stage.Rounds);
