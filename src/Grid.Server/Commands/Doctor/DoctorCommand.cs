@@ -11,7 +11,6 @@ namespace Grid.Server.Commands.Doctor;
 /// <summary><c>grid doctor</c>: diagnoses a configuration, its store and its cluster, and suggests fixes.</summary>
 internal static class DoctorCommand
 {
-    private const int MaxStatusAttempts = 4;
     private static readonly TimeSpan PollDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StoreTime = TimeSpan.FromSeconds(5);
 
@@ -26,7 +25,7 @@ internal static class DoctorCommand
         Option<string?> cluster = new("--cluster") { Description = "The cluster ID (Silo:ClusterId).", HelpName = "ID" };
         Option<double> timeout = new("--timeout")
         {
-            Description = "The timeout for connecting to the cluster, in seconds.",
+            Description = "The timeout for connecting to the cluster, and again for its shards to get primaries, in seconds.",
             HelpName = "SECONDS",
             DefaultValueFactory = static _ => 5,
         };
@@ -98,7 +97,7 @@ internal static class DoctorCommand
 
             // The connection succeeded, so a later failure is an error and not a cluster that has yet to start.
             isExpected = true;
-            ClusterStatus status = await InspectAsync(cluster.Operator, cancellation);
+            ClusterStatus status = await InspectAsync(cluster.Operator, timeout, cancellation);
             IReadOnlyList<SiloExamination> silos = await cluster.Operator.ExamineAsync();
             string NameOf(string silo) => SiloNames.Of(status, silo);
             ClusterChecks.Check(status, findings);
@@ -119,14 +118,14 @@ internal static class DoctorCommand
     }
 
     /// <summary>
-    /// Returns the status, retrying a few times while a shard has no primary so that a handover in progress is not reported.
+    /// Returns the status, retrying while a shard has no primary so that a handover or the start of a new cluster is not reported.
     /// </summary>
-    private static async Task<ClusterStatus> InspectAsync(IGridOperatorGrain grid, CancellationToken cancellation)
+    private static async Task<ClusterStatus> InspectAsync(IGridOperatorGrain grid, TimeSpan timeout, CancellationToken cancellation)
     {
-        for (int poll = 1; ; poll++)
+        for (TimeSpan waited = TimeSpan.Zero; ; waited += PollDelay)
         {
             ClusterStatus status = await grid.AskStatusAsync(cancellation);
-            if (poll == MaxStatusAttempts || status.Shards.All(static shard => shard.Primary is not null))
+            if (waited >= timeout || status.Shards.All(static shard => shard.Primary is not null))
                 return status;
             await Task.Delay(PollDelay, cancellation);
         }
