@@ -34,6 +34,13 @@ public sealed partial class GridOptions : IRespSettings
     [Setting(FixedBecause = ReadAtStart)]
     public bool RespSingleShard { get; set; }
 
+    /// <summary>
+    /// Whether the RESP port acknowledges a write only when every in-sync copy has it on disk, like appendfsync always. Writes and
+    /// transactions then survive a crash of all silos. Requires a data directory on every silo.
+    /// </summary>
+    [Setting(FixedBecause = ReadAtStart)]
+    public bool RespPersistedWrites { get; set; }
+
     /// <summary>The keyspace notifications for Redis clients, in the letters of notify-keyspace-events, such as Ex. Empty = none.</summary>
     [Setting(FixedBecause = ReadAtStart)]
     public string RespKeyspaceEvents { get; set; } = "";

@@ -95,6 +95,7 @@ Grid:RespPort: restart
 Grid:RespAddress: restart
 Grid:RespDatabases: restart
 Grid:RespSingleShard: restart
+Grid:RespPersistedWrites: restart
 Grid:RespKeyspaceEvents: restart
 Grid:MaxRespConnections: reload
 Grid:Keyspaces:NAME:EntriesMax: reload

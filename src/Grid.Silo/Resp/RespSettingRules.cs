@@ -14,6 +14,8 @@ internal static class RespSettingRules
             yield return $"Grid:RespAddress is '{options.RespAddress}'; an IP address is expected, such as 127.0.0.1 or 0.0.0.0.";
         if (ProblemOf(options.RespKeyspaces) is { } problem)
             yield return $"Grid:RespDatabases is '{options.RespDatabases}'; {problem}";
+        if (options.RespPersistedWrites && options.DataDirectory.Length == 0)
+            yield return "Grid:RespPersistedWrites is true, but Grid:DataDirectory is empty; set a data directory on every silo.";
         if (EventClasses.Parse(options.RespKeyspaceEvents) is null)
             yield return $"Grid:RespKeyspaceEvents is '{options.RespKeyspaceEvents}'; only the letters KEAg$lshztxed are supported.";
     }

@@ -42,6 +42,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     public RespData(
         SiloTransport silo,
         IOptions<GridClientOptions> application,
+        IOptions<GridOptions> port,
         GridSettings settings,
         KeyspaceSharding sharding,
         IGrainFactory grains,
@@ -51,10 +52,11 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     {
         (_grains, _settings, _serializer) = (grains, settings, new OrleansGridSerializer(() => serializer));
         _configured = sharding.Configured;
+        bool isPersisted = port.Value.RespPersistedWrites || application.Value.Durability == Durability.Persisted;
         GridClientOptions options = new()
         {
             Timeout = application.Value.Timeout,
-            Durability = application.Value.Durability == Durability.Persisted ? Durability.Persisted : Durability.Replicated,
+            Durability = isPersisted ? Durability.Persisted : Durability.Replicated,
             OperationsOutstandingMax = MaxOperations,
         };
         _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work, Environment.ProcessorCount), silo, time, Work, new Random())
