@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Globalization;
 
 namespace Grid.Harness;
@@ -8,9 +9,16 @@ internal static class OptionRange
 {
     /// <summary>Rejects values outside an inclusive range, with an error that names the option.</summary>
     public static void Limit<T>(this Option<T> option, T least, T most)
-        where T : IComparable<T> => option.Validators.Add(result =>
-        {
-            if (result.Tokens.Count > 0 && result.GetValue(option) is { } value && (value.CompareTo(least) < 0 || value.CompareTo(most) > 0))
-                result.AddError(string.Create(CultureInfo.InvariantCulture, $"{option.Name} must be between {least} and {most}."));
-        });
+        where T : IComparable<T> => option.Validators.Add(result => Check(result, () => result.GetValue(option), least, most));
+
+    /// <summary>Rejects values outside an inclusive range for an option that has no default.</summary>
+    public static void Limit<T>(this Option<T?> option, T least, T most)
+        where T : struct, IComparable<T> => option.Validators.Add(result => Check(result, () => result.GetValue(option) ?? least, least, most));
+
+    private static void Check<T>(OptionResult result, Func<T?> read, T least, T most)
+        where T : IComparable<T>
+    {
+        if (result.Tokens.Count > 0 && read() is { } value && (value.CompareTo(least) < 0 || value.CompareTo(most) > 0))
+            result.AddError(string.Create(CultureInfo.InvariantCulture, $"{result.Option.Name} must be between {least} and {most}."));
+    }
 }

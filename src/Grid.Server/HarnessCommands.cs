@@ -1,8 +1,10 @@
 using System.CommandLine;
+using System.Globalization;
 using Grid.Harness.Bench;
 using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Streams;
 using Grid.Harness.Bench.Sync;
+using Grid.Harness.Bench.Transactions;
 using Grid.Harness.Chaos;
 using Grid.Server.Clusters;
 using Grid.Server.Configuration;
@@ -35,6 +37,9 @@ internal static class HarnessCommands
             SyncBenchSilo.RunAsync(SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, []))))),
         [BenchApplication.EmbeddedCommand, .. string[] settings] => BenchApplication.RunEmbeddedAsync(settings),
         [BenchApplication.ExternalCommand, .. string[] gateways] => BenchApplication.RunExternalAsync(gateways),
+        [OrleansBank.SiloCommand, string first, string own, string gateway] => OrleansBank.RunSiloAsync(Port(first), Port(own), Port(gateway)),
         _ => null,
     };
+
+    private static int Port(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 }

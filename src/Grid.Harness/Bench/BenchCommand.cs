@@ -8,6 +8,7 @@ using Grid.Harness.Bench.Restart;
 using Grid.Harness.Bench.Storage;
 using Grid.Harness.Bench.Streams;
 using Grid.Harness.Bench.Sync;
+using Grid.Harness.Bench.Transactions;
 using Grid.Server;
 using Grid.Server.Terminals;
 using Spectre.Console;
@@ -45,6 +46,7 @@ internal static class BenchCommand
         bench.Add(LocalBenchCommand.Create());
         bench.Add(PeersBenchCommand.Create());
         bench.Add(QueriesBenchCommand.Create());
+        bench.Add(TransactionsBenchCommand.Create());
         seconds.Limit(0.1, 86_400);
         warmUp.Limit(0, 3600);
         bench.SetAction(async (parsed, cancellation) =>

@@ -11,6 +11,8 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
     private const string DebianFolder = "/usr/lib/postgresql";
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
+    private PostgreSqlProcess? _standby;
+
     /// <summary>The directory of PostgreSQL's programs, or null if it is not installed.</summary>
     public static string? Programs => Path.GetDirectoryName(InstalledProgram.Find("initdb") ?? (Directory.Exists(DebianFolder)
         ? Directory.GetDirectories(DebianFolder).Select(static version => Path.Combine(version, "bin", "initdb")).Where(File.Exists).Max()
@@ -18,9 +20,10 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
 
     public string ConnectionString => $"Host=127.0.0.1;Port={port};Username=grid;Password={password};Database=postgres";
 
-    /// <summary>Creates a database in a new directory and starts its server.</summary>
+    /// <summary>Creates a database in a new directory and starts its server, and optionally a streaming standby with the same settings.</summary>
     /// <exception cref="CommandException">The server did not start. The message contains its output.</exception>
-    public static async Task<PostgreSqlProcess> StartAsync(string folder, IEnumerable<string> settings, CancellationToken cancellation)
+    public static async Task<PostgreSqlProcess> StartAsync(
+        string folder, IReadOnlyList<string> settings, CancellationToken cancellation, bool withStandby = false)
     {
         // The user is a superuser, so other users of the machine must not be able to connect.
         (string data, string passwordFile, string password) = (Path.Combine(folder, "data"), Path.Combine(folder, "password"), $"{Guid.NewGuid():N}");
@@ -38,15 +41,30 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
                 throw Failure(initdb);
         }
 
-        int port = FreePorts.Find(1)[0];
-        string[] arguments = ["-D", data, "-h", "127.0.0.1", "-p", port.ToString(CultureInfo.InvariantCulture), "-k", ""];
-        LoggedProcess process = Start(
-            "postgres", [.. arguments, .. settings.Select(static setting => $"--{setting}")], folder, "ready to accept connections");
-        PostgreSqlProcess server = new(process, port, password);
+        int[] ports = FreePorts.Find(2);
+        string standby = Path.Combine(folder, "standby");
+        if (withStandby)
+        {
+            // A copy of a stopped database is a valid base backup.
+            await ProgramRun.RunAsync(required: true, "cp", "-Rp", data, standby);
+            await File.WriteAllTextAsync(Path.Combine(standby, "standby.signal"), "", cancellation);
+            string primary = $"primary_conninfo = 'host=127.0.0.1 port={ports[0]} user=grid password={password}'\n";
+            await File.AppendAllTextAsync(Path.Combine(standby, "postgresql.auto.conf"), primary, cancellation);
+        }
+
+        LoggedProcess process = StartServer(data, ports[0], settings, "ready to accept connections");
+        PostgreSqlProcess server = new(process, ports[0], password);
         try
         {
-            await process.UntilReadyAsync(Limit, cancellation);
-            return process.HasExited ? throw Failure(process) : server;
+            await UntilReadyAsync(process, cancellation);
+            if (withStandby)
+            {
+                LoggedProcess follower = StartServer(standby, ports[1], settings, "started streaming WAL");
+                server._standby = new PostgreSqlProcess(follower, ports[1], password);
+                await UntilReadyAsync(follower, cancellation);
+            }
+
+            return server;
         }
         catch
         {
@@ -55,18 +73,22 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
         }
     }
 
-    /// <summary>Returns the CPU time of the server and its running and exited child processes, or null on systems other than Linux.</summary>
+    /// <summary>Returns the CPU time of the server, its standby and their running and exited child processes. Null except on Linux.</summary>
     public TimeSpan? ReadCpuTime()
     {
         const int MillisecondsPerTick = 10;
         string id = process.Id.ToString(CultureInfo.InvariantCulture), children = $"/proc/{id}/task/{id}/children";
         return File.Exists(children)
             ? TimeSpan.FromMilliseconds(MillisecondsPerTick * (id + " " + File.ReadAllText(children)).Trim().Split(' ').Sum(TicksOf))
+                + (_standby?.ReadCpuTime() ?? TimeSpan.Zero)
             : null;
     }
 
     public async ValueTask DisposeAsync()
     {
+        if (_standby is not null)
+            await _standby.DisposeAsync();
+
         // SIGQUIT requests an immediate shutdown. Unlike SIGKILL, it also ends the child processes and frees the shared memory.
         if (!process.HasExited && !OperatingSystem.IsWindows() && ProcessSignal.TrySend(process.Id, ProcessSignal.Quit))
             await process.EndsWithinAsync(Limit);
@@ -86,6 +108,19 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
             // A parallel worker has just exited.
             return 0;
         }
+    }
+
+    private static LoggedProcess StartServer(string data, int port, IEnumerable<string> settings, string ready)
+    {
+        string[] arguments = ["-D", data, "-h", "127.0.0.1", "-p", port.ToString(CultureInfo.InvariantCulture), "-k", ""];
+        return Start("postgres", [.. arguments, .. settings.Select(static setting => $"--{setting}")], Path.GetDirectoryName(data)!, ready);
+    }
+
+    private static async Task UntilReadyAsync(LoggedProcess server, CancellationToken cancellation)
+    {
+        await server.UntilReadyAsync(Limit, cancellation);
+        if (server.HasExited)
+            throw Failure(server);
     }
 
     private static LoggedProcess Start(string program, string[] arguments, string folder, string? ready = null)

@@ -31,7 +31,7 @@ internal sealed class QueriesBench(QueriesOptions options, Action<string> progre
         await using IOrderStore? postgres = options.Postgres
             ? await PostgreSqlOrderStore.StartAsync(options.Orders, options.Outstanding, Path.Combine(folder, "postgresql"), cancellation)
             : null;
-        await using IOrderStore grid = await GridOrderStore.StartAsync(options.Silos, folder, cancellation);
+        await using IOrderStore grid = new GridOrderStore(await BenchCluster.StartAsync(options.Silos, folder, cancellation));
         IOrderStore[] stores = postgres is null ? [grid] : [grid, postgres];
         progress(string.Create(CultureInfo.InvariantCulture, $"loading {options.Orders.Count:N0} orders"));
         await Task.WhenAll(stores.Select(store => Task.Run(() => store.LoadAsync(options.Orders, cancellation), cancellation)));

@@ -1,9 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using Grid.Harness.Processes;
 using Grid.Server;
 using Grid.Server.Terminals;
-using Npgsql;
 using Spectre.Console;
 
 namespace Grid.Harness.Bench.Queries;
@@ -35,8 +33,6 @@ internal static class QueriesBenchCommand
         warmUp.Limit(0, 3600);
         queries.SetAction((parsed, cancellation) => RunErrors.ReportedAsync(async () =>
         {
-            if (!parsed.GetValue(noPostgres) && PostgreSqlProcess.Programs is null)
-                await Console.Error.WriteLineAsync("PostgreSQL is not installed (Debian: apt-get install postgresql), so only Grid is measured.");
             QueriesOptions options = new(
                 new OrderData(parsed.GetValue(orders)),
                 parsed.GetValue(silos),
@@ -45,8 +41,9 @@ internal static class QueriesBenchCommand
                 TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
                 [.. QueryWorkload.All.Where(workload => parsed.GetValue(rows) is not [_, ..] chosen || chosen.Contains(workload.Name))],
-                Postgres: !parsed.GetValue(noPostgres) && PostgreSqlProcess.Programs is not null);
-            QueriesReport report = await RunAsync(options, cancellation);
+                Postgres: !parsed.GetValue(noPostgres) && PostgreSqlComparison.IsPossible());
+            QueriesReport report = await PostgreSqlComparison.RunAsync(
+                folder => new QueriesBench(options, Console.Error.WriteLine).RunAsync(folder, cancellation));
             if (parsed.GetValue(json))
                 Terminal.WriteJson(report);
             else
@@ -54,23 +51,6 @@ internal static class QueriesBenchCommand
             return ExitCode.Done;
         }));
         return queries;
-    }
-
-    private static async Task<QueriesReport> RunAsync(QueriesOptions options, CancellationToken cancellation)
-    {
-        string folder = Directory.CreateDirectory(Path.Combine(Path.GetTempPath(), $"grid-bench-{Guid.NewGuid():N}")).FullName;
-        try
-        {
-            return await new QueriesBench(options, Console.Error.WriteLine).RunAsync(folder, cancellation);
-        }
-        catch (NpgsqlException failure)
-        {
-            throw new CommandException(ExitCode.Failed, $"PostgreSQL failed: {failure.Message}", failure);
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
     }
 
     private static void Show(QueriesReport report)

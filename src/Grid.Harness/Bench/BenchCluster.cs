@@ -1,0 +1,45 @@
+using Grid.Client;
+using Grid.Harness.Processes;
+
+namespace Grid.Harness.Bench;
+
+/// <summary>A cluster of <c>grid serve</c> processes with default settings, and a client of it.</summary>
+internal sealed class BenchCluster(ServedSilos silos, HarnessClient client) : IAsyncDisposable
+{
+    public IGrid Grid => client.Grid;
+
+    /// <summary>Starts the silos and waits until every shard has all its copies.</summary>
+    public static async Task<BenchCluster> StartAsync(int count, string folder, CancellationToken cancellation)
+    {
+        ServedSilos silos = new(count, folder);
+        HarnessClient? client = null;
+        try
+        {
+            for (int silo = 0; silo < count; silo++)
+            {
+                silos.Begin(silo);
+                await silos.UntilUpAsync(silo, cancellation);
+            }
+
+            client = await silos.ConnectAsync(cancellation);
+            await silos.UntilHealthyAsync(client.Operator, cancellation);
+            return new BenchCluster(silos, client);
+        }
+        catch
+        {
+            if (client is not null)
+                await client.DisposeAsync();
+            await silos.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Returns the CPU time of all silos.</summary>
+    public TimeSpan ReadCpuTime() => new(silos.Processes.Sum(static process => ProcessCpuTime.Of(process).Ticks));
+
+    public async ValueTask DisposeAsync()
+    {
+        await client.DisposeAsync();
+        await silos.DisposeAsync();
+    }
+}

@@ -1,0 +1,54 @@
+using System.Diagnostics;
+
+namespace Grid.Harness.Bench.Transactions;
+
+/// <summary>One kind of call on one system, within a row.</summary>
+/// <param name="name">The name in the results.</param>
+/// <param name="bank">The system.</param>
+/// <param name="pick">Chooses the accounts of a call.</param>
+/// <param name="call">Makes the call.</param>
+/// <param name="expected">The balances that the completed calls must have left, or null if the calls change none.</param>
+internal sealed class Contender(string name, IBank bank, AccountPicker pick, Func<int, int, ValueTask> call, long[]? expected)
+{
+    private int _seed;
+
+    public IBank Bank => bank;
+
+    /// <summary>The number of calls in flight.</summary>
+    public int Outstanding { get; set; } = 1;
+
+    /// <summary>Makes calls for a duration, and at least one for each caller.</summary>
+    public async Task<TransferMeasurement> RunAsync(TimeSpan duration, CancellationToken cancellation)
+    {
+        LatencyHistogram latencies = new();
+        (TimeSpan? server, TimeSpan client, long began) = (bank.ReadCpuTime(), Environment.CpuUsage.TotalTime, Stopwatch.GetTimestamp());
+        await Task.WhenAll(Enumerable.Range(0, Outstanding).Select(_ => CallAsync(new Random(_seed++))));
+        return new TransferMeasurement(
+            name,
+            Outstanding,
+            latencies.Count / Stopwatch.GetElapsedTime(began).TotalSeconds,
+            latencies.Percentile(50) / (double)TimeSpan.TicksPerMicrosecond,
+            latencies.Percentile(99) / (double)TimeSpan.TicksPerMicrosecond,
+            (Environment.CpuUsage.TotalTime - client).TotalMicroseconds / latencies.Count,
+            (bank.ReadCpuTime() - server)?.TotalMicroseconds / latencies.Count);
+
+        async Task CallAsync(Random random)
+        {
+            long now = Stopwatch.GetTimestamp();
+            do
+            {
+                cancellation.ThrowIfCancellationRequested();
+                (int from, int to) = pick(random, bank.Accounts);
+                await call(from, to);
+                (long sent, now) = (now, Stopwatch.GetTimestamp());
+                lock (latencies)
+                {
+                    latencies.Record(Stopwatch.GetElapsedTime(sent, now).Ticks);
+                    if (expected is not null)
+                        (expected[from], expected[to]) = (expected[from] - 1, expected[to] + 1);
+                }
+            }
+            while (Stopwatch.GetElapsedTime(began, now) < duration);
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using System.Globalization;
+using Grid.Server;
+
+namespace Grid.Harness.Bench.Transactions;
+
+/// <summary>The options of <c>grid bench transactions</c>.</summary>
+internal sealed record TransactionsOptions
+{
+    public required int Accounts { get; init; }
+
+    public required int Silos { get; init; }
+
+    /// <summary>The number of calls in flight, or null to find each contender's best one.</summary>
+    public required int? Outstanding { get; init; }
+
+    /// <summary>The number of measurements of each contender.</summary>
+    public required int Rounds { get; init; }
+
+    /// <summary>The duration of a measurement.</summary>
+    public required TimeSpan Duration { get; init; }
+
+    /// <summary>The duration of each contender's warm-up.</summary>
+    public required TimeSpan WarmUp { get; init; }
+
+    public required IReadOnlyList<TransferWorkload> Workloads { get; init; }
+
+    public required bool Postgres { get; init; }
+
+    public required bool Orleans { get; init; }
+}
+
+/// <summary>Measures transfers on Grid, PostgreSQL and Orleans in interleaved rounds, and then verifies every balance.</summary>
+internal sealed class TransactionsBench(TransactionsOptions options, Action<string> progress)
+{
+    private const int WarmUpOutstanding = 16;
+    private static readonly int[] OutstandingCandidates = [1, 4, 16, 64, 256, 1024];
+
+    /// <summary>Runs all measurements. Always stops the processes that it started.</summary>
+    /// <param name="folder">The directory for the servers' files.</param>
+    /// <param name="cancellation">Cancels the run.</param>
+    /// <exception cref="CommandException">A server failed, or a balance is wrong.</exception>
+    public async Task<TransactionsReport> RunAsync(string folder, CancellationToken cancellation)
+    {
+        await using IBank? postgres = options.Postgres
+            ? await PostgreSqlBank.StartAsync(options.Accounts, Path.Combine(folder, "postgresql"), cancellation)
+            : null;
+        await using IBank? orleans = options.Orleans ? await OrleansBank.StartAsync(options.Accounts, options.Silos, cancellation) : null;
+        await using GridBank grid = new(await BenchCluster.StartAsync(options.Silos, folder, cancellation), options.Accounts);
+        IBank[] banks = [.. new[] { grid, postgres, orleans }.OfType<IBank>()];
+        Dictionary<IBank, long[]> expected = banks.ToDictionary(static bank => bank, static bank => new long[bank.Accounts]);
+        progress(string.Create(CultureInfo.InvariantCulture, $"loading {options.Accounts:N0} accounts"));
+        await Task.WhenAll(banks.Select(bank => Task.Run(() => bank.LoadAsync(cancellation), cancellation)));
+
+        // All warm-ups come first, because the runtime optimizes the rows' common code in the background for a long time.
+        Contender[][] contenders = [.. options.Workloads.Select(workload => ContendersOf(workload, grid, banks, expected).ToArray())];
+        foreach ((TransferWorkload workload, Contender[] row) in options.Workloads.Zip(contenders))
+        {
+            progress($"warming up {workload.Name}");
+            foreach (Contender contender in row)
+            {
+                contender.Outstanding = workload.IsSequential ? 1 : Math.Min(options.Outstanding ?? WarmUpOutstanding, contender.Bank.MaxOutstanding);
+                await contender.RunAsync(options.WarmUp, cancellation);
+            }
+        }
+
+        List<TransactionsRow> rows = [];
+        foreach ((TransferWorkload workload, Contender[] row) in options.Workloads.Zip(contenders))
+            rows.Add(await MeasureAsync(workload, row, cancellation));
+        progress("verifying the balances");
+        foreach (IBank bank in banks)
+            Verify(bank.Name, expected[bank], await bank.ReadBalancesAsync(cancellation));
+        return new TransactionsReport(options.Accounts, options.Silos, banks.ToDictionary(static bank => bank.Name, static bank => bank.Settings), rows);
+    }
+
+    /// <exception cref="CommandException">A balance is not the result of the acknowledged transfers.</exception>
+    internal static void Verify(string name, long[] expected, long[] actual)
+    {
+        if (!expected.AsSpan().SequenceEqual(actual))
+        {
+            throw new CommandException(ExitCode.Failed, string.Create(
+                CultureInfo.InvariantCulture,
+                $"the balances in {name} are not those of the acknowledged transfers, beginning with account " +
+                $"{expected.AsSpan().CommonPrefixLength(actual)}. Their sum is {actual.Sum()} and must be 0."));
+        }
+    }
+
+    private static IEnumerable<Contender> ContendersOf(TransferWorkload workload, GridBank grid, IBank[] banks, Dictionary<IBank, long[]> expected)
+    {
+        foreach (IBank bank in banks)
+            yield return new Contender(bank.Name, bank, workload.Pick, bank.TransferAsync, expected[bank]);
+        if (workload.Goals.ContainsKey(TransferWorkload.OneShard))
+            yield return new Contender(TransferWorkload.OneShard, grid, TransferWorkload.PickInGroup, grid.TransferAsync, expected[grid]);
+        if (workload.Goals.ContainsKey(TransferWorkload.PlainSet))
+            yield return new Contender(TransferWorkload.PlainSet, grid, workload.Pick, (account, _) => grid.SetAsync(account), expected: null);
+    }
+
+    private async Task<TransactionsRow> MeasureAsync(TransferWorkload workload, Contender[] contenders, CancellationToken cancellation)
+    {
+        if (!workload.IsSequential && options.Outstanding is null)
+        {
+            foreach (Contender contender in contenders)
+                await TuneAsync(contender, cancellation);
+        }
+
+        List<TransferMeasurement>[] rounds = [.. contenders.Select(static _ => new List<TransferMeasurement>())];
+        for (int round = 0; round < options.Rounds; round++)
+        {
+            foreach ((Contender contender, List<TransferMeasurement> own) in contenders.Zip(rounds))
+            {
+                own.Add(await contender.RunAsync(options.Duration, cancellation));
+                progress(string.Create(CultureInfo.InvariantCulture, $"{workload.Name}, {own[^1].Name}: {own[^1].PerSecond:N0}/s"));
+            }
+        }
+
+        TransferMeasurement[] medians = [.. rounds.Select(static own => own.OrderBy(static one => one.PerSecond).ElementAt((own.Count - 1) / 2))];
+        IEnumerable<TransferMeasurement> others = medians.Skip(1).Select(other => other with
+        {
+            Ratio = medians[0].PerSecond / other.PerSecond,
+            Goal = workload.Goals.TryGetValue(other.Name, out double goal) ? goal : null,
+        });
+        return new TransactionsRow(workload.Name, workload.Description, [medians[0], .. others]);
+    }
+
+    /// <summary>Gives a contender the concurrency at which it is fastest, because the systems differ in that by orders of magnitude.</summary>
+    private async Task TuneAsync(Contender contender, CancellationToken cancellation)
+    {
+        List<TransferMeasurement> trials = [];
+        foreach (int outstanding in OutstandingCandidates.Where(candidate => candidate <= contender.Bank.MaxOutstanding))
+        {
+            // The first calls open connections.
+            contender.Outstanding = outstanding;
+            await contender.RunAsync(TimeSpan.Zero, cancellation);
+            trials.Add(await contender.RunAsync(options.Duration / 4, cancellation));
+        }
+
+        contender.Outstanding = trials.MaxBy(static trial => trial.PerSecond)!.Outstanding;
+    }
+}
