@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Grid.Formats.Buffers;
@@ -19,23 +18,16 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
     /// <summary>Beyond this size, flushes gain little from sharing a system call.</summary>
     private const int MaxDeferredBytes = 32 << 10;
 
-    /// <summary>A flush this soon after a send is part of a burst. The time is shorter than any round trip.</summary>
-    private static readonly TimeSpan BurstGap = TimeSpan.FromMicroseconds(20);
-
     private readonly Lock _lock = new();
     private PooledBuffer? _unflushed;
 
     /// <summary>The flushed bytes that wait for a thread pool thread. Guarded by the lock.</summary>
     private PooledBuffer? _deferred;
     private Task _deferredSend = Task.CompletedTask;
-    private long _sentAt;
     private volatile bool _isSending;
     private volatile bool _isCanceled;
 
-    /// <summary>
-    /// Whether the small flushes of a burst complete at once, and a thread pool thread sends them together. A flush outside a burst is
-    /// still sent by its own thread.
-    /// </summary>
+    /// <summary>Whether small flushes complete at once, and a thread pool thread sends them together.</summary>
     public bool Coalesces { get; set; }
 
     public override bool CanGetUnflushedBytes => true;
@@ -92,7 +84,7 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
         SendDeferred();
     }
 
-    /// <summary>Takes over the bytes of a flush, unless they are many, no burst is in progress, or the peer is not keeping up.</summary>
+    /// <summary>Takes over the bytes of a flush, unless they are many or the peer is not keeping up.</summary>
     private bool TryDefer(PooledBuffer? buffer)
     {
         lock (_lock)
@@ -108,8 +100,6 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
                 return true;
             }
 
-            if (Stopwatch.GetElapsedTime(_sentAt) > BurstGap)
-                return false;
             _deferred = buffer;
         }
 
@@ -122,10 +112,7 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
         try
         {
             await earlier.WaitAsync(cancellation).ConfigureAwait(false);
-            FlushResult result = await SendAsync(buffer?.Memory ?? default, cancellation).ConfigureAwait(false);
-            if (Coalesces)
-                _sentAt = Stopwatch.GetTimestamp();
-            return result;
+            return await SendAsync(buffer?.Memory ?? default, cancellation).ConfigureAwait(false);
         }
         finally
         {

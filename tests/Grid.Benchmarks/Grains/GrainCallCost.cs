@@ -19,7 +19,7 @@ internal static class GrainCallCost
 {
     public const string CommandName = "grain-calls";
 
-    private const int Rounds = 7;
+    private const int Rounds = 11;
     private const int MaxCallers = 64;
 
     private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(0.4);
