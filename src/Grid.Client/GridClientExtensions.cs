@@ -120,16 +120,16 @@ public static partial class GridClientExtensions
     public static async Task WaitUntilReadyAsync(this IGrid grid, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(grid);
-        TimeSpan patience = timeout ?? ReadyTimeout;
+        TimeSpan limit = timeout ?? ReadyTimeout;
         try
         {
             // This contacts every shard and retries those without a primary until the deadline.
-            await grid.GetKeyspace(ReadyKeyspace).GetStatisticsAsync(new CallOptions { Timeout = patience }, cancellationToken).ConfigureAwait(false);
+            await grid.GetKeyspace(ReadyKeyspace).GetStatisticsAsync(new CallOptions { Timeout = limit }, cancellationToken).ConfigureAwait(false);
         }
         catch (GridException missing)
         {
             string what = (missing as GridManyException)?.Failures[0].Error.Message ?? missing.Message;
-            throw new GridUnavailableException($"The grid was not ready within {patience.TotalSeconds:0.#} s: {what}", missing) { Shard = missing.Shard };
+            throw new GridUnavailableException($"The grid was not ready within {limit.TotalSeconds:0.#} s: {what}", missing) { Shard = missing.Shard };
         }
     }
 

@@ -68,7 +68,7 @@ internal static partial class CommandLines
     }
 
     private static IEnumerable<string> Known(Command command) =>
-        command.Subcommands.Select(static verb => verb.Name).Concat(command.Options.SelectMany(static option => option.Aliases.Prepend(option.Name)).Where(static name => name.StartsWith("--", StringComparison.Ordinal)));
+        command.Subcommands.Select(static subcommand => subcommand.Name).Concat(command.Options.SelectMany(static option => option.Aliases.Prepend(option.Name)).Where(static name => name.StartsWith("--", StringComparison.Ordinal)));
 
     [GeneratedRegex(@"^Cannot parse argument '(?<value>.*)' for (?:option|argument|command) '(?<name>[^']*)' as expected type '(?<type>[^']*)'\.(?:[^\n]*\n(?<choices>.*))?$", RegexOptions.Singleline)]
     private static partial Regex Conversion();

@@ -7,7 +7,7 @@ namespace Grid.Examples;
 public sealed class ConditionalWrites(RunningGrid running)
 {
     [Fact]
-    public async Task Nobodys_change_is_lost()
+    public async Task No_concurrent_change_is_lost()
     {
         IKeyspace<string, Order> orders = running.Grid.GetKeyspace<string, Order>("conditional");
 

@@ -16,7 +16,7 @@ internal static class PasswordHash
     private const int HashBytes = 32;
 
     /// <summary>A dummy hash that matches no password and takes as long to verify as a real one.</summary>
-    public static string Nobody { get; } = Text(Rounds, new byte[SaltBytes], new byte[HashBytes]);
+    public static string Decoy { get; } = Text(Rounds, new byte[SaltBytes], new byte[HashBytes]);
 
     /// <summary>Hashes a password with a new random salt. Takes about 100 ms.</summary>
     public static string Of(string password)

@@ -6,7 +6,7 @@ namespace Grid.Commands.Strings;
 /// <summary>The <c>BITFIELD</c> command, which reads and writes integers of any width at bit offsets.</summary>
 internal static class BitField
 {
-    private enum Verb
+    private enum Subcommand
     {
         Get,
         Set,
@@ -25,7 +25,7 @@ internal static class BitField
         // The first pass validates every operation and finds the last bit that is written.
         (int count, long writtenEnd) = (0, 0);
         for (OperationReader reader = new(arguments); reader.TryRead(out Operation operation); count++)
-            writtenEnd = Math.Max(writtenEnd, operation.Verb == Verb.Get ? 0 : operation.Offset + operation.Width);
+            writtenEnd = Math.Max(writtenEnd, operation.Subcommand == Subcommand.Get ? 0 : operation.Offset + operation.Width);
         if (isReadOnly && writtenEnd > 0)
             throw new CommandException("ERR BITFIELD_RO only supports the GET subcommand");
         Entry entry = context.Open(arguments[1]);
@@ -49,7 +49,7 @@ internal static class BitField
         (long first, long bit) = Math.DivRem(operation.Offset, 8);
         ReadOnlySpan<byte> old = entry.ReadString(first, (bit + operation.Width + 7) / 8);
         operation = operation with { Offset = bit };
-        if (operation.Verb == Verb.Get)
+        if (operation.Subcommand == Subcommand.Get)
             return operation.Read(old);
         Span<byte> field = stackalloc byte[old.Length];
         old.CopyTo(field);
@@ -59,7 +59,7 @@ internal static class BitField
         return result;
     }
 
-    private readonly record struct Operation(Verb Verb, bool IsSigned, int Width, long Offset, long Operand, Overflow Overflow)
+    private readonly record struct Operation(Subcommand Subcommand, bool IsSigned, int Width, long Offset, long Operand, Overflow Overflow)
     {
         public long Read(ReadOnlySpan<byte> value)
         {
@@ -73,14 +73,14 @@ internal static class BitField
         public long? Write(Span<byte> value)
         {
             long old = Read(value);
-            Int128 exact = Verb == Verb.Increment ? (Int128)old + Operand : IsSigned ? Operand : (Int128)unchecked((ulong)Operand);
+            Int128 exact = Subcommand == Subcommand.Increment ? (Int128)old + Operand : IsSigned ? Operand : (Int128)unchecked((ulong)Operand);
             Int128 max = (Int128.One << (IsSigned ? Width - 1 : Width)) - 1, clamped = Int128.Clamp(exact, IsSigned ? -max - 1 : 0, max);
             if (clamped != exact && Overflow == Overflow.Fail)
                 return null;
             long result = Overflow == Overflow.Saturate ? (long)clamped : Wrap(unchecked((long)exact));
             for (int i = 0; i < Width; i++)
                 BitCommands.Write(value, Offset + i, ((result >> (Width - 1 - i)) & 1) != 0);
-            return Verb == Verb.Set ? old : result;
+            return Subcommand == Subcommand.Set ? old : result;
         }
 
         private long Wrap(long bits) => IsSigned ? bits << (64 - Width) >> (64 - Width) : bits << (64 - Width) >>> (64 - Width);
@@ -105,15 +105,15 @@ internal static class BitField
             operation = default;
             if (_next == _arguments.Count)
                 return false;
-            Verb verb = _arguments.IsOption(_next, "GET"u8, values: 2) ? Verb.Get
-                : _arguments.IsOption(_next, "SET"u8, values: 3) ? Verb.Set
-                : _arguments.IsOption(_next, "INCRBY"u8, values: 3) ? Verb.Increment
+            Subcommand subcommand = _arguments.IsOption(_next, "GET"u8, values: 2) ? Subcommand.Get
+                : _arguments.IsOption(_next, "SET"u8, values: 3) ? Subcommand.Set
+                : _arguments.IsOption(_next, "INCRBY"u8, values: 3) ? Subcommand.Increment
                 : throw CommandException.Syntax();
             (bool isSigned, int width) = ParseType(_arguments[_next + 1]);
             ReadOnlySpan<byte> position = _arguments[_next + 2];
             long offset = position is [(byte)'#', .. var index] ? BitCommands.ParseOffset(index, width) : BitCommands.ParseOffset(position);
-            operation = new Operation(verb, isSigned, width, offset, verb == Verb.Get ? 0 : _arguments.Integer(_next + 3), _overflow);
-            _next += verb == Verb.Get ? 3 : 4;
+            operation = new Operation(subcommand, isSigned, width, offset, subcommand == Subcommand.Get ? 0 : _arguments.Integer(_next + 3), _overflow);
+            _next += subcommand == Subcommand.Get ? 3 : 4;
             return true;
         }
 

@@ -7,7 +7,7 @@ namespace Grid.Replication.Consensus;
 /// <param name="To">The target voter.</param>
 /// <param name="Set">The voter set that the request applies to.</param>
 /// <param name="Request">The request.</param>
-internal sealed record Question(int Round, Voter To, VoterSet Set, VoterRequest Request);
+internal sealed record VoterCall(int Round, Voter To, VoterSet Set, VoterRequest Request);
 
 /// <summary>
 /// The outcome of a conversation. With any outcome other than <see cref="Done"/>, the proposal may still be accepted, now or later.
@@ -41,7 +41,7 @@ internal enum ConversationEnd
 }
 
 /// <summary>
-/// A pure state machine for rounds of requests to voters. The host sends the <see cref="Questions"/> and supplies a response for each, or
+/// A pure state machine for rounds of requests to voters. The host sends the <see cref="Calls"/> and supplies a response for each, or
 /// <see cref="NoAnswer"/> on a timeout. The next round starts as soon as the current one is decided, and responses to earlier rounds are
 /// ignored. Not thread-safe.
 /// </summary>
@@ -52,7 +52,7 @@ internal abstract class Conversation
     private int _refused;
 
     /// <summary>The requests to send now.</summary>
-    public ImmutableArray<Question> Questions { get; private set; } = [];
+    public ImmutableArray<VoterCall> Calls { get; private set; } = [];
 
     public ConversationEnd End { get; private set; }
 
@@ -75,11 +75,11 @@ internal abstract class Conversation
     protected int Behind { get; private set; }
 
     /// <summary>Handles the response to a request.</summary>
-    public void OnAnswer(Question question, VoterAnswer answer)
+    public void OnAnswer(VoterCall call, VoterAnswer answer)
     {
-        if (End != ConversationEnd.None || question.Round != _round || !_asked.Remove(question.To.Id))
+        if (End != ConversationEnd.None || call.Round != _round || !_asked.Remove(call.To.Id))
             return;
-        Questions = [];
+        Calls = [];
         switch (answer)
         {
             case MovedAnswer moved:
@@ -105,7 +105,7 @@ internal abstract class Conversation
                 break;
         }
 
-        Take(question.To, answer);
+        Take(call.To, answer);
     }
 
     /// <summary>
@@ -119,14 +119,14 @@ internal abstract class Conversation
         _round++;
         (Lost, Behind, _refused) = (0, 0, 0);
         _asked.Clear();
-        Questions = [.. voters.Select(voter => new Question(_round, voter, set, request))];
-        foreach (Question question in Questions)
-            _asked.Add(question.To.Id);
+        Calls = [.. voters.Select(voter => new VoterCall(_round, voter, set, request))];
+        foreach (VoterCall call in Calls)
+            _asked.Add(call.To.Id);
     }
 
     protected void Finish(ConversationEnd end)
     {
-        Questions = [];
+        Calls = [];
         _asked.Clear();
         End = end;
     }

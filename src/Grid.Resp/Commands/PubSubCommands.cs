@@ -70,7 +70,7 @@ internal static class PubSubCommands
     }
 
     /// <summary>The confirmations have their position among the replies already, so they precede the first message.</summary>
-    private static async Task SubscribeAsync(RespSession session, SubscriptionKind kind, string verb, byte[][] names, RespWriter reply)
+    private static async Task SubscribeAsync(RespSession session, SubscriptionKind kind, string command, byte[][] names, RespWriter reply)
     {
         Subscriptions subscriptions = session.State.Subscriptions ??= new Subscriptions(session);
         subscriptions.Check(kind, names);
@@ -78,7 +78,7 @@ internal static class PubSubCommands
         for (int i = 0; i < names.Length; i++)
         {
             added[i] = subscriptions.AddAsync(kind, names[i]);
-            Confirm(subscriptions, kind, verb, names[i], reply);
+            Confirm(subscriptions, kind, command, names[i], reply);
         }
 
         try
@@ -93,23 +93,23 @@ internal static class PubSubCommands
         }
     }
 
-    private static void Unsubscribe(RespSession session, SubscriptionKind kind, string verb, byte[][] names, RespWriter reply)
+    private static void Unsubscribe(RespSession session, SubscriptionKind kind, string command, byte[][] names, RespWriter reply)
     {
         Subscriptions subscriptions = session.State.Subscriptions ??= new Subscriptions(session);
         names = names.Length > 0 ? names : subscriptions.Names(kind);
         if (names.Length == 0)
-            Confirm(subscriptions, kind, verb, null, reply);
+            Confirm(subscriptions, kind, command, null, reply);
         foreach (byte[] name in names)
         {
             subscriptions.Remove(kind, name);
-            Confirm(subscriptions, kind, verb, name, reply);
+            Confirm(subscriptions, kind, command, name, reply);
         }
     }
 
-    private static void Confirm(Subscriptions subscriptions, SubscriptionKind kind, string verb, byte[]? name, RespWriter reply)
+    private static void Confirm(Subscriptions subscriptions, SubscriptionKind kind, string command, byte[]? name, RespWriter reply)
     {
         reply.Push(3);
-        reply.Bulk(verb);
+        reply.Bulk(command);
         if (name is null)
             reply.Null();
         else

@@ -114,7 +114,7 @@ internal sealed class DefaultClustering(ServerSettings settings)
         using CancellationTokenSource timeout = new(ProbeTimeout);
         try
         {
-            await link.CallAsync(VoterFrameKind.SignOfLife, static _ => { }, timeout.Token);
+            await link.CallAsync(VoterFrameKind.Heartbeat, static _ => { }, timeout.Token);
             return false;
         }
         catch (OperationCanceledException)

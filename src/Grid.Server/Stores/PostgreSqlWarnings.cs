@@ -10,7 +10,7 @@ internal sealed class PostgreSqlWarnings(string connection) : IRecordStorageWarn
     /// Reads the durability settings and counts the standbys that could be promoted, excluding backups, WAL archivers and logical
     /// subscribers. An unprivileged user cannot see a standby's sync state, so that is inferred from the settings.
     /// </summary>
-    private const string Question = """
+    private const string SettingsQuery = """
         SELECT current_setting('fsync'), current_setting('synchronous_commit'),
             (SELECT count(*)::integer FROM pg_stat_replication r
                 WHERE r.state IS DISTINCT FROM 'backup' AND r.application_name IS DISTINCT FROM 'pg_receivewal'
@@ -22,7 +22,7 @@ internal sealed class PostgreSqlWarnings(string connection) : IRecordStorageWarn
     {
         await using NpgsqlConnection open = new(PostgreSqlStore.Connection(connection));
         await open.OpenAsync(cancellation);
-        await using NpgsqlCommand ask = new(Question, open);
+        await using NpgsqlCommand ask = new(SettingsQuery, open);
         await using NpgsqlDataReader answer = await ask.ExecuteReaderAsync(cancellation);
         await answer.ReadAsync(cancellation);
         return [.. Judge(answer.GetString(0), answer.GetString(1)), .. CheckStandbys(answer.GetInt32(2), answer.GetString(3), answer.GetString(1))];

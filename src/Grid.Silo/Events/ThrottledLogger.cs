@@ -15,7 +15,7 @@ internal sealed partial class ThrottledLogger<T>(ILogger inner, TimeProvider tim
     /// <summary>The time between two messages about the same event.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    /// <summary>Beyond this many distinct messages, the texts of one event are no longer told apart.</summary>
+    /// <summary>Beyond this many distinct messages, the texts of one event are no longer distinguished.</summary>
     private const int MaxSeries = 256;
 
     private const int MaxListedShards = 8;
@@ -26,7 +26,7 @@ internal sealed partial class ThrottledLogger<T>(ILogger inner, TimeProvider tim
 
     /// <summary>
     /// For a type that retries until it succeeds: how long its warnings count as transient and are logged only at the debug level. The
-    /// texts of one event are then not told apart, because they change from retry to retry. Null reports the first occurrence at once.
+    /// texts of one event are then not distinguished, because they change from retry to retry. Null reports the first occurrence at once.
     /// </summary>
     public TimeSpan? GracePeriod { get; init; }
 

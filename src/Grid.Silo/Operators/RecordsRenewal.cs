@@ -108,7 +108,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     {
         for (VoterSet? last = own.Set; ;)
         {
-            VoterHandshake?[] others = await Task.WhenAll(Others(last).Select(other => node.Peers.GreetAsync(other, CancellationToken.None))).ConfigureAwait(false);
+            VoterHandshake?[] others = await Task.WhenAll(Others(last).Select(other => node.Peers.HandshakeAsync(other, CancellationToken.None))).ConfigureAwait(false);
             VoterHandshake[] silos = [.. others.OfType<VoterHandshake>().Append(own).Where(silo => silo.Set is { } set && (last is null || set.Cluster == last.Cluster))];
             VoterSet? newest = silos.Select(static silo => silo.Set).MaxBy(static set => set!.Number);
             if (newest?.Number == last?.Number)
@@ -134,7 +134,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     [
         .. node.Settings.Silos
             .Concat((set?.Voters ?? []).Select(node.Peers.AddressOf).OfType<HostPort>())
-            .Concat(node.Peers.Heard)
+            .Concat(node.Peers.KnownAddresses)
             .Distinct()
             .Where(address => address.ToString() != node.Settings.Address.ToString()),
     ];
@@ -143,7 +143,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     private async Task<Register[]> CopyAsync(VoterSet last, IEnumerable<VoterHandshake> silos)
     {
         VoterAnswer[] answers = await Task.WhenAll(silos.Select(silo =>
-            node.Peers.AskAsync(new Question(0, silo.Voter, last with { Number = silo.VotesIn }, new CopyRequest()), CancellationToken.None))).ConfigureAwait(false);
+            node.Peers.AskAsync(new VoterCall(0, silo.Voter, last with { Number = silo.VotesIn }, new CopyRequest()), CancellationToken.None))).ConfigureAwait(false);
         return [.. answers.OfType<ContentsAnswer>().SelectMany(static answer => answer.Contents)];
     }
 
@@ -176,7 +176,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
             node.Withheld = null;
         }
 
-        await Task.WhenAll(Others(last).Select(other => node.Peers.GreetAsync(other, CancellationToken.None))).ConfigureAwait(false);
+        await Task.WhenAll(Others(last).Select(other => node.Peers.HandshakeAsync(other, CancellationToken.None))).ConfigureAwait(false);
         return null;
     }
 

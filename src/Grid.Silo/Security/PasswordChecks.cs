@@ -93,7 +93,7 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
             // An earlier attempt that did not wait for its answer may have checked the same password.
             if (IsIn(_wrong, name, hash, quick))
                 return false;
-            bool isRight = await Task.Run(() => PasswordHash.Fits(password, hash.Length > 0 ? hash : PasswordHash.Nobody)).ConfigureAwait(false) && hash.Length > 0;
+            bool isRight = await Task.Run(() => PasswordHash.Fits(password, hash.Length > 0 ? hash : PasswordHash.Decoy)).ConfigureAwait(false) && hash.Length > 0;
             Remember(isRight ? _right : _wrong, name, hash, quick);
             return isRight;
         }

@@ -47,7 +47,7 @@ internal sealed class AlignedTime : TimeProvider
 
     /// <summary>
     /// Returns a due time that brings a timer, which is firing now, back onto the beat, or null if it is on the beat. The runtime starts a
-    /// timer's periods anew when it has missed one, so without this a single stall would scatter the timers for good.
+    /// timer's periods again when it has missed one, so without this a single stall would scatter the timers for good.
     /// </summary>
     internal static TimeSpan? Realign(TimeSpan period, long nowMs) =>
         period.TotalMilliseconds >= BeatMs && nowMs % BeatMs > MaxDriftMs ? period - TimeSpan.FromMilliseconds(nowMs % BeatMs) : null;

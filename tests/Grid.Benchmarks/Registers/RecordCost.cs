@@ -83,7 +83,7 @@ internal static class RecordCost
         TimeSpan before = Environment.CpuUsage.TotalTime;
         for (int i = 0; i < Reads; i++)
             await node.ReadAsync("record", cancellation);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"a read: {(Environment.CpuUsage.TotalTime - before).TotalMicroseconds / Reads:0} us of processor time, of all silos together"));
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"a read: {(Environment.CpuUsage.TotalTime - before).TotalMicroseconds / Reads:0} us of CPU time, of all silos together"));
     }
 
     private static double Median(List<double> all) => all.Order().ElementAt(all.Count / 2);

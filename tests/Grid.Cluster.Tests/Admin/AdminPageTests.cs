@@ -127,7 +127,7 @@ public sealed class AdminPageTests
         await browser.UntilAsync("operations have a curve", "return (document.querySelector('.chart path.line')?.getAttribute('d') ?? '').length > 20");
         await browser.UntilAsync("all is well", "return document.querySelector('#health').innerText.includes('All shards served')");
         Assert.Contains("bench", await browser.TextAsync("#keyspaces"));
-        await browser.UntilAsync("it is told who keeps the records", "return document.querySelector('#records')?.innerText.startsWith('Metadata: stored on silo-0, silo-1 and silo-2, quorum 2; in memory.')");
+        await browser.UntilAsync("the metadata voters are shown", "return document.querySelector('#records')?.innerText.startsWith('Metadata: stored on silo-0, silo-1 and silo-2, quorum 2; in memory.')");
         await browser.UntilAsync("both zones are drawn", "return document.querySelectorAll('.zone:not(.plain)').length === 2");
         Assert.Equal("rgb(246, 247, 249)", await BackgroundAsync(browser, "light"));
         await browser.PictureAsync("cluster-light");
@@ -181,15 +181,15 @@ public sealed class AdminPageTests
     private static async Task ShowDeathAsync(GridProcesses cluster, Browser browser, string folder)
     {
         ChildProcess follower = cluster.Start("events", "--follow", "--json", "--most", "2000");
-        await Until.TrueAsync("what was before is told", () => follower.Output.Contains("SiloJoined", StringComparison.Ordinal));
+        await Until.TrueAsync("earlier events are printed", () => follower.Output.Contains("SiloJoined", StringComparison.Ordinal));
         await using ChildProcess live = ChildProcess.Start("script", ["-qec", $"stty cols 80 rows 50; {cluster.CommandLine("top")}", "/dev/null"], folder);
-        await Until.TrueAsync(() => Pictures(live.Output).Length > 3 && Rows(live.Output).Contains("silo-2"), () => $"the picture is not drawn anew, and was last: {live.Errors}{live.Output}");
+        await Until.TrueAsync(() => Pictures(live.Output).Length > 3 && Rows(live.Output).Contains("silo-2"), () => $"the view was not redrawn, and its last state is: {live.Errors}{live.Output}");
 
         // The dropped copy may be loaded but not in sync yet, so killing the other copy would lose the shard.
         await UntilSettledAsync(cluster);
         cluster.Silo(2).Kill();
         await browser.UntilAsync("the dead silo is shown", "return document.querySelector('.silo.dead')?.dataset.silo === 'silo-2' && document.querySelector('#health').innerText.includes('lost')");
-        await browser.UntilAsync("the failovers are told", "return document.querySelector('#events').innerText.includes('Failover') && document.querySelector('#events').innerText.includes('silo-2 is dead')");
+        await browser.UntilAsync("the failovers are shown", "return document.querySelector('#events').innerText.includes('Failover') && document.querySelector('#events').innerText.includes('silo-2 is dead')");
         await browser.PictureAsync("silo-dead");
         await Until.TrueAsync("the follower tells of the death", () => follower.Output.Contains("SiloDead", StringComparison.Ordinal) && follower.Output.Contains("Failover", StringComparison.Ordinal));
 

@@ -89,7 +89,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
         await Until.TrueAsync("the factory runs", () => Volatile.Read(ref _made) == 3);
         await alone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => last);
-        await Until.TrueAsync("the factory is told that nobody waits", () => ofFactory.IsCancellationRequested);
+        await Until.TrueAsync("the factory is canceled", () => ofFactory.IsCancellationRequested);
 
         Task<string> CallAsync(CancellationToken token, string key = "k") => cache.GetOrCreateAsync(
             key,

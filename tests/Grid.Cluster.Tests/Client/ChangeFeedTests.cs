@@ -125,7 +125,7 @@ public sealed class ChangeFeedTests
 
         public Task UntilAllAsync() => Until.TrueAsync(
             () => _loop!.IsCompleted || _expected.All(_reported.ContainsKey),
-            () => $"{_expected.Count(change => !_reported.ContainsKey(change))} of {_expected.Count} changes are not told, the first: {_expected.First(change => !_reported.ContainsKey(change))}");
+            () => $"{_expected.Count(change => !_reported.ContainsKey(change))} of {_expected.Count} changes were not reported, the first is: {_expected.First(change => !_reported.ContainsKey(change))}");
 
         public async Task EndAsync()
         {
@@ -140,7 +140,7 @@ public sealed class ChangeFeedTests
             {
                 Assert.Equal(GridChangeKind.Set, change.Kind);
                 (ulong version, int number) = newest.GetValueOrDefault(change.Key);
-                Assert.True(change.Version > version && change.Value >= number, $"key {change.Key}: {change.Value} ({change.Version}) is told behind {number} ({version})");
+                Assert.True(change.Version > version && change.Value >= number, $"key {change.Key}: {change.Value} ({change.Version}) was reported after {number} ({version})");
                 newest[change.Key] = (change.Version, change.Value);
                 Assert.True(_reported.TryAdd((change.Key, change.Version), true));
             }

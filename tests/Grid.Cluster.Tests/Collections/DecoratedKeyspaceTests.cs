@@ -18,7 +18,7 @@ public sealed class DecoratedKeyspaceTests : InProcessTest
     {
         IKeyspace keys = isMock ? Mock<IKeyspace>(nameof(IKeyspace.Underlying), Keys) : Decorate(Decorate(Keys));
         IKeyspace<string, Item> items = Mock<IKeyspace<string, Item>>(nameof(IKeyspace<,>.Bytes), keys);
-        Grid.AddProcedure(new VoterHandshake());
+        Grid.AddProcedure(new Greeter());
 
         await keys.GetHash<string, int>("hash").SetAsync("field", 1, cancellationToken: Token);
         Assert.Equal(Found(1), await Keys.GetHash<string, int>("hash").GetAsync("field", cancellationToken: Token));

@@ -10,7 +10,7 @@ using Xunit;
 namespace Grid.Cluster.Tests.Collections;
 
 /// <summary>The only public procedure of this assembly, which tests load by the assembly's path.</summary>
-public sealed class VoterHandshake() : GridProcedure<string, string>("greeting")
+public sealed class Greeter() : GridProcedure<string, string>("greeting")
 {
     protected override ValueTask<string> RunAsync(ProcedureContext context, string argument) => new($"Hello, {argument}");
 }
@@ -117,14 +117,14 @@ public sealed class ProcedureTests() : InProcessTest(static options => (options.
         Grid.AddProcedure(new Inline(static _ => new(0)));
         await Assert.ThrowsAsync<GridProcedureException>(async () => await Keys.CallAsync<string, long>("test", "k", "text"));
         await Assert.ThrowsAsync<ArgumentException>(async () => await Keys.CallAsync<int, long>("", "k", 0));
-        Grid.AddProcedure(new VoterHandshake());
+        Grid.AddProcedure(new Greeter());
         Assert.Throws<InvalidOperationException>(() => Grid.AddProcedure(new Inline(static _ => new(0), "greeting")));
     }
 
     [Fact]
     public async Task Procedures_are_loaded_from_the_assemblies_in_the_settings()
     {
-        using InProcessGrid grid = new(configure: static options => options.ProcedureAssemblies = $"{typeof(VoterHandshake).Assembly.Location}; ");
+        using InProcessGrid grid = new(configure: static options => options.ProcedureAssemblies = $"{typeof(Greeter).Assembly.Location}; ");
         Assert.Equal("Hello, Ada", await grid.GetKeyspace("keys").CallAsync<string, string>("greeting", "k", "Ada"));
         Assert.All(
             ["missing.dll", typeof(FactAttribute).Assembly.Location],

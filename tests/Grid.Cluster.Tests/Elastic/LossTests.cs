@@ -181,7 +181,7 @@ public sealed class LossTests
         return shard;
 
         // A silo that does not respond within a second is omitted from the status, along with its logs.
-        Task<ClusterStatus> WithPrimariesAsync() => cluster.UntilAsync("all primaries are told of", WaitLimit, static status => status.Shards.All(static shard => shard.Primary is not null));
+        Task<ClusterStatus> WithPrimariesAsync() => cluster.UntilAsync("all primaries are reported", WaitLimit, static status => status.Shards.All(static shard => shard.Primary is not null));
     }
 
     /// <summary>Writes the configuration file that a silo reads at startup and on change.</summary>

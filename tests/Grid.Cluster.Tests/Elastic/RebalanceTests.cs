@@ -159,7 +159,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             await Until.TrueAsync(() => cluster.CopiesOf(0).Count() == 2, () => cluster.Describe(0));
         }
 
-        Assert.True(sawHandOver, "No move told of its hand-over.");
+        Assert.True(sawHandOver, "No move reported its handover.");
         await Until.TrueAsync(
             () => cluster.CopiesOf(0).Count() == 2 && cluster.CopiesOf(0).All(copy => copy.Copy.Name.Silo != before),
             () => $"shard 0 moved from {before} to {target}; {cluster.Describe(0)}");
@@ -207,7 +207,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
         {
             int[] pinned = [];
             await Until.AnswersAsync(
-                "all primaries are told of, and these alone are to stay",
+                "all primaries are reported, and only these silos stay",
                 async () =>
                 {
                     IReadOnlyList<ShardStatus> reported = (await grid.GetStatusAsync()).Shards;

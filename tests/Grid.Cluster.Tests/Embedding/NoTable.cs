@@ -19,5 +19,5 @@ internal sealed class NoTable : IMembershipTable
 
     public Task UpdateIAmAlive(MembershipEntry entry) => throw Unused();
 
-    private static NotSupportedException Unused() => new("Nobody should get here.");
+    private static NotSupportedException Unused() => new("This member is not used.");
 }

@@ -141,7 +141,7 @@ public sealed class OrleansClientTests(OrleansClientTests.Silos silos) : IClassF
                 builder =>
                 {
                     builder.AddGrid();
-                    builder.Services.AddGridProcedure<VoterHandshake>();
+                    builder.Services.AddGridProcedure<Greeter>();
                     builder.Services.Configure<GridTransportOptions>(options => options.KeepOrleansTransport = keepsTransport);
                 },
                 ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=4", "Grid:DrainMs=0", EmbeddedHost.LongTimeout, .. settings]);

@@ -64,8 +64,8 @@ public sealed class ObservedCluster : IAsyncLifetime
     /// <summary>Runs a command with a collector configured in its environment.</summary>
     internal async Task RunTracedAsync(params string[] arguments)
     {
-        await using ChildProcess verb = ChildProcess.Start(GridBinary.Path, [.. arguments, "--gateway", $"127.0.0.1:{_ports[1]}", "--timeout", "60"], _home.Sub("verb"), Collector());
-        Assert.True(await verb.ExitAsync(CommandTime) == 0, verb.Output + verb.Errors);
+        await using ChildProcess command = ChildProcess.Start(GridBinary.Path, [.. arguments, "--gateway", $"127.0.0.1:{_ports[1]}", "--timeout", "60"], _home.Sub("command"), Collector());
+        Assert.True(await command.ExitAsync(CommandTime) == 0, command.Output + command.Errors);
     }
 
     public async ValueTask InitializeAsync()
@@ -287,7 +287,7 @@ public sealed class ObservedCluster : IAsyncLifetime
             },
             () => phase);
         await UntilAsync("the shard has moved", status => status.Shards[shard].Primary == target);
-        await Prometheus.UntilAsync("the hand-over is told of", "sum(grid_hand_over_duration_seconds_count)", static value => value >= 1);
+        await Prometheus.UntilAsync("the hand-over is reported", "sum(grid_hand_over_duration_seconds_count)", static value => value >= 1);
     }
 
     private Task<ClusterStatus> UntilHealthyAsync() => UntilAsync("every shard has a primary and a replica", static status => status.Silos.Count == Silos && GridProcesses.IsWhole(status, copies: 2));

@@ -64,7 +64,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
     [Fact]
     public async Task The_failover_alert_fires_and_that_of_the_lost_silo_has_come_and_gone()
     {
-        await cluster.Prometheus.UntilAsync("the failover is told of", "max(ALERTS{alertname=\"GridFailover\", alertstate=\"firing\"})", static value => value == 1);
+        await cluster.Prometheus.UntilAsync("the failover is reported", "max(ALERTS{alertname=\"GridFailover\", alertstate=\"firing\"})", static value => value == 1);
         List<(string Labels, double[] Values)> down = await cluster.Prometheus.RangeAsync(cluster.SiloDownAlert, cluster.Began, cluster.Ended);
         Assert.NotEmpty(down);
         await cluster.Prometheus.UntilAsync("no scrape of the silo fails any more", $"count({cluster.SiloDownAlert}) or vector(0)", static value => value == 0);

@@ -40,7 +40,7 @@ public sealed class FaultedReplicaTests
         await cluster.DropReplicaAsync(0, replica);
         await cluster.UntilHealthyAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
-        Assert.True(injected.Count == 3, $"{injected.Count} payloads were damaged\n{counters}");
+        Assert.True(injected.Count == 3, $"{injected.Count} payloads were corrupted\n{counters}");
         Assert.Equal(3, counters.Errors("corrupt"));
         Assert.Equal([new("corrupt", 3)], counters.ErrorsByType);
         Assert.Equal(1, counters["grid.replication.faulted"]);

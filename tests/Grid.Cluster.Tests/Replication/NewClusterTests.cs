@@ -133,7 +133,7 @@ public sealed class NewClusterTests
         ShardRecordStore records = services.GetRequiredService<ShardRecordStore>();
         await Until.AnswersAsync("every record is back", async () => (await Task.WhenAll(Enumerable.Range(0, Shards).Select(records.ReadAsync))).All(static found => found?.Record.Epoch > 0));
         IGridOperatorGrain grid = cluster.Client.GetGrain<IGridOperatorGrain>(0);
-        await Until.AnswersAsync("the loss is told of", async () => (await grid.GetStatusAsync()).Warnings.Any(static warning => warning.StartsWith("The metadata store lost the cluster metadata at ", StringComparison.Ordinal)));
+        await Until.AnswersAsync("the loss is reported", async () => (await grid.GetStatusAsync()).Warnings.Any(static warning => warning.StartsWith("The metadata store lost the cluster metadata at ", StringComparison.Ordinal)));
 
         InProcessSiloHandle newcomer = await cluster.StartSiloAsync();
         await cluster.KillAsync(cluster.PrimaryOf(0));

@@ -47,7 +47,7 @@ public sealed class SyncFailureTests(FourSilos four) : IClassFixture<FourSilos>
     }
 
     /// <summary>
-    /// The rate is so low that the survivor is still loading when the primary drops the dead member, so the snapshot's fate could affect
+    /// The rate is so low that the survivor is still loading when the primary drops the dead member, so the snapshot's outcome could affect
     /// it. The member is dropped because its silo is dead; a merely stalled member is kept.
     /// </summary>
     [Fact]
@@ -186,7 +186,7 @@ public sealed class SyncFailureTests(FourSilos four) : IClassFixture<FourSilos>
         await Until.TrueAsync(() => cluster.Counters.Syncs("full", "completed") >= completed + 3, () => $"not all have come\n{cluster.Counters}");
         await cluster.UntilHealthyAsync(copies: 4);
         Assert.Equal((rounds + 1, completed + 3), (cluster.Counters.Rounds, cluster.Counters.Syncs("full", "completed")));
-        Assert.True(writers.Acknowledged > before, "Nobody wrote meanwhile.");
+        Assert.True(writers.Acknowledged > before, "No write was acknowledged meanwhile.");
         await writers.StopAndFindAllAsync();
         await cluster.UntilDigestsAreEqualAsync(copies: 4);
     }

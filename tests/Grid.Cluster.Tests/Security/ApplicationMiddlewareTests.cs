@@ -96,7 +96,7 @@ public sealed class ApplicationMiddlewareTests : IDisposable
 
     private static byte[] HeartbeatFrame()
     {
-        Formats.Buffers.PooledBuffer frame = VoterFrame.Begin(1, VoterFrameKind.SignOfLife);
+        Formats.Buffers.PooledBuffer frame = VoterFrame.Begin(1, VoterFrameKind.Heartbeat);
         VoterFrame.End(frame);
         byte[] bytes = frame.Span.ToArray();
         frame.Release();

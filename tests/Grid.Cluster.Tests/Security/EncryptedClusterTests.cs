@@ -50,7 +50,7 @@ public sealed class EncryptedClusterTests : IDisposable
             Assert.Contains("accepts only encrypted connections", (await Assert.ThrowsAsync<GridUnavailableException>(() => open.StartAsync(Token))).Message, StringComparison.Ordinal);
             TestAuthority others = new(_home.Sub("others"), "others");
             string[] foreigner = [$"Security:Certificate={others.Issue("client")}", $"Security:Authority={_authority.Root}"];
-            await Until.AnswersAsync("who issued the stranger's certificate is told", async () =>
+            await Until.AnswersAsync("the issuer of the rejected certificate is reported", async () =>
             {
                 using IHost foreign = Client([first], foreigner, TimeSpan.FromSeconds(1));
                 await Assert.ThrowsAsync<GridUnavailableException>(() => foreign.StartAsync(Token));
@@ -58,7 +58,7 @@ public sealed class EncryptedClusterTests : IDisposable
             });
             using IHost wrong = BuildSilo([.. Secure("client", isSilo: false), Join(first)]);
             Assert.Contains("Other silos would refuse this one", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => wrong.StartAsync(Token))).Message, StringComparison.Ordinal);
-            await Until.TrueAsync("who came without encryption is told of", () => _log.Any(static line => line.StartsWith("Rejected a connection with 127.0.0.1: it is not encrypted", StringComparison.Ordinal)));
+            await Until.TrueAsync("the unencrypted connection is logged", () => _log.Any(static line => line.StartsWith("Rejected a connection with 127.0.0.1: it is not encrypted", StringComparison.Ordinal)));
 
             string serial = await ShownAsync(first);
             _authority.Issue("silo");

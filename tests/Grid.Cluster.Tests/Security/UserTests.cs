@@ -148,7 +148,7 @@ public sealed class UserTests : IAsyncLifetime
         await Assert.ThrowsAsync<GridAccessDeniedException>(async () =>
         {
             await foreach (GridChange<string, int> change in EmbeddedHost.GridOf(host).GetKeyspace<string, int>("logs").WatchAsync(cancellationToken: Token))
-                Assert.Fail($"{change.Kind} was told to somebody who may not know.");
+                Assert.Fail($"{change.Kind} was delivered to a user without permission.");
         });
 
         // A denied operation does not affect the others in its bundle.
@@ -187,7 +187,7 @@ public sealed class UserTests : IAsyncLifetime
 
         // A call that no legitimate client makes closes the connection without a reply.
         await Assert.ThrowsAnyAsync<Exception>(() => grains.GetGrain<IShardReplicationGrain>(0).HandOverAsync(Silos()[1]).AsTask().WaitAsync(TimeSpan.FromSeconds(2), Token));
-        await Until.TrueAsync("the call is told of", () => _log.Any(static line => line.StartsWith("User 'reader' from 127.0.0.1 was rejected: it called 'grid-shard'", StringComparison.Ordinal)));
+        await Until.TrueAsync("the call is reported", () => _log.Any(static line => line.StartsWith("User 'reader' from 127.0.0.1 was rejected: it called 'grid-shard'", StringComparison.Ordinal)));
         Assert.Equal(1, (await EmbeddedHost.GridOf(_second).GetKeyspace<string, int>(Keyspace).GetAsync("kept", cancellationToken: Token)).Value);
         Assert.Equal(1, await CountAsync(_second));
 

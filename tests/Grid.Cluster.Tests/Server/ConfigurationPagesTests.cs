@@ -16,13 +16,13 @@ public sealed class ConfigurationPagesTests
     public void The_reference_matches_the_code() =>
         Assert.True(
             ConfigurationReference.Write(SettingTexts.Load()) == Committed("REFERENCE.md"),
-            "src/Grid.Server/Configuration/REFERENCE.md is not what 'grid config reference' writes; write it anew.");
+            "src/Grid.Server/Configuration/REFERENCE.md differs from the output of 'grid config reference'. Regenerate it.");
 
     [Fact]
     public void The_schema_matches_the_code() =>
         Assert.True(
             ConfigurationSchema.Write(SettingTexts.Load()) == Committed("silo.schema.json"),
-            "src/Grid.Server/Configuration/silo.schema.json is not what 'grid config schema' writes; write it anew.");
+            "src/Grid.Server/Configuration/silo.schema.json differs from the output of 'grid config schema'. Regenerate it.");
 
     [Fact]
     public void Every_setting_documents_its_allowed_values()

@@ -144,7 +144,7 @@ internal sealed class GridProcesses : IAsyncDisposable
     }
 
     /// <summary>Returns a shell command line that replaces the shell's process with the command.</summary>
-    public string CommandLine(string verb) => $"exec '{GridBinary.Path}' {verb} --gateway 127.0.0.1:{Gateway} --timeout 60";
+    public string CommandLine(string command) => $"exec '{GridBinary.Path}' {command} --gateway 127.0.0.1:{Gateway} --timeout 60";
 
     public IGrid Grid => _connection!.Grid;
 

@@ -75,7 +75,7 @@ public sealed class EmbeddedClusteringTests
         CommandOutcome? reported = null;
         await Until.AnswersAsync("an operator is asked", async () => (reported = await cluster.RunHereAsync("records", "renew", "--silo", silo)).ExitCode == ExitCode.Usage, () => $"{reported?.Output}{reported?.Errors}");
         Assert.Contains("1 of the 3 metadata voters can vote", reported!.Output);
-        await Until.AnswersAsync("the records begin anew", async () => (reported = await cluster.RunHereAsync("records", "renew", "--silo", silo, "--yes")).ExitCode == ExitCode.Done, () => $"{reported?.Output}{reported?.Errors}");
+        await Until.AnswersAsync("the metadata is renewed", async () => (reported = await cluster.RunHereAsync("records", "renew", "--silo", silo, "--yes")).ExitCode == ExitCode.Done, () => $"{reported?.Output}{reported?.Errors}");
         await UntilHealthyAsync(cluster);
     }
 

@@ -32,7 +32,7 @@ public sealed class PostgreSqlTests
         ClusterStatus before = await cluster.UntilAsync("every shard has a primary and a replica", WaitLimit, status => status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 2));
         Assert.DoesNotContain(before.Warnings, warning => warning.Contains("PostgreSQL", StringComparison.Ordinal) || warning.Contains("Development", StringComparison.Ordinal));
 
-        (await cluster.RunHereAsync("set", "by a verb", "found")).Expect(0);
+        (await cluster.RunHereAsync("set", "by a command", "found")).Expect(0);
         IKeyspace keyspace = cluster.Grid.GetKeyspace("default");
         for (int i = 0; i < Keys; i++)
             await keyspace.SetAsync(Bytes($"key:{i}"), Bytes($"value {i}"), cancellationToken: TestContext.Current.CancellationToken);
@@ -44,7 +44,7 @@ public sealed class PostgreSqlTests
         ClusterStatus after = await cluster.UntilAsync("the killed silo's shards are served by the others", WaitLimit, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
         Assert.All(before.Shards.Where(shard => shard.Primary == victim), shard => Assert.True(after.Shards[shard.Shard].Epoch > epochs[shard.Shard]));
 
-        Assert.Equal("found", (await cluster.RunHereAsync("get", "by a verb")).Expect(0).Output.Trim());
+        Assert.Equal("found", (await cluster.RunHereAsync("get", "by a command")).Expect(0).Output.Trim());
         for (int i = 0; i < Keys; i++)
             Assert.Equal(Bytes($"value {i}"), await keyspace.GetAsync(Bytes($"key:{i}"), cancellationToken: TestContext.Current.CancellationToken));
         Assert.Equal((long)Shards, await database.AskAsync("SELECT count(*) FROM grid_state WHERE state_name = 'shard-record'"));

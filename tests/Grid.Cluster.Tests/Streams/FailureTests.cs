@@ -20,7 +20,7 @@ public class FailureTests(LongTimeoutStreams longTimeout, NarrowStreams narrow)
         sink.OnItem = async _ =>
         {
             await sent.Task;
-            throw new InvalidOperationException("The sink is told to fail.");
+            throw new InvalidOperationException("Injected sink failure.");
         };
         await cluster.PlaceSinkAsync("failing", 1);
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, "failing");
@@ -50,7 +50,7 @@ public class FailureTests(LongTimeoutStreams longTimeout, NarrowStreams narrow)
         int failures = 3;
         Sink sink = Sink.Of("hiccup");
         sink.OnItem = a => a.Number == 2 && --failures >= 0
-            ? throw new InvalidOperationException("The sink is told to fail.")
+            ? throw new InvalidOperationException("Injected sink failure.")
             : Task.CompletedTask;
         await cluster.PlaceSinkAsync("hiccup", 1);
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, "hiccup");
@@ -72,7 +72,7 @@ public class FailureTests(LongTimeoutStreams longTimeout, NarrowStreams narrow)
     {
         StreamCluster cluster = narrow.Cluster;
         Sink sink = Sink.Of("stillborn");
-        sink.OnActivation = () => throw new InvalidOperationException("The sink is told not to come to life.");
+        sink.OnActivation = () => throw new InvalidOperationException("Injected activation failure.");
         IAsyncStream<PooledBuffer> stream = cluster.StreamFrom(0, "stillborn");
         PooledBuffer item = Payload.Make(0);
         await stream.OnNextAsync(item);
@@ -180,7 +180,7 @@ public class FailureTests(LongTimeoutStreams longTimeout, NarrowStreams narrow)
         long start = Stopwatch.GetTimestamp();
         for (int i = 1; after is null && !reported; i++)
         {
-            Assert.True(Stopwatch.GetElapsedTime(start) < Until.Limit, "The producer was told nothing, and nothing arrived.");
+            Assert.True(Stopwatch.GetElapsedTime(start) < Until.Limit, "The producer got no error, and nothing arrived.");
             try
             {
                 await dying.OnNextAsync(Payload.Make(sent++));

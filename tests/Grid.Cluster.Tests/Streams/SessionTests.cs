@@ -20,7 +20,7 @@ public class SessionTests(LongTimeoutStreams longTimeout, NarrowStreams narrow)
         (List<PooledBuffer> items, Task held) = NarrowStreams.Fill(stream, NarrowStreams.ReservedBytes / 5);
 
         IGridStreamControl control = cluster.ControlOf(0);
-        await Until.TrueAsync("a delivery is under way", () => control.FindStatistics(StreamCluster.IdOf("abandoned"))!.IsDelivering);
+        await Until.TrueAsync("a delivery is in progress", () => control.FindStatistics(StreamCluster.IdOf("abandoned"))!.IsDelivering);
         Assert.Equal(items.Count, control.Abandon(StreamCluster.IdOf("abandoned")));
         Assert.Equal(GridStreamFailureReason.Abandoned, (await Assert.ThrowsAsync<GridStreamException>(() => held.WaitAsync(Until.Limit, TestContext.Current.CancellationToken))).Reason);
         await Until.TrueAsync("all buffers are returned", () => items.TrueForAll(Payload.IsReturned));

@@ -94,19 +94,19 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
     {
-        double fate = Random.NextDouble();
+        double draw = Random.NextDouble();
         FaultRates m = FaultRates;
-        if ((fate -= m.Refused) < 0)
+        if ((draw -= m.Refused) < 0)
             throw new InvalidOperationException("not connected");
         Calls++;
         TaskCompletionSource<PooledBuffer> answer = new();
         if (IsDirect && Random.Next(2) == 0)
             Arrive(shard, request, reply => answer.TrySetResult(reply.HandOver()));
-        else if ((fate -= m.Lost) < 0)
+        else if ((draw -= m.Lost) < 0)
             After(Delay(), () => answer.TrySetException(new InvalidOperationException("rejected")));
-        else if ((fate -= m.ReplyLost) < 0)
+        else if ((draw -= m.ReplyLost) < 0)
             LoseReply(shard, request, answer);
-        else if ((fate -= m.Silent) < 0)
+        else if ((draw -= m.Silent) < 0)
             BeSilent(shard, request, answer);
         else
             Deliver(shard, request, answer);

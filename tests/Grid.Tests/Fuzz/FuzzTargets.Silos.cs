@@ -37,7 +37,7 @@ internal static partial class FuzzTargets
         ["links"] = new([Link()], static input => Expect<InvalidOperationException>(() => FollowLink(input))) { AllocatedMax = 16 << 20, Repair = SealItems },
         ["stream deliveries"] = new([Deliveries.Serializer.SerializeToArray(Delivery())], static input => Expect<Exception>(() => Deliveries.Serializer.Deserialize<PooledBatch>(input)?.Withdraw())),
         ["voters' requests"] = new([VoterMessages.Where(static message => message[0] < 64).SelectMany(static message => message).ToArray()], static input => Expect<MalformedException>(() => AskVoter(input))) { Inputs = 5_000 },
-        ["voters' greetings"] = new([[0, .. VoterHandshake()], [2, .. SignOfLife()]], SendVoterHandshake),
+        ["voter handshakes"] = new([[0, .. VoterHandshake()], [2, .. Heartbeat()]], SendVoterHandshake),
         ["voters' memories"] = new([VoterMemory()], static input => Expect<NotSupportedException>(() => OpenVoter(input))) { Inputs = 250, Repair = SealMemory },
     };
 
@@ -162,7 +162,7 @@ internal static partial class FuzzTargets
         return JsonSerializer.SerializeToUtf8Bytes(handshake, RegisterJson.Default.VoterHandshake);
     }
 
-    private static byte[] SignOfLife()
+    private static byte[] Heartbeat()
     {
         PooledBuffer sign = PooledBuffer.Rent(100);
         sign.WriteText("S10.0.0.1:11111:1");
@@ -178,7 +178,7 @@ internal static partial class FuzzTargets
         if (input.Length > 0 && input[0] != (byte)VoterFrameKind.Vote)
             Expect<MalformedException>(() => peers.AnswerAsync(new VoterFrame(1, (VoterFrameKind)input[0], input[1..]), answer).GetAwaiter().GetResult());
         answer.Release();
-        foreach (HostPort received in peers.Heard)
+        foreach (HostPort received in peers.KnownAddresses)
             ArgumentException.ThrowIfNullOrEmpty(received.Host);
         own.DisposeAsync().AsTask().GetAwaiter().GetResult();
     }
@@ -209,7 +209,7 @@ internal static partial class FuzzTargets
             // The resulting files must be readable again.
             using VoterDisk again = VoterDisk.Open(home.FullName);
             if (again.Damage is { } corruption)
-                throw new InvalidOperationException($"Once opened it is still damaged: {corruption}.");
+                throw new InvalidOperationException($"It is still corrupt after it was opened: {corruption}.");
         }
         finally
         {

@@ -30,8 +30,8 @@ internal static partial class FuzzTargets
         ["imports"] = new([Commands], static input => ReadImport(input)) { Inputs = 200, AllocatedMax = 512 << 20 },
         ["positions"] = new([Encoding.ASCII.GetBytes(Position())], static input => ReadPosition(Encoding.UTF8.GetString(input))),
         ["headers of browsers"] = new(["Basic YW5uYTpzZWNyZXQ="u8.ToArray(), "basic Og=="u8.ToArray()], static input => AdminLogin.Read(Encoding.Latin1.GetString(input))),
-        ["names"] = new(["base-3-00000001000200030405060708090a0b-3-0000000000000077.rdb"u8.ToArray(), "silo-1.example.com:11111"u8.ToArray(), "[::1]"u8.ToArray(), "12 GiB"u8.ToArray(), Encoding.ASCII.GetBytes(PasswordHash.Nobody)], ReadNames),
-        ["greetings of clients"] = new([ClientPreambles.SerializeToArray(new ClientPreamble { Client = GrainId.Create("sys.client", Client) })], static input => Expect<Exception>(() => ClientPreambles.Deserialize<ClientPreamble>(input))),
+        ["names"] = new(["base-3-00000001000200030405060708090a0b-3-0000000000000077.rdb"u8.ToArray(), "silo-1.example.com:11111"u8.ToArray(), "[::1]"u8.ToArray(), "12 GiB"u8.ToArray(), Encoding.ASCII.GetBytes(PasswordHash.Decoy)], ReadNames),
+        ["client preambles"] = new([ClientPreambles.SerializeToArray(new ClientPreamble { Client = GrainId.Create("sys.client", Client) })], static input => Expect<Exception>(() => ClientPreambles.Deserialize<ClientPreamble>(input))),
     };
 
     private static Serializer ClientPreambles => Deliveries.Serializer;

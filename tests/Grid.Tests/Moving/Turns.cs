@@ -43,19 +43,19 @@ internal sealed class Turns(int seed)
     /// <summary>Performs a store call, subject to scheduling and faults.</summary>
     public async Task<T> CallAsync<T>(Func<T> call)
     {
-        int fate = FailsOneOf == 0 ? 0 : _random.Next(3 * FailsOneOf);
+        int draw = FailsOneOf == 0 ? 0 : _random.Next(3 * FailsOneOf);
         await WaitAsync();
-        if (fate == 1)
+        if (draw == 1)
             throw new TimeoutException("It was lost on the way.");
-        if (fate == 2)
+        if (draw == 2)
         {
             _ = LandLateAsync(call);
-            throw new TimeoutException("Nobody knows whether it will land.");
+            throw new TimeoutException("The outcome is unknown.");
         }
 
         T result = call();
         await WaitAsync();
-        return fate == 3 ? throw new TimeoutException("The answer was lost.") : result;
+        return draw == 3 ? throw new TimeoutException("The answer was lost.") : result;
     }
 
     /// <summary>Pauses the caller while other tasks run the given number of turns.</summary>

@@ -33,7 +33,7 @@ public sealed class DiskIdentityTests : IAsyncDisposable
         OrleansConfigurationException refused =
             await Assert.ThrowsAsync<OrleansConfigurationException>(() => new DuplicateVoterCheck(copy).RunAsync(Ending));
         Assert.Contains(_c.Address.ToString(), refused.Message);
-        Assert.DoesNotContain(_elsewhere.Address, _a.Node.Peers.Heard.Concat(_b.Node.Peers.Heard));
+        Assert.DoesNotContain(_elsewhere.Address, _a.Node.Peers.KnownAddresses.Concat(_b.Node.Peers.KnownAddresses));
 
         await _c.StopAsync();
         await new DuplicateVoterCheck(copy).RunAsync(Ending);
@@ -60,9 +60,9 @@ public sealed class DiskIdentityTests : IAsyncDisposable
         await UntilAsync(() => moved.IsIsolated || joining.IsCompleted);
         Assert.NotNull((await RenewAsync(moved)).Obstacle);
         Assert.False(joining.IsCompleted);
-        Assert.DoesNotContain(_elsewhere.Address, _a.Node.Peers.Heard.Concat(_b.Node.Peers.Heard));
+        Assert.DoesNotContain(_elsewhere.Address, _a.Node.Peers.KnownAddresses.Concat(_b.Node.Peers.KnownAddresses));
 
-        await _a.Node.Peers.GreetAsync(_elsewhere.Address, Ending);
+        await _a.Node.Peers.HandshakeAsync(_elsewhere.Address, Ending);
         await joining.WaitAsync(ListeningNode.Timeout, Ending);
         Assert.Equal(_a.Node.Set, moved.Set);
     }

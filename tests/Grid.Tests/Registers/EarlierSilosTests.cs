@@ -24,7 +24,7 @@ public sealed class EarlierSilosTests
     public async Task Any_responding_silo_reports_the_latest_silo_at_an_address()
     {
         await using VoterHost voter = new(null, NullLogger<VoterHost>.Instance);
-        using VoterPeers peers = new(voter, static () => throw new InvalidOperationException("Nobody is greeted."));
+        using VoterPeers peers = new(voter, static () => throw new InvalidOperationException("Unexpected handshake."));
         peers.Know(["10.0.0.1:11111@9"]);
         peers.Know(["10.0.0.1:11111@5", "10.0.0.1:11111@7", "10.0.0.1:11112@8", "10.0.0.2:11111@8"]);
         using TcpListener listener = new(IPAddress.Loopback, 0), silent = new(IPAddress.Loopback, 0);
@@ -77,7 +77,7 @@ public sealed class EarlierSilosTests
         SiloAddress earlier = SiloAddress.New(endpoints.AdvertisedIPAddress, endpoints.SiloPort, SiloAddress.AllocateNewGeneration() + 3600);
 
         await using VoterHost voter = new(null, NullLogger<VoterHost>.Instance);
-        using VoterPeers peers = new(voter, static () => throw new InvalidOperationException("Nobody is greeted."));
+        using VoterPeers peers = new(voter, static () => throw new InvalidOperationException("Unexpected handshake."));
         peers.Know([earlier.ToParsableString()]);
         Task<ILocalSiloDetails> made = Task.Run(() => host.Services.GetRequiredService<ILocalSiloDetails>(), Ending);
         Task answering = AnswerAsync(listener, peers);

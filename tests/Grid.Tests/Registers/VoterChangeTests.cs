@@ -112,8 +112,8 @@ public sealed class VoterChangeTests
         RegisterValue kept = rig.Write(VoterRig.NewWrite(null)).Value!;
         (Voter firstVoter, VoterSet old) = (rig.Set.Voters[0], rig.Set);
         VoterSet renewed = old.Renewed(firstVoter);
-        Succession begins = Succession.Of(renewed, ((ContentsAnswer)rig.Ask(new Question(0, firstVoter, old, new CopyRequest()))).Contents);
-        rig.Ask(new Question(0, firstVoter, renewed, new InstallRequest(begins)));
+        Succession begins = Succession.Of(renewed, ((ContentsAnswer)rig.Ask(new VoterCall(0, firstVoter, old, new CopyRequest()))).Contents);
+        rig.Ask(new VoterCall(0, firstVoter, renewed, new InstallRequest(begins)));
 
         // The other voters are unaware of the renewal. They continue, and the renewed set lacks the values that they accept.
         rig.Away.Add(firstVoter);

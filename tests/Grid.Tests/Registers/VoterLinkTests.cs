@@ -65,10 +65,10 @@ public sealed class VoterLinkTests : IDisposable
         using Socket silo = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silo.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         HostPort address = new("127.0.0.1", ((IPEndPoint)silo.LocalEndPoint!).Port);
-        Assert.Null(await peers.GreetAsync(address, _timeout.Token));
+        Assert.Null(await peers.HandshakeAsync(address, _timeout.Token));
         Assert.False(peers.IsOpen(address));
         silo.Listen();
-        Assert.Null(await peers.GreetAsync(address, _timeout.Token));
+        Assert.Null(await peers.HandshakeAsync(address, _timeout.Token));
         Assert.False(silo.Poll(0, SelectMode.SelectRead));
     }
 

@@ -53,14 +53,14 @@ internal sealed class VoterRig
         Rounds.Clear();
         while (conversation.End == ConversationEnd.None && Rounds.Count < rounds)
         {
-            Rounds.Add(conversation.Questions[0].Request.GetType().Name);
-            foreach (Question question in conversation.Questions)
-                conversation.OnAnswer(question, Ask(question));
+            Rounds.Add(conversation.Calls[0].Request.GetType().Name);
+            foreach (VoterCall call in conversation.Calls)
+                conversation.OnAnswer(call, Ask(call));
         }
 
         return conversation;
     }
 
-    public VoterAnswer Ask(Question question) =>
-        Away.Contains(question.To) || !_voters.TryGetValue(question.To.Id, out RegisterVoter? voter) ? new NoAnswer() : voter.Handle(question.To.Id, question.Set.Cluster, question.Set.Number, question.Request).Answer;
+    public VoterAnswer Ask(VoterCall call) =>
+        Away.Contains(call.To) || !_voters.TryGetValue(call.To.Id, out RegisterVoter? voter) ? new NoAnswer() : voter.Handle(call.To.Id, call.Set.Cluster, call.Set.Number, call.Request).Answer;
 }

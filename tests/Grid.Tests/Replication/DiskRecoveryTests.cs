@@ -55,7 +55,7 @@ public sealed class DiskRecoveryTests
         Assert.Equal(C.CopyId, Decide(Record, a, b, Back(C, 4, 9)).Copy.CopyId);
         TakeoverPlan plan = Decide(Record, a, b, Flawed(C, 4, 9));
         Assert.Equal((TakeoverVerdict.Unavailable, true), (plan.Verdict, plan.IsLost));
-        Assert.Contains("a2: log-3 is damaged at 17", plan.Reason);
+        Assert.Contains("a2: log-3 is corrupt at 17", plan.Reason);
     }
 
     [Fact]
@@ -130,6 +130,6 @@ public sealed class DiskRecoveryTests
     private static PolledCopy Flawed(CopyName former, long epoch, long offset)
     {
         PolledCopy back = Back(former, epoch, offset);
-        return back with { Name = back.Name with { CopyId = Guid.NewGuid() }, RestoredFrom = new DiskOrigin(former.CopyId, "log-3 is damaged at 17") };
+        return back with { Name = back.Name with { CopyId = Guid.NewGuid() }, RestoredFrom = new DiskOrigin(former.CopyId, "log-3 is corrupt at 17") };
     }
 }

@@ -104,8 +104,8 @@ internal sealed class PairNetwork(int seed)
     private void Carry(PairCall call)
     {
         long there = _random.Next(50, 3000), back = _random.Next(50, 500), timeout = 10_000;
-        int fate = IsQuiet ? 0 : _random.Next(20);
-        switch (fate)
+        int draw = IsQuiet ? 0 : _random.Next(20);
+        switch (draw)
         {
             case 0 or > 4:
                 After(there, () => Arrive(call));

@@ -97,7 +97,7 @@ public sealed class UserRulesTests
         Assert.True(PasswordHash.Fits("secret", hash));
         Assert.False(PasswordHash.Fits("Secret", hash));
         Assert.NotEqual(hash, PasswordHash.Of("secret"));
-        Assert.False(PasswordHash.Fits("", PasswordHash.Nobody));
+        Assert.False(PasswordHash.Fits("", PasswordHash.Decoy));
         Assert.False(PasswordHash.Fits("secret", ""));
         Assert.False(PasswordHash.IsHash(hash + "A"));
     }

@@ -75,7 +75,7 @@ public sealed class CopyWriterTests : IDisposable
         HostedCopy hosted = _host.GetOrCreate(Shard);
         hosted.Use(copy =>
         {
-            Fill(copy).NoteRestored(new DiskOrigin(corrupt, "it is damaged"), leaseMs: 1000, nowMs: 0);
+            Fill(copy).NoteRestored(new DiskOrigin(corrupt, "it is corrupt"), leaseMs: 1000, nowMs: 0);
             ShardRecord record = ShardRecord.Fresh(Shard, Guid.NewGuid(), Guid.NewGuid()).WithPrimary(copy.Name, 4, [], Guid.NewGuid());
             hosted.Primary = hasPrimary ? new ShardPrimary(copy, copy.TakeOwnership(), record, new PrimaryOptions(), new SimRandom(2), null!) : null;
             return true;

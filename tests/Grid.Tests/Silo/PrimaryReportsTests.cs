@@ -17,9 +17,9 @@ public sealed class PrimaryReportsTests : IDisposable
     public void An_in_sync_set_lists_its_members_and_warns_while_it_is_too_small()
     {
         PrimaryRig rig = new();
-        _services.Reports.Note(PrimaryEvent.InSyncChanged, 0, rig.Core, "b", "not told");
+        _services.Reports.Note(PrimaryEvent.InSyncChanged, 0, rig.Core, "b", "not reported");
         rig.With("b", "c");
-        _services.Reports.Note(PrimaryEvent.InSyncChanged, 0, rig.Core, "c", "not told");
+        _services.Reports.Note(PrimaryEvent.InSyncChanged, 0, rig.Core, "c", "not reported");
         Assert.Equal([(EventSeverity.Warning, "in sync: a"), (EventSeverity.Info, "in sync: a, b, c")], _services.Events.Get(new EventQuery()).Select(static one => (one.Severity, one.Text)));
     }
 

@@ -319,7 +319,7 @@ public class StreamQueueTests
         using var failed = new QueueBench(new GridStreamOptions { IdleTimeMax = TimeSpan.FromSeconds(1) });
         failed.Queue.Fail(GridStreamFailureReason.DeliveryFailed);
         failed.Time.Advance(TimeSpan.FromMinutes(1));
-        Assert.False(failed.Queue.Sweep(), "A failure was forgotten that nobody had been told of.");
+        Assert.False(failed.Queue.Sweep(), "A failure was dropped before it was reported.");
         await Assert.ThrowsAsync<GridStreamException>(() => failed.Send(QueueBench.Item(1)));
         Assert.True(failed.Queue.Sweep());
     }

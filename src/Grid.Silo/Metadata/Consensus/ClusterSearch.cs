@@ -57,7 +57,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
                 continue;
             }
 
-            VoterHandshake?[] handshakes = await Task.WhenAll(others.Select(other => peers.GreetAsync(new HostPort(other.Address.ToString(), other.Port), cancellation))).ConfigureAwait(false);
+            VoterHandshake?[] handshakes = await Task.WhenAll(others.Select(other => peers.HandshakeAsync(new HostPort(other.Address.ToString(), other.Port), cancellation))).ConfigureAwait(false);
             foreach (VoterHandshake handshake in handshakes.OfType<VoterHandshake>())
                 Check(handshake);
             if (own.Set is { } last)
@@ -115,7 +115,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     {
         foreach (HostPort silo in remembered.Read())
         {
-            if (await peers.GreetAsync(silo, cancellation).ConfigureAwait(false) is { } handshake && handshake.ClusterId == settings.ClusterId && handshake.ServiceId == settings.ServiceId)
+            if (await peers.HandshakeAsync(silo, cancellation).ConfigureAwait(false) is { } handshake && handshake.ClusterId == settings.ClusterId && handshake.ServiceId == settings.ServiceId)
                 RecordHandshake(handshake);
             else if (!peers.IsOpen(silo) && !await ClosedPorts.RefusesAsync(new DnsEndPoint(silo.Host, silo.Port), cancellation).ConfigureAwait(false))
                 return silo;

@@ -56,7 +56,7 @@ internal static class EarlierSilos
         using CancellationTokenSource deadline = new(AnswerTime, time);
         try
         {
-            byte[] answer = await link.CallAsync(VoterFrameKind.SignOfLife, static _ => { }, deadline.Token).ConfigureAwait(false);
+            byte[] answer = await link.CallAsync(VoterFrameKind.Heartbeat, static _ => { }, deadline.Token).ConfigureAwait(false);
             return LastOf(VoterPeers.ReadSigns(answer).Select(static sign => sign.Silo), address);
         }
         catch (Exception silence) when (silence is IOException or SocketException or OperationCanceledException)

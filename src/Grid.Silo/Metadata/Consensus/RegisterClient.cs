@@ -157,19 +157,19 @@ internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, T
 
         void AskNext()
         {
-            if (conversation.Questions is not [{ Round: int round }, ..] || round == asked)
+            if (conversation.Calls is not [{ Round: int round }, ..] || round == asked)
                 return;
             asked = round;
-            foreach (Question question in conversation.Questions)
-                _ = AnswerAsync(question);
+            foreach (VoterCall call in conversation.Calls)
+                _ = AnswerAsync(call);
         }
 
-        async Task AnswerAsync(Question question)
+        async Task AnswerAsync(VoterCall call)
         {
             VoterAnswer answer;
             try
             {
-                answer = await peers.AskAsync(question, cancellation).ConfigureAwait(false);
+                answer = await peers.AskAsync(call, cancellation).ConfigureAwait(false);
             }
             catch (Exception failure)
             {
@@ -179,7 +179,7 @@ internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, T
 
             lock (conversation)
             {
-                conversation.OnAnswer(question, answer);
+                conversation.OnAnswer(call, answer);
                 if (conversation.End == ConversationEnd.None)
                     AskNext();
                 else

@@ -217,7 +217,7 @@ internal sealed partial class RegisterNode : IAsyncDisposable
             .Concat(Remembered.Read())
             .Distinct()
             .Where(address => address.ToString() != Settings.Address.ToString());
-        VoterHandshake?[] handshakes = await Task.WhenAll(known.Select(address => Peers.GreetAsync(address, cancellation))).ConfigureAwait(false);
+        VoterHandshake?[] handshakes = await Task.WhenAll(known.Select(address => Peers.HandshakeAsync(address, cancellation))).ConfigureAwait(false);
         return handshakes
             .Select(static handshake => handshake?.Set)
             .Append(Voter.Set)

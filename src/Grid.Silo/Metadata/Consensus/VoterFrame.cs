@@ -14,7 +14,7 @@ internal enum VoterFrameKind : byte
     Vote = 1,
 
     /// <summary>A silo's heartbeat. The response contains the heartbeats of all silos.</summary>
-    SignOfLife = 2,
+    Heartbeat = 2,
 
     /// <summary>A <see cref="RenewalRequest"/> as JSON. The response is a <see cref="RenewalReport"/>.</summary>
     Renewal = 3,

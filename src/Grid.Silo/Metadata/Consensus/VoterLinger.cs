@@ -42,7 +42,7 @@ internal sealed partial class VoterLinger(RegisterNode node, ILogger<RegisterNod
             .Where(static member => member.Item1.Status != SiloStatus.Dead)
             .Select(static member => member.Item1.SiloAddress.Endpoint)
             .Where(silo => !silo.Equals(node.Settings.Address))
-            .Select(silo => node.Peers.GreetAsync(new HostPort(silo.Address.ToString(), silo.Port), cancellation))).ConfigureAwait(false);
+            .Select(silo => node.Peers.HandshakeAsync(new HostPort(silo.Address.ToString(), silo.Port), cancellation))).ConfigureAwait(false);
         return others.Any(other => other is { IsLeaving: true } && node.IsOfCluster(other));
     }
 

@@ -48,10 +48,10 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
     public HostPort? AddressOf(Voter voter) => HostPort.Parse(_addresses.GetValueOrDefault(voter.Id, voter.Address), ConnectionText.SiloPort);
 
     /// <summary>The last known addresses of all silos that sent a handshake.</summary>
-    public IEnumerable<HostPort> Heard => _addresses.Values.Select(static address => HostPort.Parse(address, ConnectionText.SiloPort)).OfType<HostPort>();
+    public IEnumerable<HostPort> KnownAddresses => _addresses.Values.Select(static address => HostPort.Parse(address, ConnectionText.SiloPort)).OfType<HostPort>();
 
     /// <summary>Exchanges handshakes with the silo at an address. Returns null if it does not respond.</summary>
-    public async Task<VoterHandshake?> GreetAsync(HostPort address, CancellationToken cancellation)
+    public async Task<VoterHandshake?> HandshakeAsync(HostPort address, CancellationToken cancellation)
     {
         byte[]? answer = await CallAsync(address, VoterFrameKind.VoterHandshake, frame => frame.Write(JsonSerializer.SerializeToUtf8Bytes(handshake(), RegisterJson.Default.VoterHandshake)), cancellation).ConfigureAwait(false);
         try
@@ -66,13 +66,13 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
     }
 
     /// <summary>Sends a request to a voter. Returns <see cref="NoAnswer"/> on timeout.</summary>
-    public async Task<VoterAnswer> AskAsync(Question question, CancellationToken cancellation)
+    public async Task<VoterAnswer> AskAsync(VoterCall call, CancellationToken cancellation)
     {
-        if (question.To.Id == own.Id)
-            return await own.AskAsync(own.Id, question.Set.Cluster, question.Set.Number, question.Request).ConfigureAwait(false);
-        if (AddressOf(question.To) is not { } address)
+        if (call.To.Id == own.Id)
+            return await own.AskAsync(own.Id, call.Set.Cluster, call.Set.Number, call.Request).ConfigureAwait(false);
+        if (AddressOf(call.To) is not { } address)
             return new NoAnswer();
-        byte[]? answer = await CallAsync(address, VoterFrameKind.Vote, frame => Write(frame, question), cancellation).ConfigureAwait(false);
+        byte[]? answer = await CallAsync(address, VoterFrameKind.Vote, frame => Write(frame, call), cancellation).ConfigureAwait(false);
         return answer is null ? new NoAnswer() : ReadAnswer(answer);
     }
 
@@ -81,15 +81,15 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
     {
         // A voter answers a request that is meant for another one with its own id.
         Voter unknown = new(Guid.Empty, "");
-        Question question = new(0, unknown, VoterSet.First(Guid.Empty, unknown), new ReadRequest(""));
-        byte[]? answer = await CallAsync(address, VoterFrameKind.Vote, frame => Write(frame, question), cancellation).ConfigureAwait(false);
+        VoterCall call = new(0, unknown, VoterSet.First(Guid.Empty, unknown), new ReadRequest(""));
+        byte[]? answer = await CallAsync(address, VoterFrameKind.Vote, frame => Write(frame, call), cancellation).ConfigureAwait(false);
         return answer is not null && ReadAnswer(answer) is WrongVoterAnswer(Guid id) ? id : null;
     }
 
     /// <summary>Returns the endpoints in the membership table of the silo at an address; none if it does not answer. Changes nothing there.</summary>
     public async Task<HostPort[]> ListMembersAsync(HostPort address, CancellationToken cancellation)
     {
-        byte[]? answer = await CallAsync(address, VoterFrameKind.SignOfLife, static _ => { }, cancellation).ConfigureAwait(false);
+        byte[]? answer = await CallAsync(address, VoterFrameKind.Heartbeat, static _ => { }, cancellation).ConfigureAwait(false);
         return [.. ReadSigns(answer ?? [])
             .Select(static sign => SiloAddress.FromParsableString(sign.Silo).Endpoint)
             .Select(static at => new HostPort(at.Address.ToString(), at.Port))];
@@ -106,7 +106,7 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
             Note(silo, ticks);
         byte[]?[] answers = await Task.WhenAll(set.Voters.Where(voter => voter.Id != own.Id).Select(voter =>
             AddressOf(voter) is { } address
-                ? CallAsync(address, VoterFrameKind.SignOfLife, frame => WriteSign(frame, silo, ticks), cancellation)
+                ? CallAsync(address, VoterFrameKind.Heartbeat, frame => WriteHeartbeat(frame, silo, ticks), cancellation)
                 : Task.FromResult<byte[]?>(null))).ConfigureAwait(false);
         foreach (byte[] answer in answers.OfType<byte[]>())
             TakeSigns(answer);
@@ -126,10 +126,10 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
             case VoterFrameKind.Vote:
                 VoterCodec.Write(answer, await VoteAsync(frame.Contents).ConfigureAwait(false));
                 break;
-            case VoterFrameKind.SignOfLife:
+            case VoterFrameKind.Heartbeat:
                 TakeSigns(frame.Contents);
                 foreach ((string silo, long ticks) in _signsOfLife)
-                    WriteSign(answer, silo, ticks);
+                    WriteHeartbeat(answer, silo, ticks);
                 break;
             case VoterFrameKind.Renewal when Renewing is { } renewing:
                 answer.Write(await renewing(frame.Contents).ConfigureAwait(false));
@@ -173,12 +173,12 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
         return own.AskAsync(voter, cluster, set, VoterCodec.ReadRequest(ref reader));
     }
 
-    private static void Write(PooledBuffer frame, Question question)
+    private static void Write(PooledBuffer frame, VoterCall call)
     {
-        frame.Write(question.To.Id.ToByteArray());
-        frame.Write(question.Set.Cluster.ToByteArray());
-        frame.WriteInt64(question.Set.Number);
-        VoterCodec.Write(frame, question.Request);
+        frame.Write(call.To.Id.ToByteArray());
+        frame.Write(call.Set.Cluster.ToByteArray());
+        frame.WriteInt64(call.Set.Number);
+        VoterCodec.Write(frame, call.Request);
     }
 
     private static VoterAnswer ReadAnswer(byte[] answer)
@@ -187,7 +187,7 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
         return VoterCodec.ReadAnswer(ref reader);
     }
 
-    private static void WriteSign(PooledBuffer to, string? silo, long ticks)
+    private static void WriteHeartbeat(PooledBuffer to, string? silo, long ticks)
     {
         if (silo is null)
             return;

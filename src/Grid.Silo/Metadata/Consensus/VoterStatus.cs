@@ -97,7 +97,7 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
     private async Task<RecordKeeper> AskAsync(VoterSet set, Voter voter, CancellationToken cancellation)
     {
         HostPort? address = node.Peers.AddressOf(voter);
-        VoterHandshake? handshake = voter.Id == node.Voter.Id ? node.VoterHandshake : address is { } at ? await node.Peers.GreetAsync(at, cancellation).ConfigureAwait(false) : null;
+        VoterHandshake? handshake = voter.Id == node.Voter.Id ? node.VoterHandshake : address is { } at ? await node.Peers.HandshakeAsync(at, cancellation).ConfigureAwait(false) : null;
         return new RecordKeeper
         {
             Address = handshake?.Voter.Address ?? address?.ToString() ?? voter.Address,

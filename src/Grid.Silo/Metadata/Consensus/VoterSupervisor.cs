@@ -127,7 +127,7 @@ internal sealed partial class VoterSupervisor(
             .Distinct()
             .Where(address => address.ToString() != node.Settings.Address.ToString() && !node.Peers.IsOpen(address))];
         (_probes, _missed) = (missed.Length > _missed ? 1 : _probes + 1, missed.Length);
-        return _probes > MaxProbes && _probes % SlowProbeInterval != 0 ? Task.CompletedTask : Task.WhenAll(missed.Select(address => node.Peers.GreetAsync(address, stopping)));
+        return _probes > MaxProbes && _probes % SlowProbeInterval != 0 ? Task.CompletedTask : Task.WhenAll(missed.Select(address => node.Peers.HandshakeAsync(address, stopping)));
     }
 
     private static IEnumerable<VoterHandshake> Duplicates(IReadOnlyCollection<VoterHandshake> silos) =>
@@ -182,7 +182,7 @@ internal sealed partial class VoterSupervisor(
             .Where(static member => member.Status == SiloStatus.Active)
             .Select(member => member.SiloAddress.Endpoint)
             .Where(at => !at.Equals(node.Settings.Address))
-            .Select(at => node.Peers.GreetAsync(new HostPort(at.Address.ToString(), at.Port), stopping)));
+            .Select(at => node.Peers.HandshakeAsync(new HostPort(at.Address.ToString(), at.Port), stopping)));
         return [node.VoterHandshake, .. answers.OfType<VoterHandshake>().Where(node.IsOfCluster)];
     }
 

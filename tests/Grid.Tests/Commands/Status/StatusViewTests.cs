@@ -60,7 +60,7 @@ public sealed class StatusViewTests
     [InlineData("Forgot", "Away", "Metadata: stored on alpha, beta (restarted without its state) and gamma (away), quorum of 2 lost; in memory.", "bad", 1)]
     public void The_voters_take_one_line_and_a_lack_of_redundancy_is_a_warning(string second, string third, string line, string severity, int warnings)
     {
-        RecordsStatus records = new() { Keepers = [Keeper("127.0.0.1:11111", "Votes"), Keeper("127.0.0.1:11112", second), Keeper("127.0.0.1:11113", third)], Majority = 2 };
+        RecordsStatus records = new() { Keepers = [Voter("127.0.0.1:11111", "Votes"), Voter("127.0.0.1:11112", second), Voter("127.0.0.1:11113", third)], Majority = 2 };
         ClusterStatus status = new() { Silos = [Silo("127.0.0.1:11111@7", "alpha"), Silo(B, "beta"), Silo(C, "gamma")], Shards = [], Replicas = 1, Warnings = [], Records = records };
         Assert.Equal(new RecordsLine(line, severity), RecordsLine.Of(status));
         string[] printed = [.. RegisterWarnings.Of(records)];
@@ -71,7 +71,7 @@ public sealed class StatusViewTests
     [Fact]
     public void Disks_that_keep_the_records_are_named_where_not_all_do()
     {
-        RecordsStatus records = new() { Keepers = [Keeper("127.0.0.1:11111", "Votes") with { Durable = true }, Keeper("127.0.0.1:11119", "Votes")], Majority = 2 };
+        RecordsStatus records = new() { Keepers = [Voter("127.0.0.1:11111", "Votes") with { Durable = true }, Voter("127.0.0.1:11119", "Votes")], Majority = 2 };
         ClusterStatus status = new() { Silos = [Silo("127.0.0.1:11111@7", "alpha")], Shards = [], Replicas = 1, Warnings = [], Records = records };
         Assert.Equal("Metadata: stored on alpha and 127.0.0.1:11119, quorum 2; on disk at alpha only.", RecordsLine.Of(status)!.Text);
     }
@@ -98,7 +98,7 @@ public sealed class StatusViewTests
         Assert.DoesNotContain("Memory", Render(Shard(0, null)), StringComparison.Ordinal);
     }
 
-    private static RecordKeeper Keeper(string address, string state) => new() { Address = address, State = state };
+    private static RecordKeeper Voter(string address, string state) => new() { Address = address, State = state };
 
     private static SyncWindowStatus Window(string codec, string reason) => new() { Codec = codec, Reason = reason, Members = [B] };
 

@@ -145,7 +145,7 @@ internal sealed class MemoryTarget : IImportTarget
         lock (_writing)
         {
             if (!_writing.Add(name))
-                throw new InvalidOperationException($"Two writes of {name} are under way.");
+                throw new InvalidOperationException($"Two writes of {name} are in progress.");
 
             // Reject each write at most once. Concurrent shards share the random source in any order, and repeated rejections would abort a
             // write.

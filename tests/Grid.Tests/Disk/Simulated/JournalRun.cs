@@ -220,7 +220,7 @@ internal sealed class JournalRun
                 throw new SimulationException($"Shard {shard}: it was committed up to {before.CommittedSeen}, and what came back takes {restored.CommittedSeen} for it.");
 
             if (!_wasCorrupt && (found?.Flaw ?? (_journal.Damages is [string corruption, ..] ? corruption : null)) is { } flaw)
-                throw new SimulationException($"Shard {shard}: nothing was damaged, and {flaw}.");
+                throw new SimulationException($"Shard {shard}: nothing was corrupted, and {flaw}.");
 
             // If the only record with a copy's name is corrupt, the journal reports corruption and the copy is missing.
             if (found is null ? _journal.Damages.Count == 0 : found.Flaw is null)

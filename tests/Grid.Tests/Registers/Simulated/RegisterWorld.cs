@@ -97,13 +97,13 @@ internal sealed class RegisterWorld
     public bool Reaches(SimSilo from, SimSilo to) => !_cuts.Contains((from, to));
 
     /// <summary>Sends a request to a voter. The callback runs at least once, with a reply or a timeout, and may run again.</summary>
-    public void Ask(SimProcess from, Question question, Action<VoterAnswer> answered)
+    public void Ask(SimProcess from, VoterCall call, Action<VoterAnswer> answered)
     {
-        SimSilo to = Silos.First(silo => silo.Address == question.To.Address);
-        if (question.Request is SucceedRequest succeed)
+        SimSilo to = Silos.First(silo => silo.Address == call.To.Address);
+        if (call.Request is SucceedRequest succeed)
             Sets.OnProposed(succeed.Next.Set);
         from.After(AnswerMsMax, () => answered(new NoAnswer()));
-        Send(from.Silo, to, process => process.Take(question, answer => Send(to, from.Silo, back =>
+        Send(from.Silo, to, process => process.Take(call, answer => Send(to, from.Silo, back =>
         {
             if (back == from)
                 answered(answer);

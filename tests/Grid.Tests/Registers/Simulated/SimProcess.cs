@@ -52,13 +52,13 @@ internal sealed class SimProcess
     }
 
     /// <summary>Bootstraps the cluster.</summary>
-    public void Found(VoterSet first) => Take(new Question(0, Silo.Voter, first, new InstallRequest(new Succession(first, []))), static _ => { });
+    public void Found(VoterSet first) => Take(new VoterCall(0, Silo.Voter, first, new InstallRequest(new Succession(first, []))), static _ => { });
 
     /// <summary>Handles a request. The reply is sent after all the state that it depends on is flushed.</summary>
-    public void Take(Question question, Action<VoterAnswer> answer)
+    public void Take(VoterCall call, Action<VoterAnswer> answer)
     {
-        VoterRequest request = _world.Plan.Encodes ? Recode(question.Request, VoterCodec.Write, static (ref from) => VoterCodec.ReadRequest(ref from)) : question.Request;
-        VoterStep step = _voter.Handle(question.To.Id, question.Set.Cluster, question.Set.Number, request);
+        VoterRequest request = _world.Plan.Encodes ? Recode(call.Request, VoterCodec.Write, static (ref from) => VoterCodec.ReadRequest(ref from)) : call.Request;
+        VoterStep step = _voter.Handle(call.To.Id, call.Set.Cluster, call.Set.Number, request);
         VoterAnswer reported = _world.Plan.Encodes ? Recode(step.Answer, VoterCodec.Write, static (ref from) => VoterCodec.ReadAnswer(ref from)) : step.Answer;
         if (step.Entry is { } entry)
         {

@@ -110,16 +110,16 @@ internal sealed class SimProposer(RegisterWorld world, SimProcess process)
 
         void AskNext()
         {
-            if (conversation.Questions is not [{ Round: int round }, ..] || round == asked)
+            if (conversation.Calls is not [{ Round: int round }, ..] || round == asked)
                 return;
             (asked, rounds) = (round, rounds + 1);
-            foreach (Question question in conversation.Questions)
-                world.Ask(process, question, answer => Answer(question, answer));
+            foreach (VoterCall call in conversation.Calls)
+                world.Ask(process, call, answer => Answer(call, answer));
         }
 
-        void Answer(Question question, VoterAnswer answer)
+        void Answer(VoterCall call, VoterAnswer answer)
         {
-            conversation.OnAnswer(question, answer);
+            conversation.OnAnswer(call, answer);
             if (conversation.End == ConversationEnd.None)
             {
                 AskNext();
