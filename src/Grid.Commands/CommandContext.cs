@@ -25,6 +25,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     private int _depth;
     private int _commands;
     private ulong _random;
+    private ulong _firstRandom;
     private LimitExemption? _exemption;
 
     /// <summary>Whether user code is running without the shard's lock.</summary>
@@ -64,11 +65,14 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         (_call, Keyspace, _commands, AwaitedFormatLevel) = (call, call.Keyspace, 0, 0);
         _exemption = null;
         (transaction.Limits, HasYielded) = (call.Host.Limits(), false);
-        _random += (ulong)seed;
+        _firstRandom = _random = transaction.Remote?.Seed ?? _random + (ulong)seed;
         transaction.Observer = this;
         try
         {
+            transaction.Remote?.BeginEvaluation();
             Call(call.Keyspace, command, reply);
+            if (transaction.Remote is not null)
+                EndRemoteEvaluation(reply.Buffer.Length);
             if (transaction.HasChanges)
                 transaction.CountWrite(reply.Buffer.Length);
             if (transaction.NeedsStaging)
@@ -179,6 +183,25 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     /// <summary>Returns the entry for a key of the current keyspace.</summary>
     public Entry Open(ReadOnlySpan<byte> key) => transaction.Open(Keyspace, key);
 
+    /// <summary>Makes the first fetch of a call include the keys that a script declares, so that it need not discover them one by one.</summary>
+    /// <returns>Whether the evaluation is void, so that running the script is a waste.</returns>
+    public bool Prefetch(CommandArguments keys, int count)
+    {
+        if (transaction.Remote is { HasFetched: true } || !HasFormatLevel(FormatLevels.Extended))
+            return false;
+        for (int i = 0; i < count; i++)
+            transaction.Prefetch(Keyspace, keys[i]);
+        return transaction.Remote is { IsComplete: false };
+    }
+
+    /// <summary>Ends a void evaluation. A handler calls this before it gives a reply to code that must not see a guess.</summary>
+    /// <exception cref="CommandException">The call must run again after a fetch.</exception>
+    public void EndIfVoid()
+    {
+        if (transaction.Remote is { IsComplete: false })
+            throw CommandException.NotFetched();
+    }
+
     /// <summary>Checks a keyspace's name and the caller's permissions on it. The engine does this for each command's own keyspace.</summary>
     public void Demand(string keyspace, KeyAccess access)
     {
@@ -245,9 +268,27 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         EndUserCode();
     }
 
+    RemoteView IWorkObserver.CreateRemoteView()
+    {
+        const string Feature = "A call on keys of several shards";
+        return AwaitFormatLevel(FormatLevels.Extended, Feature) is { } problem
+            ? throw CommandException.CrossShard($"{Feature} needs format level {FormatLevels.Extended}, but {problem}")
+            : new RemoteView(_firstRandom);
+    }
+
+    private void EndRemoteEvaluation(int replyBytes)
+    {
+        transaction.Exemption = Exemption;
+        if (transaction.Remote!.IsComplete)
+            transaction.CheckRemoteLimits(replyBytes);
+        else
+            transaction.Rollback();
+    }
+
     private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
     {
         transaction.NoteWork(StepsPerCommand);
+        transaction.Remote?.CountGuess();
         if (_depth == MaxDepth)
             throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
         if (++_commands > transaction.Limits.MaxCommands)

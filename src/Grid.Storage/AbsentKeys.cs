@@ -27,14 +27,19 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
 
     private bool IsEmpty => _newer.Count + _older.Count == 0;
 
+    /// <summary>Drops the older generation if the newer one is full. Call this before each group of keys that must be kept together.</summary>
+    public void MakeRoom()
+    {
+        if (_newer.Count >= GenerationKeys)
+            (_older, _newer) = (_newer, []);
+    }
+
     /// <summary>Returns the version of a key that is missing or expired, and issues one if it has none.</summary>
     public ulong Watch(string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
         Absence absence = Find(keyspace, key, hash)
             ?? new Absence(EntryVersion.Pack(epoch, EntryVersion.OffsetMax - _issued++), store.LastVersion);
         Forget(keyspace, hash);
-        if (_newer.Count == GenerationKeys)
-            (_older, _newer) = (_newer, []);
         _newer.Add((keyspace, hash), absence);
         return absence.Version;
     }

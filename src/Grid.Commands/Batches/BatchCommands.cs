@@ -16,19 +16,12 @@ internal static class BatchCommands
     public static CommandSpec[] All =>
     [
         new("GRID.VERSION", 2, KeyAccess.Read, static (c, a) => WriteVersion(c.Reply, c.Open(a[1]).Version)),
-        new("GRID.WATCH", 2, KeyAccess.Read, Watch),
+        new("GRID.WATCH", 2, KeyAccess.Read, static (c, a) => WriteVersion(c.Reply, c.Open(a[1]).Watch())),
 
         // The keys are in several keyspaces and in nested commands, so the sender chooses the shard.
         new("GRID.BATCH", -3, KeyAccess.None, Batch) { CanWrite = true, Keys = (0, 0, 1) },
         new("GRID.MULTI", -3, KeyAccess.None, Multi) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
     ];
-
-    /// <summary><c>GRID.WATCH key</c> is like <c>GRID.VERSION</c>, but a missing key also gets a version, which any write ends.</summary>
-    private static void Watch(CommandContext context, CommandArguments arguments)
-    {
-        Entry entry = context.Open(arguments[1]);
-        WriteVersion(context.Reply, entry.Exists ? entry.Version : context.Transaction.AbsentKeys.Watch(entry.Keyspace, entry.Key, entry.Hash));
-    }
 
     private static void WriteVersion(RespWriter reply, ulong version)
     {
@@ -89,7 +82,9 @@ internal static class BatchCommands
         for (int index = 0, next = 1; index < conditions; index++, next += ArgumentsPerCondition)
         {
             keyspace = arguments.Keyspace(next, keyspace);
-            if (Holds(context, keyspace, arguments.From(next + 1)))
+
+            // A void evaluation continues, so that one fetch has the keys of all conditions and commands.
+            if (Holds(context, keyspace, arguments.From(next + 1)) || context.Transaction.Remote is { IsComplete: false })
                 continue;
             context.Reply.Integer(index);
             return false;
@@ -117,7 +112,6 @@ internal static class BatchCommands
         ulong version = condition[2].Length == sizeof(ulong)
             ? BinaryPrimitives.ReadUInt64LittleEndian(condition[2])
             : throw new CommandException("ERR a version must have 8 bytes");
-        return entry.Version == version
-            || (!entry.Exists && version != 0 && context.Transaction.AbsentKeys.VersionOf(keyspace, entry.Key, entry.Hash) == version);
+        return entry.HasVersion(version);
     }
 }

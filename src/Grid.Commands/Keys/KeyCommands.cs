@@ -96,17 +96,21 @@ internal static class KeyCommands
         return destination != source ? destination : throw new CommandException("ERR source and destination objects are the same");
     }
 
-    /// <summary>Moves a value and its expiry. Strings, and collections below format level 3, are copied.</summary>
+    /// <summary>Moves a value and its expiry. Strings are copied, and so are collections between shards or below format level 3.</summary>
     private static bool TryMove(CommandContext context, Entry source, Entry destination, bool replaces)
     {
-        if (source.Type is null or EntryType.String || (destination.Exists && !replaces) || !CanMove(context, source.MovableBytes))
+        if (source.Type is null or EntryType.String || (destination.Exists && !replaces) || !CanMove(context, source, destination))
             return TryCopy(source, destination, replaces) && source.Delete();
         destination.TakeCollection(source);
         return true;
     }
 
-    private static bool CanMove(CommandContext context, long storedBytes)
+    private static bool CanMove(CommandContext context, Entry source, Entry destination)
     {
+        long storedBytes = source.MovableBytes;
+        if (source.Shard != destination.Shard)
+            return storedBytes == 0;
+
         // A copy of this size might not even reach the end of the call, where the engine would ask for the level.
         if (storedBytes > Transaction.MaxCreatedBytes / 2)
             context.DemandFormatLevel(FormatLevels.Extended, "Moving a collection of this size");

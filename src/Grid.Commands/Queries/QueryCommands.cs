@@ -33,7 +33,7 @@ internal static class QueryCommands
     private static void Match(CommandContext context, CommandArguments arguments)
     {
         RowCollector rows = Begin(arguments[2], after: [], bound: []);
-        Entry entry = context.Open(arguments[1]);
+        Entry entry = context.Transaction.OpenLocal(context.Keyspace, arguments[1]);
         if (entry.StoredState == EntryState.Live)
             rows.Visit(entry.Key, entry.LookUp(), context.Transaction.ScannedCollection);
         Reply(context, rows, new QuerySlice(SliceEnd.Done, [], "", rows.TakeRows(1)));

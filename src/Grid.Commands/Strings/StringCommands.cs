@@ -151,27 +151,27 @@ internal static class StringCommands
 
     private static void SetMany(CommandContext context, CommandArguments arguments)
     {
-        OpenPairs(context, arguments);
+        CheckPairs(context, arguments, readsKeys: false);
         SetPairs(context, arguments);
         context.Reply.Ok();
     }
 
     private static void SetManyIfAbsent(CommandContext context, CommandArguments arguments)
     {
-        bool areAbsent = OpenPairs(context, arguments) == 0;
+        bool areAbsent = CheckPairs(context, arguments, readsKeys: true) == 0;
         if (areAbsent)
             SetPairs(context, arguments);
         context.Reply.Integer(areAbsent);
     }
 
-    /// <summary>Validates pairs of keys and values, and returns how many of the keys exist.</summary>
-    private static int OpenPairs(CommandContext context, CommandArguments arguments)
+    /// <summary>Validates pairs of keys and values, and returns how many of the keys exist if it reads them.</summary>
+    private static int CheckPairs(CommandContext context, CommandArguments arguments, bool readsKeys)
     {
         if (arguments.Count % 2 == 0)
             throw CommandException.WrongArity(CommandException.Quote(arguments[0]));
         int existing = 0;
         for (int i = 1; i < arguments.Count; i += 2)
-            existing += context.Open(arguments[i]).Exists ? 1 : 0;
+            existing += context.Open(arguments[i]) is var entry && readsKeys && entry.Exists ? 1 : 0;
         return existing;
     }
 

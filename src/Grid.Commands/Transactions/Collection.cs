@@ -21,6 +21,10 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     private const int MaxFreeReplacementBytes = 64;
 
     private readonly OpenCollection _draft = transaction.Store.CreateOpenCollection();
+
+    /// <summary>Takes the place of <see cref="_draft"/> for a stored collection of another shard.</summary>
+    private RemoteDraft? _remote;
+    private EntryType _type;
     private int _appliedEditBytes;
 
     /// <summary>The entry that holds the edits. It changes when the collection is moved.</summary>
@@ -30,12 +34,12 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     public long Count { get; private set; }
 
     /// <summary>Whether the items are in a tree instead of one record. This is a read.</summary>
-    public bool IsTree => Current().IsTree;
+    public bool IsTree => ApplyEdits()?.IsTree ?? _draft.IsTree;
 
     /// <summary>An estimate of the bytes that the edits add.</summary>
     internal long Growth { get; private set; }
 
-    private int MaxKeyBytes => _draft.Type switch
+    private int MaxKeyBytes => _type switch
     {
         EntryType.Stream => Item.MaxKeyBytes,
         EntryType.SortedSet => Item.MaxMemberBytes + SortedSetLayout.ScorePrefixBytes,
@@ -43,12 +47,13 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     };
 
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
-    public Item this[long rank] => Current().At(rank);
+    public Item this[long rank] => ApplyEdits() is { } remote ? remote.At(rank) : _draft.At(rank);
 
     /// <summary>Returns whether a key exists.</summary>
     /// <param name="key">The key.</param>
     /// <param name="rank">The number of items with a lower key.</param>
-    public bool Find(ReadOnlySpan<byte> key, out long rank) => Current().Find(key, out rank);
+    public bool Find(ReadOnlySpan<byte> key, out long rank) =>
+        ApplyEdits() is { } remote ? remote.Find(key, out rank) : _draft.Find(key, out rank);
 
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
@@ -117,14 +122,19 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     internal void Open(ReadOnlySpan<byte> stored)
     {
         _draft.Open(stored);
-        (Count, Growth, _appliedEditBytes) = (_draft.Count, 0, 0);
+        (_type, _remote, Count, Growth, _appliedEditBytes) = (_draft.Type, null, _draft.Count, 0, 0);
     }
+
+    internal void Open(EntryType type, RemoteItems items) =>
+        (_type, _remote, Count, Growth, _appliedEditBytes) = (type, new RemoteDraft(items), items.Count, 0, 0);
 
     internal void Create(EntryType type)
     {
         _draft.Create(type);
-        (Count, Growth, _appliedEditBytes) = (0, 0, 0);
+        (_type, _remote, Count, Growth, _appliedEditBytes) = (type, null, 0, 0, 0);
     }
+
+    internal void Close() => _remote = null;
 
     private void Add(in ItemEdit edit)
     {
@@ -137,7 +147,8 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         Entry.AddEdit(edit);
     }
 
-    private OpenCollection Current()
+    /// <summary>Brings the draft up to date for a read. Returns it if it is the remote one.</summary>
+    private RemoteDraft? ApplyEdits()
     {
         transaction.NoteWork(1);
         for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
@@ -145,11 +156,19 @@ internal sealed class Collection(Transaction transaction, Entry entry)
             transaction.NoteWork(1);
             int start = edits.Position;
             ItemEdit edit = ItemEdit.Read(ref edits);
-            _draft.Prepare(edit);
-            _draft.Apply(edit);
+            if (_remote is not null)
+            {
+                _remote.Apply(edit);
+            }
+            else
+            {
+                _draft.Prepare(edit);
+                _draft.Apply(edit);
+            }
+
             _appliedEditBytes += edits.Position - start;
         }
 
-        return _draft;
+        return _remote;
     }
 }

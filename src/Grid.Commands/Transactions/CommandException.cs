@@ -21,10 +21,12 @@ internal sealed class CommandException(string message) : Exception(message)
     public static CommandException WrongArity(string command) =>
         new($"ERR wrong number of arguments for '{command.ToLowerInvariant()}' command");
 
-    public static CommandException CrossShard() => new(
-        "CROSSSLOT Keys in request don't hash to the same slot. Give the keys a common hash tag, as in {order:1}:lines, or keep the " +
-        "keyspace in one shard")
-    { IsFatal = true };
+    /// <summary>Creates the error for a key of another shard that the call cannot use.</summary>
+    public static CommandException CrossShard(string reason = "A key's keyspace is changing its routing. Retry the call") =>
+        new($"CROSSSLOT Keys in request don't hash to the same slot. {reason}") { IsFatal = true };
+
+    /// <summary>Creates the error that ends a void evaluation. It never reaches a client.</summary>
+    public static CommandException NotFetched() => new("TRYAGAIN The call runs again with the keys of other shards") { IsFatal = true };
 
     /// <summary>Creates the error for exceeding one of the limits of a call.</summary>
     public static CommandException Limit(string description) => new($"LIMIT {description}") { IsFatal = true };

@@ -20,9 +20,11 @@ internal sealed partial class Entry
     internal byte[]? StagedKey { get; set; }
 
     /// <summary>Replaces this entry with another one's collection and expiry, and deletes the other.</summary>
-    /// <remarks>It requires format level 3, unless <see cref="MovableBytes"/> of the source is 0.</remarks>
+    /// <remarks>Unless <see cref="MovableBytes"/> of the source is 0, it requires format level 3 and two keys of one shard.</remarks>
     public void TakeCollection(Entry source)
     {
+        ReadStored();
+        source.ReadStored();
         bool isStored = source._change != KeyChangeKind.Create;
         transaction.CountWrite((2 * (Key.Length + ChangeOverheadBytes)) + source.Key.Length + ChangeOverheadBytes);
         if (isStored)

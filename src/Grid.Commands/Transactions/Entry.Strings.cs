@@ -16,7 +16,9 @@ internal sealed partial class Entry
     public bool IsUnchangedString => Type == EntryType.String && _change is null or KeyChangeKind.Expire;
 
     private ReadOnlySpan<byte> UnpatchedString =>
-        !Is(EntryType.String) ? default : _change == KeyChangeKind.Set ? _body.Buffer.Span : LookUp().Value;
+        !Is(EntryType.String) ? default : _change == KeyChangeKind.Set ? _body.Buffer.Span : StoredString;
+
+    private ReadOnlySpan<byte> StoredString => _origin!._remote is { } remote ? remote.Value : LookUp().Value;
 
     /// <summary>Gets the string value, which is valid until the next write to this entry or read of a part of it.</summary>
     /// <returns>False if the entry does not exist.</returns>

@@ -20,6 +20,7 @@ internal sealed partial class Entry(Transaction transaction)
     private KeyChangeKind? _change;
     private EntryType? _type;
     private bool _isCollectionOpen;
+    private ulong _version;
     private long _expiry;
     private long _storedBytes;
 
@@ -33,10 +34,17 @@ internal sealed partial class Entry(Transaction transaction)
     public EntryState StoredState { get; private set; }
 
     /// <summary>The version in the store, before this transaction's changes, or 0 if the entry did not exist.</summary>
-    public ulong Version { get; private set; }
+    public ulong Version
+    {
+        get
+        {
+            ReadStored();
+            return _version;
+        }
+    }
 
     /// <summary>The type, or null if the entry does not exist.</summary>
-    public EntryType? Type => _isCollectionOpen && _collection!.Count == 0 ? null : _type;
+    public EntryType? Type => _isUntouched ? ReadStoredType() : _isCollectionOpen && _collection!.Count == 0 ? null : _type;
 
     public bool Exists => Type is not null;
 
@@ -50,13 +58,20 @@ internal sealed partial class Entry(Transaction transaction)
     public KeyChangeKind? Change => _change is null || Exists ? _change : _origin is not null ? KeyChangeKind.Delete : null;
 
     /// <summary>The approximate size of the stored entry, in bytes.</summary>
-    public long StoredBytes => _storedBytes;
+    public long StoredBytes
+    {
+        get
+        {
+            ReadStored();
+            return _storedBytes;
+        }
+    }
 
     /// <summary>An estimate of the bytes that the change adds. It is negative if the entry shrinks.</summary>
-    internal long Growth => Change switch
+    internal long Growth => _importedGrowth ?? Change switch
     {
         KeyChangeKind.Set or KeyChangeKind.Create => Storage.Keyspace.BytesOf(Key.Length, _body.Buffer.Length, _expiry != 0) - _storedBytes,
-        KeyChangeKind.Patch => _patch!.Length - LookUp().Value.Length,
+        KeyChangeKind.Patch => _patch!.Length - StoredString.Length,
         KeyChangeKind.Edit => _origin!._storedBytes + _collection!.Growth - _storedBytes,
         KeyChangeKind.Delete => -_storedBytes,
         _ => (_origin?._storedBytes ?? 0) - _storedBytes,
@@ -73,8 +88,13 @@ internal sealed partial class Entry(Transaction transaction)
     {
         if (!Is(type))
             return null;
-        if (!_isCollectionOpen)
-            (_collection ??= new Collection(transaction, this)).Open(LookUp().Stored);
+        if (_isCollectionOpen)
+            return _collection;
+        _collection ??= new Collection(transaction, this);
+        if (_origin!._remote is { } remote)
+            _collection.Open(type, remote.Items!);
+        else
+            _collection.Open(LookUp().Stored);
         _isCollectionOpen = true;
         return _collection;
     }
@@ -107,6 +127,7 @@ internal sealed partial class Entry(Transaction transaction)
     /// <returns>Whether the entry existed.</returns>
     public bool Delete()
     {
+        ReadStored();
         bool existed = Exists;
         if (existed)
             Replace(KeyChangeKind.Delete, type: null, bytes: 0);
@@ -122,12 +143,6 @@ internal sealed partial class Entry(Transaction transaction)
             return;
         }
 
-        if (_change == KeyChangeKind.Patch)
-        {
-            _body.Buffer.Truncate(0);
-            _patch!.Encode(_body.Buffer);
-        }
-
         new KeyChange
         {
             Kind = Change!.Value,
@@ -135,7 +150,7 @@ internal sealed partial class Entry(Transaction transaction)
             Key = Key,
             Type = _type.GetValueOrDefault(),
             ExpiryUnixMs = _expiry,
-            Body = _body.Buffer.Span,
+            Body = EncodeBody(),
         }.Write(changes);
     }
 
@@ -148,7 +163,7 @@ internal sealed partial class Entry(Transaction transaction)
         StoredState = _stored?.Lookup(key, hash, clockMs, out view) ?? EntryState.Missing;
         if (StoredState != EntryState.Live)
             return;
-        (_type, Version, _expiry, _origin) = (view.Type, view.Version, view.ExpiryUnixMs, this);
+        (_type, _version, _expiry, _origin) = (view.Type, view.Version, view.ExpiryUnixMs, this);
         _storedBytes = Storage.Keyspace.BytesOf(key.Length, view.Stored.Length, _expiry != 0) + view.ValueBytes - view.Stored.Length;
     }
 
@@ -180,25 +195,43 @@ internal sealed partial class Entry(Transaction transaction)
         _body.Clear(isReused);
         _patch?.Clear(isReused);
         (_stored, _change, _type, _isCollectionOpen, _expiry, _storedBytes) = (null, null, null, false, 0, 0);
-        (Version, NextWithSameHash, _origin, _isMoved, StagedKey) = (0, null, null, false, null);
+        (_version, NextWithSameHash, _origin, _isMoved, StagedKey) = (0, null, null, false, null);
+        _collection?.Close();
+        _remote?.Opened = null;
+        (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth) = (null, false, false, false, null);
     }
 
     /// <summary>Returns true if the entry has the type and false if it does not exist.</summary>
     private bool Is(EntryType type) => Type is { } actual && (actual == type ? true : throw CommandException.WrongType());
 
-    /// <summary>Returns the stored entry that is under this key after the moves. It must exist.</summary>
+    /// <summary>Returns the stored entry that is under this key after the moves. It must exist on this shard.</summary>
     internal EntryView LookUp()
     {
         _origin!._stored!.Lookup(_origin.Key, _origin.Hash, nowMs: 0, out EntryView view);
         return view;
     }
 
+    private ReadOnlySpan<byte> EncodeBody()
+    {
+        if (_change == KeyChangeKind.Patch && _importedGrowth is null)
+        {
+            _body.Buffer.Truncate(0);
+            _patch!.Encode(_body.Buffer);
+        }
+
+        return _body.Buffer.Span;
+    }
+
     private void Replace(KeyChangeKind change, EntryType? type, int bytes)
     {
         BeginWrite(bytes);
         _body.Buffer.Truncate(0);
-        (_change, _type, _isCollectionOpen) = (change, type, false);
+        (_change, _type, _isCollectionOpen, _isUntouched) = (change, type, false, false);
     }
 
-    private void BeginWrite(int bytes) => transaction.CountWrite(1L + bytes + (_change is null ? Key.Length + ChangeOverheadBytes : 0));
+    private void BeginWrite(int bytes)
+    {
+        transaction.CountWrite(1L + bytes + (_change is null ? Key.Length + ChangeOverheadBytes : 0));
+        _remote?.WasWritten = true;
+    }
 }

@@ -6,6 +6,9 @@ internal interface IShardRules
     /// <summary>Returns whether a key belongs to this shard.</summary>
     bool Owns(string keyspace, ReadOnlySpan<byte> key);
 
+    /// <summary>Returns the shard of a key that does not belong to this one, or -1 if calls cannot use the key.</summary>
+    int ShardOf(string keyspace, ReadOnlySpan<byte> key) => -1;
+
     /// <summary>Returns the time to live of entries that are created without one, or 0 if they do not expire.</summary>
     long DefaultTimeToLiveMs(string keyspace);
 

@@ -6,11 +6,11 @@ using Grid.Storage.Collections;
 namespace Grid.Commands.Transactions;
 
 /// <summary>
-/// A view of one shard in which commands see their own writes. It never changes the store: it collects the net change of each key, and
-/// its owner logs and applies those changes or drops them.
+/// A view of one shard, and of keys fetched from others, in which commands see their own writes. It never changes the store: it collects
+/// the net change of each key, and its owner logs and applies those changes or drops them.
 /// </summary>
 /// <remarks>Reusable and not thread-safe. The store must not change while commands run.</remarks>
-internal sealed class Transaction(ShardStore store, IShardRules rules)
+internal sealed partial class Transaction(ShardStore store, IShardRules rules)
 {
     /// <summary>The limit on a call's mutation: its changes, except for staged collections, and its reply if it has changes.</summary>
     public const int MaxWrittenBytes = 63 << 20;
@@ -37,7 +37,7 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     private long _clockMs;
     private long _wallAheadMs;
 
-    /// <summary>The entries that were opened, in order.</summary>
+    /// <summary>The entries of this shard that were opened, in order.</summary>
     public List<Entry> Entries { get; private set; } = [];
 
     /// <summary>The wall-clock time in Unix milliseconds. It is constant during a transaction.</summary>
@@ -99,7 +99,7 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     }
 
     /// <summary>Returns the entry for a key, whether or not it exists. The same key always gives the same instance.</summary>
-    /// <exception cref="CommandException">The key is invalid or belongs to another shard.</exception>
+    /// <exception cref="CommandException">The key is invalid, or its shard cannot be used.</exception>
     public Entry Open(string keyspace, ReadOnlySpan<byte> key)
     {
         ulong hash = KeyHash.Compute(key);
@@ -109,13 +109,12 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
                 return open;
         }
 
-        if (key.IsEmpty || key.Length > store.Options.KeyBytesMax)
+        if (!IsValid(key))
             throw new CommandException($"ERR a key must have 1 to {store.Options.KeyBytesMax} bytes");
-        if (keyspace != StagingKeyspace.Name && !rules.Owns(keyspace, key))
-            throw CommandException.CrossShard();
-        if (Entries.Count >= Limits.MaxKeys)
-            throw CommandException.Limit($"a call can use at most {Limits.MaxKeys} keys; split it, or raise Grid:MaxCallKeys");
-        Entry entry = _pool.TryPop(out Entry? pooled) ? pooled : new Entry(this);
+        if (!Owns(keyspace, key))
+            return OpenRemote(keyspace, key, hash);
+        DemandRoomForKey();
+        Entry entry = TakeEntry();
         entry.Open(keyspace, key, hash, IsReplay ? 0 : _clockMs);
         Add(entry);
         return entry;
@@ -125,15 +124,19 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     public Entry OpenStaged(ReadOnlySpan<byte> key) => Open(StagingKeyspace.Name, key);
 
     /// <inheritdoc cref="IShardRules.NeedsWholeValue"/>
-    public bool NeedsWholeValue(Entry entry) => rules.NeedsWholeValue(entry.Keyspace, entry.Key);
+    public bool NeedsWholeValue(Entry entry) => entry.Remote?.NeedsWholeValue ?? rules.NeedsWholeValue(entry.Keyspace, entry.Key);
 
-    /// <summary>Appends the encoded changes.</summary>
+    /// <summary>Appends the encoded changes of this shard.</summary>
     /// <param name="changes">The destination.</param>
     /// <param name="idOf">Returns the ID of a keyspace.</param>
     public void WriteChanges(PooledBuffer changes, Func<string, int> idOf)
     {
         foreach ((Entry source, Entry destination, long expiry) in _moves)
-            destination.WriteMove(changes, idOf(source.Keyspace), source.Key, idOf(destination.Keyspace), expiry);
+        {
+            if (source.Remote is null)
+                destination.WriteMove(changes, idOf(source.Keyspace), source.Key, idOf(destination.Keyspace), expiry);
+        }
+
         foreach (Entry entry in Entries)
         {
             if (entry.Change is not null)
@@ -209,6 +212,8 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     {
         foreach (Entry entry in Entries)
             entry.DropChange();
+        foreach (Entry entry in _remoteEntries)
+            entry.DropChange();
         _moves.Clear();
         (WrittenBytes, _createdBytes) = (0, 0);
     }
@@ -218,21 +223,21 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
         EndEvaluation();
         foreach (Entry entry in Entries)
         {
-            // The store never sees a key that one call creates and deletes.
-            if (entry.IsWritten && entry.StoredState != EntryState.Live)
+            // The store never sees a key that one call creates and deletes. A call on several shards has yet to be validated.
+            if (entry.IsWritten && entry.StoredState != EntryState.Live && Remote is null && !_hasImported)
                 store.AbsentKeys?.Forget(entry.Keyspace, entry.Hash);
-            entry.Close(isReused: _pool.Count < MaxPooledEntries);
-            if (_pool.Count < MaxPooledEntries)
-                _pool.Push(entry);
+            Recycle(entry);
         }
 
+        if (Remote is not null)
+            EndRemote();
         if (Entries.Count > MaxPooledEntries)
             Entries = [];
         Entries.Clear();
         Scratch.Trim();
         _moves.Clear();
         _moves.Capacity = Math.Min(_moves.Capacity, MaxPooledEntries);
-        (_index, WrittenBytes, _createdBytes, HasScanned) = (null, 0, 0, false);
+        (_index, WrittenBytes, _createdBytes, HasScanned, _hasImported) = (null, 0, 0, false, false);
     }
 
     /// <summary>Checks that a write of <paramref name="bytes"/> is allowed, and counts it.</summary>
@@ -260,6 +265,23 @@ internal sealed class Transaction(ShardStore store, IShardRules rules)
     internal long ToWall(long clockMs) => clockMs == 0 ? 0 : Math.Max(1, clockMs + _wallAheadMs);
 
     internal long FromWall(long wallMs) => wallMs == 0 ? 0 : (long)Int128.Clamp((Int128)wallMs - _wallAheadMs, 1, long.MaxValue);
+
+    private bool IsValid(ReadOnlySpan<byte> key) => !key.IsEmpty && key.Length <= store.Options.KeyBytesMax;
+
+    private void DemandRoomForKey()
+    {
+        if (Entries.Count + _remoteEntries.Count >= Limits.MaxKeys)
+            throw CommandException.Limit($"a call can use at most {Limits.MaxKeys} keys; split it, or raise Grid:MaxCallKeys");
+    }
+
+    private Entry TakeEntry() => _pool.TryPop(out Entry? pooled) ? pooled : new Entry(this);
+
+    private void Recycle(Entry entry)
+    {
+        entry.Close(isReused: _pool.Count < MaxPooledEntries);
+        if (_pool.Count < MaxPooledEntries)
+            _pool.Push(entry);
+    }
 
     private Entry? FindFirst(ulong hash)
     {

@@ -56,7 +56,7 @@ internal static class PieceCommands
     private static void Load(CommandContext context, CommandArguments arguments)
     {
         CollectionPiece piece = CollectionPiece.Read(arguments[2]);
-        Entry entry = context.Open(arguments[1]);
+        Entry entry = context.Transaction.OpenLocal(context.Keyspace, arguments[1]);
         context.Reply.Ok();
         if (FindStaged(context, entry, piece) is not { } staged)
         {

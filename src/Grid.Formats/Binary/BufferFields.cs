@@ -47,6 +47,9 @@ public static class BufferFields
         buffer.Advance(WriteVarInt(span, value));
     }
 
+    /// <inheritdoc cref="WriteVarInt(PooledBuffer, int)"/>
+    internal static void WriteVarLong(this PooledBuffer buffer, long value) => buffer.Advance(WriteVarLong(buffer.GetSpan(VarLongBytesMax), value));
+
     /// <summary>Appends the bytes with a varint length prefix.</summary>
     public static void WriteBytes(this PooledBuffer buffer, ReadOnlySpan<byte> value)
     {

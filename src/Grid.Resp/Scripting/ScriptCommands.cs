@@ -45,6 +45,7 @@ internal sealed class ScriptCommands
             throw new CommandException("ERR Number of keys can't be greater than number of args");
         if (keys < 0)
             throw new CommandException("ERR Number of keys can't be negative");
-        _engine.Value.Run(context, arguments[1], arguments.From(FirstKey), (int)keys, canWrite);
+        if (!context.Prefetch(arguments.From(FirstKey), (int)keys))
+            _engine.Value.Run(context, arguments[1], arguments.From(FirstKey), (int)keys, canWrite);
     }
 }

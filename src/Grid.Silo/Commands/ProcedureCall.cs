@@ -67,6 +67,7 @@ internal sealed class ProcedureCall(CommandContext context, GridOptions options,
         replies.Truncate(0);
         if (!context.TryCall(keyspace, command, new RespWriter(replies, isResp3: true)))
             LastError = System.Text.Encoding.UTF8.GetString(new RespReader(replies.Span).Read().Text);
+        context.EndIfVoid();
         CountBytes(replies.Length);
         return replies.Span;
     }

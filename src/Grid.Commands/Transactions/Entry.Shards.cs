@@ -1,0 +1,100 @@
+using Grid.Formats.Collections;
+using Grid.Formats.Mutations;
+using Grid.Storage;
+
+namespace Grid.Commands.Transactions;
+
+/// <content>A key in a call on several shards: its fetched state, what the call has read of it, and the transfer of its change.</content>
+internal sealed partial class Entry
+{
+    /// <summary>The <see cref="Shard"/> of a key that is not remote.</summary>
+    public const int ThisShard = -1;
+
+    /// <summary>The state of a key of another shard, or null for a key of this shard.</summary>
+    private RemoteEntry? _remote;
+
+    /// <summary>Whether the key is on another shard, and has been neither read nor replaced.</summary>
+    private bool _isUntouched;
+    private bool _isRead;
+    private bool _isWatched;
+
+    /// <summary>The growth of a change that another shard evaluated, or null if the change is not such a one.</summary>
+    private long? _importedGrowth;
+
+    /// <summary>The shard of the key, or <see cref="ThisShard"/>.</summary>
+    public int Shard => _remote?.Shard ?? ThisShard;
+
+    /// <inheritdoc cref="_remote"/>
+    internal RemoteEntry? Remote => _remote;
+
+    /// <summary>What the result of the call requires of a key of another shard.</summary>
+    internal KeyRead Read => !_isRead ? KeyRead.None
+        : StoredState == EntryState.Live ? KeyRead.Present
+        : _isWatched ? KeyRead.WatchedAbsent
+        : KeyRead.Absent;
+
+    /// <summary>The expiry on the clock that stored expiries use, or 0.</summary>
+    internal long StoredExpiry => _expiry;
+
+    internal int IndexInPart { get; set; }
+
+    /// <summary>Returns the <see cref="Version"/>. A missing key gets a version of its own, which any write ends.</summary>
+    public ulong Watch()
+    {
+        if (Exists)
+            return Version;
+        if (_remote is not null)
+            return _remote.Version;
+        transaction.AbsentKeys.MakeRoom();
+        return transaction.AbsentKeys.Watch(Keyspace, Key, Hash);
+    }
+
+    /// <summary>Returns whether the key has a version from <see cref="Version"/> or <see cref="Watch"/>.</summary>
+    public bool HasVersion(ulong version)
+    {
+        if (Version == version)
+            return true;
+        _isWatched |= version != 0;
+        return !Exists && version != 0 && (_remote?.Version ?? transaction.AbsentKeys.VersionOf(Keyspace, Key, Hash)) == version;
+    }
+
+    internal void Open(RemoteEntry remote)
+    {
+        (Keyspace, Hash, _remote, _isUntouched, remote.Opened) = (remote.Keyspace, remote.Hash, remote, true, this);
+        _key.Buffer.Write(remote.Key);
+
+        // Only the key's own shard decides whether it has expired, when it validates the read.
+        StoredState = remote.Type is null ? EntryState.Missing : EntryState.Live;
+        if (StoredState == EntryState.Live)
+            (_type, _version, _expiry, _origin, _storedBytes) = (remote.Type, remote.Version, remote.Expiry, this, remote.StoredBytes);
+    }
+
+    /// <summary>Returns the change for a part. The entry must be changed.</summary>
+    internal PartChange ExportChange() =>
+        new() { Kind = Change, Type = Type, IsMoved = _isMoved, Expiry = _expiry, Growth = Growth, Body = EncodeBody() };
+
+    internal void ImportChange(in PartChange change)
+    {
+        (_change, _type, _isMoved, _expiry, _origin) = (change.Kind, change.Type, change.IsMoved, change.Expiry, this);
+        _body.Buffer.Write(change.Body);
+
+        // The call may have replaced a string without knowing its size.
+        _importedGrowth = change is { Kind: KeyChangeKind.Set, IsMoved: false } ? Growth : change.Growth;
+        transaction.CountImported(Key.Length + change.Body.Length);
+    }
+
+    /// <summary>Makes the result of the call depend on the stored entry, even if the call has replaced it.</summary>
+    private void ReadStored()
+    {
+        if (_remote is null || _isRead)
+            return;
+        (_isRead, _isUntouched) = (true, false);
+        _remote.Demand();
+    }
+
+    private EntryType? ReadStoredType()
+    {
+        ReadStored();
+        return _type;
+    }
+}

@@ -1,0 +1,227 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
+
+namespace Grid.Commands.Transactions;
+
+/// <summary>Answers the requests of a <see cref="RemoteView"/> on the shard that has the keys.</summary>
+/// <remarks>
+/// <para>
+/// A request is <c>[round]</c> and, for each key, <c>[keyspace] [key] [flags] [known version] [answered item requests] [item requests]
+/// [item request]...</c>. A reply is <c>[round]</c> and, for each key, <c>[state] [version] [type] [expiry] [stored bytes]</c>, as far as the
+/// state has them. A string continues with <c>[needs whole value] [value]</c>, and a collection with <c>[count] [is tree]</c>,
+/// <c>[2 * (rank + 1) + has value] [item]</c> for each item, and 0.
+/// </para>
+/// <para>A reply can leave out any contents, because the call then misses them and asks again.</para>
+/// </remarks>
+internal static class KeyFetches
+{
+    /// <summary>The size of a reply from which it gets no more contents.</summary>
+    private const int FullReplyBytes = 16 << 20;
+
+    /// <summary>The size of a reply from which it gets only contents that were requested.</summary>
+    private const int LargeReplyBytes = 4 << 20;
+
+    private const int MaxUnrequestedStringBytes = 16 << 10;
+    private const int MaxUnrequestedValueBytes = 4 << 10;
+
+    /// <summary>The number of items that come with each end of a large collection, and with a searched key.</summary>
+    private const int NeighborItems = 8;
+
+    /// <summary>The number of item requests up to which a search returns more than the two items that decide it.</summary>
+    private const int MaxRequestsWithNeighbors = 16;
+
+    /// <summary>Opens the keys of a request, writes the reply, and ends the evaluation.</summary>
+    /// <exception cref="MalformedException">The request is corrupt.</exception>
+    public static void Serve(Transaction transaction, ReadOnlySpan<byte> request, PooledBuffer reply)
+    {
+        Reader reader = new(request);
+        reply.WriteVarInt(reader.Round);
+        transaction.AbsentKeys.MakeRoom();
+        while (reader.MoveNext())
+        {
+            PartKey key = reader.Current;
+            if (transaction.Owns(key.Keyspace, key.Key))
+                Write(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: false), reader, reply);
+            else
+                reply.WriteByte((byte)FetchedState.Misrouted);
+        }
+
+        transaction.EndEvaluation();
+    }
+
+    /// <summary>Enumerates the keys of a request. A key is marked as written if an earlier evaluation of the call changed it.</summary>
+    public static Reader KeysOf(ReadOnlySpan<byte> request) => new(request);
+
+    private static void Write(Transaction transaction, Entry entry, in Reader request, PooledBuffer reply)
+    {
+        if (entry.Type is not { } type)
+        {
+            reply.WriteByte((byte)FetchedState.Missing);
+            reply.WriteUInt64(transaction.AbsentKeys.Watch(entry.Keyspace, entry.Key, entry.Hash));
+            return;
+        }
+
+        bool isKnown = entry.Version == request.KnownVersion;
+        bool hasValue = type == EntryType.String && !(isKnown && request.Flags.HasFlag(FetchFlags.HasValue))
+            && (request.Flags.HasFlag(FetchFlags.WantsValue)
+                ? reply.Length < FullReplyBytes
+                : reply.Length < LargeReplyBytes && entry.StringLength <= MaxUnrequestedStringBytes);
+        reply.WriteByte((byte)(type != EntryType.String ? FetchedState.Collection : hasValue ? FetchedState.StringWithValue : FetchedState.String));
+        reply.WriteUInt64(entry.Version);
+        reply.WriteByte((byte)type);
+        reply.WriteVarLong(entry.StoredExpiry);
+        reply.WriteVarLong(entry.StoredBytes);
+        if (type != EntryType.String)
+        {
+            WriteCollection(entry.Find(type)!, type, request, isKnown, reply);
+            return;
+        }
+
+        reply.WriteByte(transaction.NeedsWholeValue(entry) ? (byte)1 : (byte)0);
+        if (hasValue && entry.TryGetString(out ReadOnlySpan<byte> value))
+            reply.WriteBytes(value);
+    }
+
+    private static void WriteCollection(Collection items, EntryType type, in Reader request, bool isKnown, PooledBuffer reply)
+    {
+        reply.WriteVarLong(items.Count);
+        reply.WriteByte(items.IsTree ? (byte)1 : (byte)0);
+        if (!isKnown && reply.Length < LargeReplyBytes)
+            WriteLikelyItems(items, type, reply);
+        SpanReader requests = new(request.ItemRequests);
+        int neighbors = request.ItemRequestCount <= MaxRequestsWithNeighbors ? NeighborItems / 2 : 1;
+        for (int index = 0; index < request.ItemRequestCount && reply.Length < FullReplyBytes; index++)
+        {
+            bool isSearch = ItemRequest.Read(ref requests, out long start, out long end, out ReadOnlySpan<byte> key);
+            if (isKnown && index < request.AnsweredCount)
+                continue;
+            if (!isSearch)
+            {
+                WriteItems(items, start, end, Item.MaxValueBytes, reply);
+                continue;
+            }
+
+            // The items on both sides prove where the key is, even if it does not exist.
+            items.Find(key, out long rank);
+            WriteItems(items, rank - neighbors, rank + neighbors, MaxUnrequestedValueBytes, reply);
+        }
+
+        reply.WriteByte(0);
+    }
+
+    /// <summary>Writes a small collection whole, and otherwise the items that queues use: both ends, and a sorted set's lowest scores.</summary>
+    private static void WriteLikelyItems(Collection items, EntryType type, PooledBuffer reply)
+    {
+        if (!items.IsTree || items.Count <= 3 * NeighborItems)
+        {
+            WriteItems(items, 0, items.Count, items.IsTree ? MaxUnrequestedValueBytes : Item.MaxValueBytes, reply);
+            return;
+        }
+
+        WriteItems(items, 0, NeighborItems, MaxUnrequestedValueBytes, reply);
+        if (type == EntryType.SortedSet)
+            WriteItems(items, (items.Count / 2) - 1, (items.Count / 2) + NeighborItems, MaxUnrequestedValueBytes, reply);
+        WriteItems(items, items.Count - NeighborItems, items.Count, MaxUnrequestedValueBytes, reply);
+    }
+
+    private static void WriteItems(Collection items, long start, long end, int maxValueBytes, PooledBuffer reply)
+    {
+        for (long rank = Math.Max(0, start); rank < Math.Min(end, items.Count) && reply.Length < FullReplyBytes; rank++)
+        {
+            Item item = items[rank];
+            bool hasValue = item.Value.Length <= maxValueBytes;
+            reply.WriteVarLong((2 * (rank + 1)) + (hasValue ? 1 : 0));
+            new Item(item.Key, hasValue ? item.Value : default).Write(reply);
+        }
+    }
+
+    /// <summary>Reads a request key by key.</summary>
+    internal ref struct Reader
+    {
+        private readonly ReadOnlySpan<byte> _request;
+        private SpanReader _reader;
+        private string _keyspace = "";
+
+        public Reader(ReadOnlySpan<byte> request)
+        {
+            _request = request;
+            _reader = new SpanReader(request);
+            Round = _reader.ReadVarInt();
+        }
+
+        public int Round { get; }
+
+        public PartKey Current { get; private set; }
+
+        public FetchFlags Flags { get; private set; }
+
+        public ulong KnownVersion { get; private set; }
+
+        /// <summary>The number of leading item requests that were answered at <see cref="KnownVersion"/>.</summary>
+        public int AnsweredCount { get; private set; }
+
+        public int ItemRequestCount { get; private set; }
+
+        public ReadOnlySpan<byte> ItemRequests { get; private set; }
+
+        public readonly Reader GetEnumerator() => this;
+
+        public bool MoveNext()
+        {
+            if (_reader.Remaining == 0)
+                return false;
+            ReadOnlySpan<byte> key = PartKey.Read(ref _reader, ref _keyspace);
+            (Flags, KnownVersion) = ((FetchFlags)_reader.ReadByte(), _reader.ReadUInt64());
+            (AnsweredCount, ItemRequestCount) = (_reader.ReadVarInt(), _reader.ReadVarInt());
+            Current = new PartKey(_keyspace, key, Flags.HasFlag(FetchFlags.Written));
+            ItemRequests = _request[_reader.Position..];
+            for (int index = 0; index < ItemRequestCount; index++)
+                ItemRequest.Read(ref _reader, out _, out _, out _);
+            return true;
+        }
+    }
+}
+
+/// <summary>What a request says about a key. The numbers are part of the protocol.</summary>
+[Flags]
+internal enum FetchFlags : byte
+{
+    None = 0,
+    Written = 1,
+    WantsValue = 2,
+    HasValue = 4,
+}
+
+/// <summary>What a reply has for a key. The numbers are part of the protocol.</summary>
+internal enum FetchedState : byte
+{
+    Misrouted = 0,
+    Missing = 1,
+    String = 2,
+    StringWithValue = 3,
+    Collection = 4,
+}
+
+/// <summary>A request for a range of ranks, written as <c>[count] [start]</c>, or for the items around a key, as <c>[0] [key]</c>.</summary>
+internal readonly record struct ItemRequest(long Start, long End, byte[]? Key)
+{
+    /// <returns>Whether the request is for a key.</returns>
+    public static bool Read(scoped ref SpanReader reader, out long start, out long end, out ReadOnlySpan<byte> key)
+    {
+        long count = reader.ReadVarLong();
+        key = count == 0 ? reader.ReadBytes() : default;
+        start = count == 0 ? 0 : reader.ReadVarLong();
+        end = start + count;
+        return count == 0;
+    }
+
+    public void Write(PooledBuffer request)
+    {
+        request.WriteVarLong(End - Start);
+        if (Key is not null)
+            request.WriteBytes(Key);
+        else
+            request.WriteVarLong(Start);
+    }
+}

@@ -1,0 +1,164 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
+
+namespace Grid.Commands.Transactions;
+
+/// <summary>The fetched state of a key of another shard, all at one version, and what the call has asked of it.</summary>
+/// <remarks><see cref="KeyFetches"/> describes the messages.</remarks>
+internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, ulong hash)
+{
+    private const int MaxRequestsPerFetch = 1 << 17;
+
+    /// <summary>Every request has all of them, so that the shard can answer them again at once if the entry has changed.</summary>
+    private readonly List<ItemRequest> _requests = [];
+    private int _answeredRequests;
+    private int _sentRequests;
+    private bool _wantsValue;
+    private ReadOnlyMemory<byte>? _value;
+
+    public string Keyspace => keyspace;
+
+    public byte[] Key => key;
+
+    public ulong Hash => hash;
+
+    public int Shard { get; private set; } = -1;
+
+    /// <summary>The entry's version, or that of its absence. It is 0 until the entry has been fetched.</summary>
+    public ulong Version { get; private set; }
+
+    /// <summary>The type, or null if the key does not exist or has not been fetched.</summary>
+    public EntryType? Type { get; private set; }
+
+    /// <summary>The expiry on the clock that stored expiries use, or 0.</summary>
+    public long Expiry { get; private set; }
+
+    /// <inheritdoc cref="Entry.StoredBytes"/>
+    public long StoredBytes { get; private set; }
+
+    /// <inheritdoc cref="IShardRules.NeedsWholeValue"/>
+    public bool NeedsWholeValue { get; private set; }
+
+    /// <summary>The items, if the entry is a collection.</summary>
+    public RemoteItems? Items { get; private set; }
+
+    /// <summary>The value of a string. A miss returns an empty one.</summary>
+    public ReadOnlySpan<byte> Value
+    {
+        get
+        {
+            if (_value is { } value)
+                return value.Span;
+            _wantsValue = true;
+            view.Miss(this);
+            return default;
+        }
+    }
+
+    /// <summary>The memory of the fetched contents.</summary>
+    public long FetchedBytes => (_value?.Length ?? 0) + (Items?.FetchedBytes ?? 0);
+
+    /// <summary>Whether the next fetch includes the entry.</summary>
+    public bool IsWanted { get; set; }
+
+    /// <summary>Whether an evaluation has changed the entry.</summary>
+    public bool WasWritten { get; set; }
+
+    /// <summary>The number of the last evaluation that opened the entry.</summary>
+    public int Evaluation { get; set; }
+
+    /// <summary>The entry in the running evaluation, or null.</summary>
+    public Entry? Opened { get; set; }
+
+    public RemoteEntry? NextWithSameHash { get; set; }
+
+    /// <summary>Sets the shard. Versions of different shards are not comparable, so a change drops the contents.</summary>
+    public void Route(int shard)
+    {
+        if (shard != Shard)
+            Clear();
+        Shard = shard;
+    }
+
+    /// <summary>Reports a miss unless the entry has been fetched.</summary>
+    public void Demand()
+    {
+        if (Version != 0)
+            return;
+        view.Miss(this);
+        view.NoteNewKey();
+    }
+
+    /// <summary>Reports a miss of the items around a key.</summary>
+    public void MissKey(ReadOnlySpan<byte> itemKey)
+    {
+        view.Miss(this);
+        _requests.Add(new ItemRequest(0, 0, itemKey.ToArray()));
+
+        // The command's arguments name most such keys, so they do not count as guesses.
+        if (_requests.Count - _answeredRequests > MaxRequestsPerFetch)
+            throw CommandException.NotFetched();
+    }
+
+    /// <summary>Reports a miss of an item within a range of ranks that are all missing.</summary>
+    public void MissRank(long rank, long gapStart, long gapEnd)
+    {
+        view.Miss(this);
+        view.CountGuess();
+        if (_requests.Count == _sentRequests || _requests[^1].Key is not null)
+        {
+            // The guess can end the command, so the first miss takes its neighbors too.
+            int margin = view.Reach / 128;
+            _requests.Add(new ItemRequest(Math.Max(gapStart, rank - margin), Math.Min(gapEnd, rank + 1 + margin), null));
+            view.Widen();
+        }
+        else if (_requests[^1] is var last && rank >= last.Start - 1 && rank <= last.End)
+        {
+            _requests[^1] = new ItemRequest(Math.Min(last.Start, rank), Math.Max(last.End, rank + 1), null);
+        }
+        else
+        {
+            _requests.Add(new ItemRequest(rank, rank + 1, null));
+        }
+    }
+
+    public void WriteRequest(PooledBuffer request, ref string previousKeyspace)
+    {
+        PartKey.Write(request, keyspace, key, ref previousKeyspace);
+        request.WriteByte((byte)((WasWritten ? FetchFlags.Written : 0) | (_wantsValue ? FetchFlags.WantsValue : 0)
+            | (_value is not null ? FetchFlags.HasValue : 0)));
+        request.WriteUInt64(Version);
+        request.WriteVarInt(_answeredRequests);
+        request.WriteVarInt(_sentRequests = _requests.Count);
+        foreach (ItemRequest item in _requests)
+            item.Write(request);
+    }
+
+    /// <param name="reader">Is at the entry's reply.</param>
+    /// <param name="reply">The bytes of the reader, which the entry keeps.</param>
+    public void Accept(ref SpanReader reader, byte[] reply)
+    {
+        (IsWanted, _answeredRequests) = (false, _sentRequests);
+        var state = (FetchedState)reader.ReadByte();
+        ulong version = state == FetchedState.Misrouted ? 0 : reader.ReadUInt64();
+        if (version != Version)
+            Clear();
+        Version = version;
+        if (state is FetchedState.Misrouted or FetchedState.Missing)
+            return;
+        (Type, Expiry, StoredBytes) = ((EntryType)reader.ReadByte(), reader.ReadVarLong(), reader.ReadVarLong());
+        if (state == FetchedState.Collection)
+        {
+            (long count, bool isTree) = (reader.ReadVarLong(), reader.ReadByte() != 0);
+            (Items ??= new RemoteItems(this, count, isTree)).Accept(ref reader, reply);
+            return;
+        }
+
+        NeedsWholeValue = reader.ReadByte() != 0;
+        if (state == FetchedState.StringWithValue && reader.ReadBytes().Length is var length)
+            _value = reply.AsMemory(reader.Position - length, length);
+    }
+
+    private void Clear() => (Version, Type, Expiry, StoredBytes, Items, _value) = (0, null, 0, 0, null, null);
+}

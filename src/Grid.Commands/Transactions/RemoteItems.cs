@@ -1,0 +1,122 @@
+using System.Runtime.InteropServices;
+using Grid.Formats.Binary;
+using Grid.Formats.Collections;
+
+namespace Grid.Commands.Transactions;
+
+/// <summary>The fetched items of one version of a collection on another shard. A miss is reported to the entry, and returns a guess.</summary>
+internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
+{
+    private const int OverheadBytesPerItem = 24;
+
+    /// <summary>In the order of their ranks, and so of their keys.</summary>
+    private readonly List<FetchedItem> _items = [];
+
+    /// <summary>The number of items in the collection.</summary>
+    public long Count => count;
+
+    /// <inheritdoc cref="Collection.IsTree"/>
+    public bool IsTree => isTree;
+
+    public long FetchedBytes { get; private set; }
+
+    public Item At(long rank)
+    {
+        int index = IndexOf(rank);
+        bool isListed = index < _items.Count && _items[index].Rank == rank;
+        if (isListed && _items[index].HasValue)
+            return _items[index].Item;
+
+        // A large value is fetched without neighbors. Elsewhere, the nearest item is the most likely to have the layout of the missing one.
+        (long start, long end) = isListed ? (rank, rank + 1) : GapBefore(index);
+        entry.MissRank(rank, start, end);
+        bool takesPrevious = !isListed && index > 0 && (index == _items.Count || rank - start < end - rank);
+        return _items.Count == 0 ? default : _items[takesPrevious ? index - 1 : index].Item;
+    }
+
+    /// <inheritdoc cref="Collection.Find"/>
+    public bool Find(ReadOnlySpan<byte> key, out long rank)
+    {
+        int low = 0;
+        for (int high = _items.Count; low < high;)
+        {
+            int middle = (low + high) >>> 1, order = _items[middle].Item.Key.SequenceCompareTo(key);
+            if (order == 0)
+            {
+                rank = _items[middle].Rank;
+                return true;
+            }
+
+            (low, high) = order < 0 ? (middle + 1, high) : (low, middle);
+        }
+
+        (rank, long end) = GapBefore(low);
+        if (rank != end)
+            entry.MissKey(key);
+        return false;
+    }
+
+    /// <inheritdoc cref="RemoteEntry.Accept"/>
+    public void Accept(ref SpanReader reader, byte[] reply)
+    {
+        bool isOrdered = true;
+        FetchedBytes -= reader.Position;
+        for (long tag; (tag = reader.ReadVarLong()) != 0;)
+        {
+            FetchedItem item = new((tag >> 1) - 1, reply, reader.Position, HasValue: (tag & 1) != 0);
+            Item.Read(ref reader);
+            isOrdered &= _items.Count == 0 || _items[^1].Rank < item.Rank;
+            _items.Add(item);
+            FetchedBytes += OverheadBytesPerItem;
+        }
+
+        FetchedBytes += reader.Position;
+        if (!isOrdered)
+            SortAndRemoveDuplicates();
+    }
+
+    /// <summary>Returns the index of the first item whose rank is not less than <paramref name="rank"/>.</summary>
+    private int IndexOf(long rank)
+    {
+        if (rank < _items.Count && _items[(int)rank].Rank == rank)
+            return (int)rank;
+        int low = 0;
+        for (int high = _items.Count; low < high;)
+        {
+            int middle = (low + high) >>> 1;
+            (low, high) = _items[middle].Rank < rank ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+
+    private (long Start, long End) GapBefore(int index) =>
+        (index > 0 ? _items[index - 1].Rank + 1 : 0, index < _items.Count ? _items[index].Rank : count);
+
+    private void SortAndRemoveDuplicates()
+    {
+        Span<FetchedItem> items = CollectionsMarshal.AsSpan(_items);
+        items.Sort(static (left, right) => left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : right.HasValue.CompareTo(left.HasValue));
+        int kept = 0;
+        foreach (FetchedItem item in items)
+        {
+            if (kept == 0 || items[kept - 1].Rank != item.Rank)
+                items[kept++] = item;
+        }
+
+        _items.RemoveRange(kept, _items.Count - kept);
+    }
+
+    /// <summary>An item in a reply. A large value is left out until the call reads it.</summary>
+    private readonly record struct FetchedItem(long Rank, byte[] Reply, int Position, bool HasValue)
+    {
+        public Item Item
+        {
+            get
+            {
+                SpanReader reader = new(Reply.AsSpan(Position));
+                return Item.Read(ref reader);
+            }
+        }
+    }
+}

@@ -1,0 +1,162 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+
+namespace Grid.Commands.Transactions;
+
+/// <summary>What one call has fetched from other shards. It lives as long as the call, which is evaluated again after each fetch.</summary>
+/// <remarks>
+/// <para>
+/// A read of something that has not been fetched is a <em>miss</em>. It makes the evaluation void, but the evaluation continues on a guess,
+/// so that one round fetches many things. The entries are from different moments, so no result counts until its reads have been validated.
+/// </para>
+/// <para>Not thread-safe.</para>
+/// </remarks>
+/// <param name="seed">The state of the random choices, which every evaluation must repeat.</param>
+internal sealed class RemoteView(ulong seed)
+{
+    /// <summary>The limit on the memory of the fetched data.</summary>
+    public const int MaxFetchedBytes = 256 << 20;
+
+    private const int InitialReach = 1024;
+    private const int MaxReach = 1 << 22;
+
+    private readonly Dictionary<(string Keyspace, ulong Hash), RemoteEntry> _byHash = [];
+    private readonly List<RemoteEntry> _entries = [];
+    private readonly Dictionary<int, List<RemoteEntry>> _requested = [];
+    private int _round;
+    private int _evaluation;
+    private long _fetchedBytes;
+    private int _guesses;
+    private bool _needsMoreReach;
+
+    public ulong Seed => seed;
+
+    /// <summary>Whether the last evaluation had no miss.</summary>
+    public bool IsComplete { get; private set; } = true;
+
+    /// <summary>Whether anything has been requested yet.</summary>
+    public bool HasFetched => _round > 0;
+
+    /// <summary>The shards of the keys that the call uses.</summary>
+    public IEnumerable<int> Shards => _entries.Select(static entry => entry.Shard).Distinct();
+
+    /// <summary>How many guesses an evaluation may make. It grows geometrically, so that reading n items takes O(log n) rounds.</summary>
+    internal int Reach { get; private set; } = InitialReach;
+
+    /// <summary>Returns the requests for what the evaluations have missed, one for each shard. Earlier requests become obsolete.</summary>
+    public List<(int Shard, byte[] Request)> TakeFetches()
+    {
+        _round++;
+        _requested.Clear();
+        foreach (RemoteEntry entry in _entries)
+        {
+            if (!entry.IsWanted)
+                continue;
+            if (!_requested.TryGetValue(entry.Shard, out List<RemoteEntry>? entries))
+                _requested.Add(entry.Shard, entries = []);
+            entries.Add(entry);
+        }
+
+        if (_needsMoreReach)
+            (Reach, _needsMoreReach) = (Math.Min(Reach * 4, MaxReach), false);
+        List<(int, byte[])> fetches = new(_requested.Count);
+        PooledBuffer request = PooledBuffer.Rent(256);
+        foreach ((int shard, List<RemoteEntry> entries) in _requested)
+        {
+            request.Truncate(0);
+            request.WriteVarInt(_round);
+            string keyspace = "";
+            foreach (RemoteEntry entry in entries)
+                entry.WriteRequest(request, ref keyspace);
+            fetches.Add((shard, request.Span.ToArray()));
+        }
+
+        request.Release();
+        return fetches;
+    }
+
+    /// <summary>Adds a reply from <see cref="KeyFetches.Serve"/>. It ignores a repeated or obsolete one.</summary>
+    /// <exception cref="MalformedException">The reply is corrupt.</exception>
+    public void Accept(int shard, ReadOnlySpan<byte> reply)
+    {
+        byte[] bytes = reply.ToArray();
+        SpanReader reader = new(bytes);
+        if (reader.ReadVarInt() != _round || !_requested.Remove(shard, out List<RemoteEntry>? entries))
+            return;
+        foreach (RemoteEntry entry in entries)
+        {
+            _fetchedBytes -= entry.FetchedBytes;
+            entry.Accept(ref reader, bytes);
+            _fetchedBytes += entry.FetchedBytes;
+        }
+    }
+
+    /// <summary>Makes the next fetch update every key that the last evaluation opened, and forgets the other keys.</summary>
+    public void Refresh()
+    {
+        _entries.RemoveAll(entry => entry.Evaluation != _evaluation);
+        _byHash.Clear();
+        _requested.Clear();
+        (_fetchedBytes, Reach, _needsMoreReach) = (0, InitialReach, false);
+        foreach (RemoteEntry entry in _entries)
+        {
+            Index(entry);
+            entry.IsWanted = true;
+            _fetchedBytes += entry.FetchedBytes;
+        }
+    }
+
+    /// <exception cref="CommandException">The call has fetched too much.</exception>
+    internal void BeginEvaluation()
+    {
+        (IsComplete, _guesses) = (true, 0);
+        _evaluation++;
+        if (_fetchedBytes > MaxFetchedBytes)
+        {
+            throw CommandException.Limit(
+                $"a call can read at most {MaxFetchedBytes >> 20} MiB from other shards; give its largest keys a common hash tag");
+        }
+    }
+
+    /// <summary>Returns the entry for a key, which has no contents if it is new.</summary>
+    internal RemoteEntry Open(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash)
+    {
+        RemoteEntry? entry = _byHash.GetValueOrDefault((keyspace, hash));
+        while (entry is not null && !key.SequenceEqual(entry.Key))
+            entry = entry.NextWithSameHash;
+        if (entry is null)
+        {
+            _entries.Add(entry = new RemoteEntry(this, keyspace, key.ToArray(), hash));
+            Index(entry);
+        }
+
+        entry.Route(shard);
+        entry.Evaluation = _evaluation;
+        return entry;
+    }
+
+    /// <summary>Makes the evaluation void, and the next fetch include an entry.</summary>
+    internal void Miss(RemoteEntry entry) => (entry.IsWanted, IsComplete) = (true, false);
+
+    /// <summary>Counts work of a void evaluation. Guesses can make a loop endless, and can ask for items that the call does not need.</summary>
+    /// <exception cref="CommandException">The evaluation must end.</exception>
+    internal void CountGuess()
+    {
+        if (IsComplete || ++_guesses <= Reach)
+            return;
+        _needsMoreReach = true;
+        throw CommandException.NotFetched();
+    }
+
+    /// <summary>Reports that a void evaluation has found another key, which is progress that <see cref="Reach"/> must not cut short.</summary>
+    internal void NoteNewKey() => _guesses = 0;
+
+    /// <summary>Reports a miss of an item by rank, so that a call that keeps missing gets ever larger ranges.</summary>
+    internal void Widen() => _needsMoreReach = true;
+
+    private void Index(RemoteEntry entry)
+    {
+        entry.NextWithSameHash = _byHash.GetValueOrDefault((entry.Keyspace, entry.Hash));
+        _byHash[(entry.Keyspace, entry.Hash)] = entry;
+    }
+}

@@ -1,0 +1,107 @@
+using Grid.Formats.Mutations;
+using Grid.Storage;
+
+namespace Grid.Commands.Transactions;
+
+/// <content>A call that uses keys of other shards, and the requests of such calls to this shard.</content>
+internal sealed partial class Transaction
+{
+    /// <summary>The opened entries of other shards, in order.</summary>
+    private List<Entry> _remoteEntries = [];
+
+    /// <summary>Whether the changes were evaluated on another shard.</summary>
+    private bool _hasImported;
+
+    /// <summary>
+    /// The fetched keys of other shards, or null if the call has used none. The engine creates the view. The owner keeps it before
+    /// <see cref="End"/>, and sets it again before it evaluates the same call again.
+    /// </summary>
+    public RemoteView? Remote { get; set; }
+
+    /// <summary>How far the changes may exceed a memory limit.</summary>
+    internal LimitExemption Exemption { get; set; }
+
+    /// <summary>Returns the part of each other shard after a complete evaluation. <see cref="WriteChanges"/> has only the local changes.</summary>
+    public List<ShardPart> Split()
+    {
+        Dictionary<int, List<Entry>> byShard = [];
+        foreach (Entry entry in _remoteEntries)
+        {
+            if (entry.Read == KeyRead.None && !entry.IsChanged)
+                continue;
+            if (!byShard.TryGetValue(entry.Shard, out List<Entry>? entries))
+                byShard.Add(entry.Shard, entries = []);
+            entries.Add(entry);
+        }
+
+        List<ShardPart> parts = new(byShard.Count);
+        foreach ((int shard, List<Entry> entries) in byShard)
+            parts.Add(new ShardPart(shard, TransactionPart.Encode(entries, _moves, Exemption), entries.Exists(static entry => entry.IsChanged)));
+        return parts;
+    }
+
+    /// <summary>Makes the first fetch include a key that the call may read later. Keys of this shard and invalid keys are ignored.</summary>
+    public void Prefetch(string keyspace, ReadOnlySpan<byte> key)
+    {
+        if (IsValid(key) && !Owns(keyspace, key) && rules.ShardOf(keyspace, key) is >= 0 and var shard)
+            FindRemote(shard, keyspace, key, KeyHash.Compute(key)).Demand();
+    }
+
+    /// <summary>Like <see cref="Open"/>, for a command that works only on the key's own shard.</summary>
+    public Entry OpenLocal(string keyspace, ReadOnlySpan<byte> key) => Open(keyspace, key) is { Shard: Entry.ThisShard } entry
+        ? entry
+        : throw new CommandException("ERR This command must be sent to the shard of its key");
+
+    internal bool Owns(string keyspace, ReadOnlySpan<byte> key) => keyspace == StagingKeyspace.Name || rules.Owns(keyspace, key);
+
+    /// <summary>Opens a key that another shard has checked, and that is not open yet.</summary>
+    internal Entry OpenForPeer(string keyspace, ReadOnlySpan<byte> key, bool ignoresExpiry)
+    {
+        Entry entry = TakeEntry();
+        entry.Open(keyspace, key, KeyHash.Compute(key), ignoresExpiry ? 0 : _clockMs);
+        Add(entry);
+        return entry;
+    }
+
+    /// <summary>Counts a change that another shard has evaluated and checked.</summary>
+    internal void CountImported(int bytes) => (WrittenBytes, _hasImported) = (Math.Min(WrittenBytes + bytes, MaxWrittenBytes), true);
+
+    /// <summary>Checks the limits that only calls on several shards have.</summary>
+    /// <exception cref="CommandException">The call exceeds one.</exception>
+    internal void CheckRemoteLimits(int replyBytes)
+    {
+        if (HasScanned)
+            throw new CommandException("ERR A call that scans a shard cannot use keys of other shards");
+        if (WrittenBytes > 0 && WrittenBytes + replyBytes > MaxWrittenBytes)
+        {
+            throw CommandException.Limit(
+                $"a call on several shards can write at most {MaxWrittenBytes >> 20} MiB; give its keys a common hash tag, as in {{a}}:1");
+        }
+    }
+
+    private Entry OpenRemote(string keyspace, ReadOnlySpan<byte> key, ulong hash)
+    {
+        int shard = rules.ShardOf(keyspace, key);
+        RemoteEntry remote = shard >= 0 ? FindRemote(shard, keyspace, key, hash) : throw CommandException.CrossShard();
+        if (remote.Opened is { } opened)
+            return opened;
+        DemandRoomForKey();
+        Entry entry = TakeEntry();
+        entry.Open(remote);
+        _remoteEntries.Add(entry);
+        return entry;
+    }
+
+    private RemoteEntry FindRemote(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash) =>
+        (Remote ??= Observer!.CreateRemoteView()).Open(shard, keyspace, key, hash);
+
+    private void EndRemote()
+    {
+        foreach (Entry entry in _remoteEntries)
+            Recycle(entry);
+        if (_remoteEntries.Count > MaxPooledEntries)
+            _remoteEntries = [];
+        _remoteEntries.Clear();
+        Remote = null;
+    }
+}
