@@ -2,7 +2,7 @@ using Grid.Client.Commands;
 
 namespace Grid.Client;
 
-/// <summary>The base class of hashes, lists, sets, sorted sets and streams: one entry of a keyspace that holds many elements.</summary>
+/// <summary>The base class of hashes, lists, sets, streams and the other collections: one entry of a keyspace that holds many elements.</summary>
 /// <remarks>
 /// <para>
 /// An instance is a lightweight, thread-safe reference that holds no data. A collection exists from its first element until its last one is
@@ -90,7 +90,7 @@ public abstract class GridCollection
     }
 
     /// <summary>Starts a command whose first argument is the key.</summary>
-    internal CommandBuilder Command(ReadOnlySpan<byte> name) => CommandBuilder.Start(name).Add(_key);
+    internal virtual CommandBuilder Command(ReadOnlySpan<byte> name) => CommandBuilder.Start(name).Add(_key);
 
     internal ValueTask<T> Read<T>(CommandBuilder command, ReplyParser<T> parser, object? state, in CallOptions options, CancellationToken token) =>
         Channel.SendAsync(CommandEffect.Read, _key, command, parser, state, options, token);

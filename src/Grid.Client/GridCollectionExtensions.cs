@@ -39,6 +39,20 @@ public static class GridCollectionExtensions
     public static GridSortedSet<T> GetSortedSet<T>(this IKeyspace keyspace, GridKey key)
         where T : notnull => new(ClusterChannel.Of(keyspace), key);
 
+    /// <summary>Returns the geospatial set with a key.</summary>
+    /// <typeparam name="T">The type of the members.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key, from 1 byte to 64 KiB.</param>
+    public static GridGeoSet<T> GetGeoSet<T>(this IKeyspace keyspace, GridKey key)
+        where T : notnull => new(ClusterChannel.Of(keyspace), key);
+
+    /// <summary>Returns the HyperLogLog with a key.</summary>
+    /// <typeparam name="T">The type of the elements.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key, from 1 byte to 64 KiB.</param>
+    public static GridHyperLogLog<T> GetHyperLogLog<T>(this IKeyspace keyspace, GridKey key)
+        where T : notnull => new(ClusterChannel.Of(keyspace), key);
+
     /// <summary>Returns the stream with a key.</summary>
     /// <typeparam name="T">The type of the elements.</typeparam>
     /// <param name="keyspace">The keyspace.</param>

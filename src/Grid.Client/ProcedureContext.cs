@@ -114,6 +114,18 @@ public sealed class ProcedureContext
     public GridSortedSet<T> GetSortedSet<T>(GridKey key)
         where T : notnull => new(Channel, key);
 
+    /// <summary>Returns the geospatial set with a key.</summary>
+    /// <typeparam name="T">The type of the members.</typeparam>
+    /// <param name="key">The key.</param>
+    public GridGeoSet<T> GetGeoSet<T>(GridKey key)
+        where T : notnull => new(Channel, key);
+
+    /// <summary>Returns the HyperLogLog with a key.</summary>
+    /// <typeparam name="T">The type of the elements.</typeparam>
+    /// <param name="key">The key.</param>
+    public GridHyperLogLog<T> GetHyperLogLog<T>(GridKey key)
+        where T : notnull => new(Channel, key);
+
     /// <summary>Returns the stream with a key.</summary>
     /// <typeparam name="T">The type of the elements.</typeparam>
     /// <param name="key">The key.</param>

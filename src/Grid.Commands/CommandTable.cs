@@ -2,7 +2,9 @@ using System.Collections.Frozen;
 using System.Text;
 using Grid.Commands.Algebra;
 using Grid.Commands.Batches;
+using Grid.Commands.Geospatial;
 using Grid.Commands.Hashes;
+using Grid.Commands.HyperLogLogs;
 using Grid.Commands.Keys;
 using Grid.Commands.Lists;
 using Grid.Commands.Queries;
@@ -34,12 +36,14 @@ internal sealed class CommandTable
         .. SortCommand.All,
         .. StringCommands.All,
         .. BitCommands.All,
+        .. HyperLogLogCommands.All,
         .. HashCommands.All,
         .. ListCommands.All,
         .. QueueCommands.All,
         .. SetCommands.All,
         .. SortedSetCommands.All,
         .. RangeCommands.All,
+        .. GeoCommands.All,
         .. AlgebraCommands.All,
         .. ScanCommands.All,
         .. BatchCommands.All,

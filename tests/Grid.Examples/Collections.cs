@@ -26,6 +26,41 @@ public sealed class Collections(RunningGrid running)
     }
 
     [Fact]
+    public async Task A_search_finds_the_nearby_store()
+    {
+        IGrid grid = running.Grid;
+
+        #region nearby
+        GridGeoSet<string> stores = grid.GetKeyspace("places").GetGeoSet<string>("stores");
+        await stores.AddAsync("louvre", new GeoPosition(Longitude: 2.3376, Latitude: 48.8606));
+        await stores.AddAsync("versailles", new GeoPosition(Longitude: 2.1204, Latitude: 48.8049));
+
+        GeoPosition customer = new(Longitude: 2.3499, Latitude: 48.8530);
+        GeoMatch<string>[] nearest = await stores.SearchAsync(GeoArea.Circle(customer, radiusMeters: 5000), take: 10);
+        #endregion
+
+        Assert.Equal("louvre", Assert.Single(nearest).Member);
+    }
+
+    [Fact]
+    public async Task Visitors_of_two_days_are_counted_once()
+    {
+        IGrid grid = running.Grid;
+
+        #region visitors
+        GridHyperLogLog<string> monday = grid.GetKeyspace("stats").GetHyperLogLog<string>("{visitors}:monday");
+        GridHyperLogLog<string> tuesday = grid.GetKeyspace("stats").GetHyperLogLog<string>("{visitors}:tuesday");
+        await monday.AddManyAsync(["ada", "bob"]);
+        await tuesday.AddManyAsync(["bob", "eve"]);
+
+        long onMonday = await monday.CountAsync();                   // 2
+        long onEitherDay = await monday.CountUnionAsync([tuesday]);  // 3
+        #endregion
+
+        Assert.Equal((2, 3), (onMonday, onEitherDay));
+    }
+
+    [Fact]
     public async Task A_consumer_acknowledges_what_it_has_processed()
     {
         IGrid grid = running.Grid;

@@ -46,9 +46,11 @@ internal readonly struct RespWriter(PooledBuffer buffer, bool isResp3, int maxBy
     /// <summary>Writes a number as a bulk string.</summary>
     public void Bulk(long number) => Bulk(NumberText.Format(number, stackalloc byte[NumberText.MaxLength]));
 
-    public void Double(double number)
+    public void Double(double number) => Double(NumberText.Format(number, stackalloc byte[NumberText.MaxLength]));
+
+    /// <summary>Writes a floating-point number that is already formatted.</summary>
+    public void Double(ReadOnlySpan<byte> text)
     {
-        ReadOnlySpan<byte> text = NumberText.Format(number, stackalloc byte[NumberText.MaxLength]);
         if (isResp3)
             Line((byte)',', text);
         else

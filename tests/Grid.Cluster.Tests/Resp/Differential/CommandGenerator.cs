@@ -68,6 +68,9 @@ internal sealed class CommandGenerator(Random random, int members)
         "$weight" => Pick("1", "2", "-1", "0.5"),
         "$bound" => Pick("", "", "(") + (random.Next(4) == 0 ? Pick("-inf", "+inf") : Fill("$score")),
         "$lex" => random.Next(4) == 0 ? Pick("-", "+") : Pick("[", "(") + Fill("$member"),
+        "$longitude" => $"{random.Next(10_000_000, 12_000_000) / 1e6}",
+        "$latitude" => $"{random.Next(50_000_000, 52_000_000) / 1e6}",
+        "$length" => random.Next(12) == 0 ? Pick("0", "-1", "x") : $"{random.Next(200)}",
         "$timeout" => Pick("0", "1", "0.01"),
         "$pattern" => "m*1?[]^-\\a" is var alphabet && random.Next(2) == 0
             ? new string(random.GetItems(alphabet.AsSpan(), random.Next(1, 6)))

@@ -113,5 +113,17 @@ internal static class CommandTemplates
         ZDIFFSTORE $zset 2 $zset|$set $zset
         ZINTERCARD 2 $zset $zset|$set [ LIMIT $count ]
         !ZSCAN $zset 0 COUNT 100000 [ MATCH $pattern ] [ NOSCORES ]
+        !PFADD p0|p1|p2 { $value }
+        !PFCOUNT|PFCOUNT|PFMERGE p0|p1|p2 { p0|p1|p2 }
+        !GEOADD g0|g1 [ NX|XX ] [ CH ] $longitude $latitude $member { $longitude $latitude $member }
+        !GEOADD g0|g1 [ NX ] [ XX ] 1|181|x 2|-86 $member [ 3 ]
+        !GEOPOS|GEOHASH g0|g1 { $member }
+        !GEODIST g0|g1 $member $member [ m|km|FT|mi|x ]
+        !GEORADIUS|GEORADIUS_RO g0|g1 $longitude $latitude $length m|km|mi ASC|DESC [ COUNT $count ] [ WITHDIST ] [ WITHHASH ] [ WITHCOORD ]
+        !GEORADIUS g0|g1 $longitude $latitude $length km [ COUNT $count ] STORE|STOREDIST found [ WITHDIST ]
+        !GEORADIUSBYMEMBER|GEORADIUSBYMEMBER_RO g0|g1 $member $length km ASC [ WITHDIST ]
+        !GEOSEARCH g0|g1 FROMLONLAT $longitude $latitude BYBOX $length $length km|ft ASC|DESC [ COUNT $count ] [ WITHDIST ] [ WITHCOORD ]
+        !GEOSEARCH g0|g1 BYPOLYGON 3|3|4 $longitude $latitude $longitude $latitude $longitude $latitude ASC [ WITHDIST ]
+        !GEOSEARCHSTORE found g0|g1 FROMMEMBER $member BYRADIUS $length km [ STOREDIST ]
         """.Split('\n');
 }

@@ -103,7 +103,7 @@ public sealed class DifferentialTests
             Compare(server, grid, ["PEXPIRETIME", key]);
             Compare(server, grid, server.Send("TYPE", key).Text switch
             {
-                "string" => ["GET", key],
+                "string" => [key is ['p', _] ? "PFCOUNT" : "GET", key],
                 "hash" => ["HGETALL", key],
                 "list" => ["LRANGE", key, "0", "-1"],
                 "set" => ["SMEMBERS", key],
@@ -122,7 +122,7 @@ public sealed class DifferentialTests
         "TTL" or "PTTL" => reply.Map(static text => text[0] == '-' ? text : "positive"),
         "EXPIRETIME" => reply.Map(static text => long.Parse(text) is > 0 and < FirstAbsoluteSeconds ? "relative" : text),
         "PEXPIRETIME" => reply.Map(static text => long.Parse(text) is > 0 and < FirstAbsoluteSeconds * 1000 ? "relative" : text),
-        ['Z', ..] or ['B', 'Z', ..] => reply.Map(Score),
+        ['Z', ..] or ['B', 'Z', ..] or ['G', 'E', 'O', ..] => reply.Map(Score),
         _ => reply,
     };
 

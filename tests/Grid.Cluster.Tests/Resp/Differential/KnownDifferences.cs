@@ -18,7 +18,7 @@ internal static class KnownDifferences
         // A negative offset selects nothing in Redis and in Grid, but not always in Valkey 9.
         _ when server.IsValkey =>
             command[0][0] == 'Z' && command.SkipWhile(static word => word != "LIMIT").Skip(1).FirstOrDefault() is ['-', ..],
-        ["BITCOUNT", _, _] => true,
+        ["BITCOUNT", _, _] or ["GEOSEARCH", _, "BYPOLYGON", ..] => true,
         ["ZRANK" or "ZREVRANK", _, _, _, ..] => server.Version.Major < 8,
         _ => command.Contains("IFEQ") || command.Contains("NOSCORES") || (command.Contains("NOVALUES") && server.Version.Major < 8),
     };
@@ -33,6 +33,9 @@ internal static class KnownDifferences
         // The servers take this index for one in a short list.
         "LSET" => command.Contains($"{long.MaxValue}"),
         _ when server.IsValkey => false,
+
+        // Redis does not name the missing member.
+        ['G', 'E', 'O', ..] => error.Contains("does not exist"),
 
         // Redis validates these arguments in another order.
         "GETEX" => error.Contains("invalid expire time") || error.Contains("not an integer"),

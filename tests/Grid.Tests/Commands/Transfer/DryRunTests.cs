@@ -37,9 +37,9 @@ public sealed class DryRunTests
     [Fact]
     public async Task The_skipped_keys_of_a_log_are_listed_with_their_keyspaces()
     {
-        byte[] log = ImportRunTests.Log("SELECT 2", "PFADD visitors a", "SET old 1 PXAT 1000", "SET kept 1");
+        byte[] log = ImportRunTests.Log("SELECT 2", "ARSET visitors 0 a", "SET old 1 PXAT 1000", "SET kept 1");
 
-        Assert.Equal(["db2\tcommand:pfadd\tvisitors", "db2\texpired\told"], await ListSkippedAsync(isLog: true, log));
+        Assert.Equal(["db2\tcommand:arset\tvisitors", "db2\texpired\told"], await ListSkippedAsync(isLog: true, log));
     }
 
     private static async Task<string[]> ListSkippedAsync(bool isLog, byte[] file)

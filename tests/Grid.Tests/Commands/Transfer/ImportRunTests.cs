@@ -61,11 +61,11 @@ public sealed class ImportRunTests
         target.Put("default/other", "stays");
         target.Put("db1/mine", "stays");
         byte[] basis = new RdbBytes("REDIS0010").Raw(0xFA).String("aof-base").String("1").Entry("base", "1").Raw(0xFE, 1).Entry("theirs", "1").End();
-        byte[] commands = Log("SELECT 0", "INCR counter", "INCRBY base 41", "SELECT 1", "SET gone x", "FLUSHDB", "SET after 1", "SELECT 0", "DEL other", "JSON.SET document $ 1", "PFADD hll a", "APPEND new text");
+        byte[] commands = Log("SELECT 0", "INCR counter", "INCRBY base 41", "SELECT 1", "SET gone x", "FLUSHDB", "SET after 1", "SELECT 0", "DEL other", "JSON.SET document $ 1", "ARSET array 0 a", "APPEND new text");
         ImportReport report = await ImportAsync(target, isLog: true, basis, commands);
         Assert.Equal(["db1/after=1", "db1/mine=stays", "default/base=42", "default/counter=1", "default/new=text", "default/other=stays"], target.Lines);
         Assert.Equal([KeyValuePair.Create("json.set", 1L)], report.SkippedCommands);
-        Assert.Equal([KeyValuePair.Create("pfadd", 1L)], report.UnappliedCommands);
+        Assert.Equal([KeyValuePair.Create("arset", 1L)], report.UnappliedCommands);
         Assert.Equal(4, report.Written);
 
         // A second import must not apply increments twice.
