@@ -40,7 +40,7 @@ internal static class LeasedRead
                 return false;
         }
 
-        if (now.MonotonicMs < copy.FreshUntilMs && copy.Changed <= copy.CommittedSeen)
+        if (now.MonotonicMs < copy.FreshUntilMs && copy.Changed <= copy.CommittedSeen && copy.Store.WriteLocks.IsEmpty)
             return true;
         copy.Gate.Exit();
         return false;
@@ -58,6 +58,8 @@ internal static class LeasedRead
     public static OperationStatus Execute(
         ShardCopy copy, Keyspace? keyspace, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now, PooledBuffer reply)
     {
+        if (copy.Store.WriteLocks.MayContain(hash))
+            return DirectReadReader.Declined;
         SharedEntry entry = default;
         SharedLookup lookup = keyspace is null ? SharedLookup.NotFound : keyspace.LookupShared(key, hash, out entry);
         bool isFound = lookup == SharedLookup.Found;

@@ -1,6 +1,7 @@
 using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 
 namespace Grid.Replication.Primary;
 
@@ -22,6 +23,8 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     public long Epoch { get; } = inSync.Record.Epoch;
 
     public ValueWatches ValueWatches { get; } = new();
+
+    public LockTable Locks { get; } = new(copy.Shard, inSync.Record.Epoch);
 
     public required PrimaryOptions Options { get; set; }
 

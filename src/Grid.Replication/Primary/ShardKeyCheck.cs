@@ -24,6 +24,17 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
         return (home == KeyspaceRoute.ByKey ? shardOf(key, shardCount) : home) == term.Copy.Shard && !_routing.IsFrozen(keyspace);
     }
 
+    /// <summary>Returns the shard of a key, or -1 if no shard serves its keyspace.</summary>
+    public int ShardOf(string keyspace, ReadOnlySpan<byte> key) =>
+        _routing.IsFrozen(keyspace) ? -1 : _routing.HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home ? home : shardOf(key, shardCount);
+
+    /// <summary>Returns whether a client may have ordered its operations on a keyspace by a routing that no longer holds.</summary>
+    public bool IsOutdated(long clientVersion, string keyspace) => clientVersion != 0 && clientVersion <= _routing.Version
+        && (_routing.IsFrozen(keyspace) || _routing.HasChangedSince(clientVersion, keyspace));
+
+    /// <summary>Fixes the routing for a request from another shard.</summary>
+    public void BeginPart() => _routing = currentRouting();
+
     /// <summary>Fixes the routing for a batch, and returns whether its operations need a <see cref="Check"/>.</summary>
     public bool BeginBatch(in RequestHeader header)
     {

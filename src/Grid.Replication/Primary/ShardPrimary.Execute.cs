@@ -153,6 +153,8 @@ public sealed partial class ShardPrimary
     private void ExecuteBatch(object token, PooledBuffer request, in RequestHeader header, int operations, Instant now)
     {
         _executor.ExecuteBatch(token, request, header, operations, now);
+        if (Transactions.CanContinue)
+            Transactions.Continue(now);
         AdvanceCommitted(now);
     }
 }

@@ -20,6 +20,7 @@ public sealed partial class ShardPrimary
         {
             if (IsStillPrimary() && !IsUnconfirmed(now))
                 ContinueWaiting(now);
+            ResumeTransactions(now);
         }
         catch (OperationCanceledException)
         {

@@ -18,7 +18,7 @@ public sealed partial class ShardPrimary
         && Committed == LogEnd
         && RepliesWaiting == 0
         && _executor.Waiting.IsEmpty
-        && _handOver is null
+        && Transactions.IsIdle && _handOver is null
         && !_clients.HasHoles
         && _term.Options.LeaseMs >= 4 * Ticks.RestMs
         && Ticks.LeavesRest(_term.Options.ReplicaTimeoutMs)

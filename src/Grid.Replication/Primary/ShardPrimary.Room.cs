@@ -91,6 +91,7 @@ public sealed partial class ShardPrimary : IWriteAdmission
         if (IsSealed || _executor.Waiting.IsEmpty)
             return;
         _executor.ContinueWaiting(now);
+        Transactions.Continue(now);
         AdvanceCommitted(now);
         Flush(now);
     }

@@ -120,6 +120,7 @@ public sealed partial class ShardPrimary
         // Everything that earlier terms acknowledged as persisted is in the adopted log.
         _inSync.Promised = _term.EpochStart;
         _copy.History.Begin(_epoch, _term.EpochStart);
+        Transactions.Restore(now);
         _output.Report(PrimaryEvent.ReignBegan, _copy.Name.Silo, $"epoch {_epoch} from offset {_term.EpochStart}, {Record}");
         _tickedAtMs = now.MonotonicMs;
         _inSync.Begin(now.MonotonicMs);
@@ -160,6 +161,7 @@ public sealed partial class ShardPrimary
             ExpireSlice(now);
             EvictSlice(now);
             ContinueWaiting(now);
+            TickTransactions(now);
         }
 
         _fullSyncs.AbortWhenTooLarge(now);
@@ -181,6 +183,7 @@ public sealed partial class ShardPrimary
         _clients.RefuseAll((token, _) => _output.Reply(token, ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, reason)));
         _replies.RefuseAll(reason);
         _executor.Waiting.RefuseAll(reason);
+        Transactions.Coordinator.RefuseAll(reason);
         _term.Ledger.Leave(_term.Account);
         _watchers.RefuseAll(reason);
         EndHandOver(reason);

@@ -2,6 +2,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 
 namespace Grid.Replication.Primary;
 
@@ -91,7 +92,7 @@ internal sealed class WaitingReplies(PrimaryTerm term)
             oldest.Reply.Reply.Release();
             string reason = $"Shard {term.Copy.Shard}: the write was applied, but is not on the disk of every in-sync copy after " +
                 $"{term.Options.ReplicaTimeoutMs} ms: {term.InSync.FindSlowestDisk(term.Copy.Persisted)} is behind.";
-            term.Output.Reply(oldest.Reply.Token, ReplyHeader.Refusal(BatchStatus.Indeterminate, term.Epoch, reason));
+            Fail(oldest.Reply, ReplyHeader.Refusal(BatchStatus.Indeterminate, term.Epoch, reason));
         }
     }
 
@@ -135,7 +136,10 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     {
         if (!pending.NeedsReplicas || enoughInSync)
         {
-            term.Output.Reply(pending.Token, pending.Reply);
+            if (pending.Token is Outbox.Recipient shard)
+                shard.Send(pending.Reply);
+            else
+                term.Output.Reply(pending.Token, pending.Reply);
             return;
         }
 
@@ -144,14 +148,23 @@ internal sealed class WaitingReplies(PrimaryTerm term)
             BatchStatus.Indeterminate,
             term.Epoch,
             $"Shard {term.Copy.Shard} lost replicas while the write was in flight: fewer than {term.Options.MinInSync} replicas are in sync.");
-        term.Output.Reply(pending.Token, refusal);
+        Fail(pending, refusal);
     }
 
     private void Refuse(in PendingReply pending, string reason)
     {
         pending.Reply.Release();
         BatchStatus status = pending.Writes ? BatchStatus.Indeterminate : BatchStatus.NotPrimary;
-        term.Output.Reply(pending.Token, ReplyHeader.Refusal(status, 0, reason));
+        Fail(pending, ReplyHeader.Refusal(status, 0, reason));
+    }
+
+    /// <summary>Sends a rejection to a client. Another shard gets nothing in place of its message.</summary>
+    private void Fail(in PendingReply pending, PooledBuffer refusal)
+    {
+        if (pending.Token is Outbox.Recipient)
+            refusal.Release();
+        else
+            term.Output.Reply(pending.Token, refusal);
     }
 
     /// <param name="Reply">The reply.</param>

@@ -21,6 +21,11 @@ internal interface IShardReplicationGrain : IGrainWithIntegerKey
     [AlwaysInterleave, OneWay]
     Task AcknowledgeAsync(AcknowledgeCall call);
 
+    /// <summary>Delivers a transaction's message from another shard. It requires format level 3. Losing one is harmless.</summary>
+    [Alias("Receive")]
+    [AlwaysInterleave]
+    ValueTask ReceiveAsync(byte[] message);
+
     /// <summary>Ensures that the shard has a primary. Returns null if it does, and otherwise the reason.</summary>
     [Alias("Ensure")]
     [AlwaysInterleave]

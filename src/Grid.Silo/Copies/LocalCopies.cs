@@ -41,11 +41,16 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
         if (copy.State != CopyState.Complete || !IsFresh())
             return LocalReadOutcome.Stale;
 
+        // A primary's copy claims to be current, which a key that a transaction has locked may not be.
+        ulong hash = KeyHash.Compute(key);
+        if (copy.Store.WriteLocks.MayContain(hash) && now.MonotonicMs < copy.FreshUntilMs)
+            return LocalReadOutcome.Uncommitted;
+
         SharedReadStatus status = SharedReadStatus.NotFound;
         ulong version = 0;
         long expiryMs = 0;
         if (copy.Store.Find(keyspace) is { } data)
-            status = data.TryReadShared(key, KeyHash.Compute(key), now.UnixMs, value, out version, out expiryMs);
+            status = data.TryReadShared(key, hash, now.UnixMs, value, out version, out expiryMs);
         if (status == SharedReadStatus.Busy)
             return LocalReadOutcome.Busy;
         bool committed = status == SharedReadStatus.Found

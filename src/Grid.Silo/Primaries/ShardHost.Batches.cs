@@ -1,12 +1,27 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Primary;
 using Grid.Replication.Time;
 
 namespace Grid.Silo.Primaries;
 
-/// <content>Executes batches, inline or from the inbox.</content>
+/// <content>Executes batches and the messages of other shards, inline or from the inbox.</content>
 internal sealed partial class ShardHost
 {
+    /// <summary>Delivers a message from another shard's primary, on the calling thread if the shard is free.</summary>
+    public void Receive(ReadOnlySpan<byte> message)
+    {
+        if (!_inbox.IsEmpty || !TryInline(Deliver, message))
+            _inbox.Add(new ShardWork(null, null, Message: message.ToArray()));
+
+        static bool Deliver(ShardPrimary primary, ReadOnlySpan<byte> message, Instant now)
+        {
+            primary.OnMessage(message, now);
+            primary.Flush(now);
+            return true;
+        }
+    }
+
     private bool ExecuteInline(ReplyToken token, PooledBuffer request, Instant now)
     {
         try
@@ -83,6 +98,10 @@ internal sealed partial class ShardHost
             {
                 _owner.OnExecuting(work.Token, work.Request!);
                 Primary.Execute(work.Token, work.Request!, now);
+            }
+            else if (work.Message is not null)
+            {
+                Primary.OnMessage(work.Message, now);
             }
             else
             {

@@ -194,6 +194,7 @@ internal sealed partial class ShardHost
     /// <summary>Runs a step on the calling thread without waiting for the lock.</summary>
     /// <returns>False if the shard is busy or the step declined; the caller then leaves the step to a turn.</returns>
     public bool TryInline<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
+        where T : allows ref struct
     {
         if (_worker.Parked.IsBlocked || !TryEnterLock())
             return false;
@@ -245,6 +246,7 @@ internal sealed partial class ShardHost
     /// <summary>Runs a step under the lock, which the caller holds. An exception ends the term on the next turn.</summary>
     /// <returns>False if the term is ending or the step declined.</returns>
     internal bool RunLocked<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
+        where T : allows ref struct
     {
         if (_internalError is not null || Primary.IsDown)
             return false;

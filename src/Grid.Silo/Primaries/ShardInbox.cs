@@ -5,8 +5,9 @@ using Grid.Replication.Links;
 
 namespace Grid.Silo.Primaries;
 
-/// <summary>A work item for a primary: a batch with its token, or a replica's acknowledgement, which is rare enough to be boxed.</summary>
-internal readonly record struct ShardWork(ReplyToken? Token, PooledBuffer? Request, StrongBox<Acknowledgement>? Acknowledgement = null);
+/// <summary>A work item for a primary: a batch with its token, a replica's acknowledgement, or another shard's message.</summary>
+internal readonly record struct ShardWork(
+    ReplyToken? Token, PooledBuffer? Request, StrongBox<Acknowledgement>? Acknowledgement = null, byte[]? Message = null);
 
 /// <summary>Queues the work that finds a shard busy, so that one turn, one flush and one commit check serve all of it.</summary>
 /// <remarks>Thread-safe. Work that arrives after the term has ended is rejected as not applied.</remarks>
@@ -14,7 +15,7 @@ internal readonly record struct ShardWork(ReplyToken? Token, PooledBuffer? Reque
 internal sealed class ShardInbox(Action scheduleTurn)
 {
     /// <summary>
-    /// The queue limit. Beyond it, batches are rejected as overload and acknowledgements, which are cumulative, are dropped.
+    /// The queue limit. Beyond it, batches are rejected as overload and other work, which its sender repeats, is dropped.
     /// </summary>
     public const int MaxCount = 8192;
 

@@ -1,5 +1,6 @@
 using Grid.Client.Local;
 using Grid.Silo.Primaries;
+using Grid.Silo.Requests;
 using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +14,7 @@ internal static class PrimaryServices
     {
         services.AddSingleton<LocalShards>();
         services.AddSingleton(CreateReads);
+        services.AddSingleton<ShardMessenger>();
         services.AddSingleton<ILocalShards, InProcessShards>();
     }
 

@@ -50,6 +50,7 @@ internal sealed partial class ShardGrain
 
         Run((primary, ledger, _) => primary.ShareLimits(ledger, () => _wakes!.Wake()), usage.Ledger);
         Run(static (primary, silo, _) => primary.ServeOnlyOwnKeys(silo.Current.ShardCount, ShardHash.Shard, () => silo.Current.Routing), settings);
+        Run(static (primary, others, _) => primary.ConnectShards(others), messenger);
         cluster.Start(_host.Primary, this);
         if (_primary is not null)
             shards.Add(_host);

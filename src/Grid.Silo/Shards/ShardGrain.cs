@@ -41,6 +41,7 @@ internal sealed partial class ShardGrain(
     SiloFormat format,
     UsageExchange usage,
     ShardSupervisor supervisor,
+    ShardMessenger messenger,
     GridSettings settings,
     TimeProvider time) : Grain, IShardGrain, IShardReplicationGrain, IPrimaryTurns, IDisposable
 {
@@ -136,6 +137,13 @@ internal sealed partial class ShardGrain(
     {
         _host?.Acknowledge(call.ToAcknowledgement());
         return Task.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask ReceiveAsync(byte[] message)
+    {
+        if (await WaitForPrimaryAsync() is null)
+            _host!.Receive(message);
     }
 
     /// <inheritdoc/>

@@ -32,7 +32,9 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
 
     bool IExpiredSink.OnExpired(Keyspace keyspace, ReadOnlySpan<byte> key, ulong version)
     {
-        _found.Add((keyspace, key.ToArray()));
+        // A transaction may have read the entry before it expired.
+        if (!term.Locks.IsInUse || !term.Locks.IsClaimed(keyspace.Name, KeyHash.Compute(key)))
+            _found.Add((keyspace, key.ToArray()));
         return true;
     }
 }

@@ -3,6 +3,7 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
@@ -26,6 +27,7 @@ internal sealed partial class BatchExecutor
     private readonly Deduplicator _sessions;
     private readonly PlainSetWriter _plainSets;
     private readonly LogStall _logStall;
+    private readonly LockGate _gate;
 
     /// <summary>The recent result size, used to size reply buffers so that they rarely have to grow.</summary>
     private int _resultBytes = ResultBytesMin;
@@ -43,7 +45,9 @@ internal sealed partial class BatchExecutor
         _logStall = new LogStall(term);
         Waiting = new WaitingWrites(term);
         _plainSets = new PlainSetWriter(term, Limits, admission);
-        Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits);
+        _gate = new LockGate(term.Locks);
+        Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits, _gate);
+        Transactions = new ShardTransactions(term, this, replies, admission);
         Expiry = new ActiveExpiry(term, Keyspaces, Entries);
         Prefetcher = new RequestPrefetcher(Keyspaces);
     }
@@ -59,6 +63,10 @@ internal sealed partial class BatchExecutor
     public WaitingWrites Waiting { get; }
 
     public CommandExecutor Commands { get; }
+
+    public Deduplicator Sessions => _sessions;
+
+    public ShardTransactions Transactions { get; }
 
     public ActiveExpiry Expiry { get; }
 
@@ -92,6 +100,13 @@ internal sealed partial class BatchExecutor
         },
         now.MonotonicMs);
 
+    /// <summary>Replies to a batch once it has been executed and its calls across shards have ended.</summary>
+    public void ReplyIfComplete(OpenBatch batch, Instant now)
+    {
+        if (batch.IsComplete)
+            Reply(batch.Token!, batch.Assemble(_term), batch.Run, now);
+    }
+
     /// <summary>Executes the remaining operations of a batch and replies, unless one of them must wait.</summary>
     private bool TryFinish(object token, PooledBuffer request, int operations, ref BatchRun run)
     {
@@ -117,7 +132,7 @@ internal sealed partial class BatchExecutor
                 return false;
             }
         }
-        catch (MalformedException) when (!run.Writes)
+        catch (MalformedException) when (!run.Writes && run.Open is null)
         {
             reply.Release();
             throw;
@@ -127,12 +142,29 @@ internal sealed partial class BatchExecutor
             reply.Release();
             reply = ReplyHeader.Refusal(
                 BatchStatus.Indeterminate, _term.Epoch, $"The batch is corrupt after operations that were applied: {malformed.Message}");
+            run.Open = null;
         }
 
-        if (run.LacksReplicas && reply.Span[1] == (byte)BatchStatus.Ok)
-            ReplyHeader.PatchRefusedForReplicas(reply);
         CountAlike(token, ref alike, default);
         NoteResultBytes(reply.Length / Math.Max(operations, 1));
+        if (run.Open is { } open)
+        {
+            open.Close(token, run);
+            ReplyIfComplete(open, now);
+        }
+        else
+        {
+            Reply(token, reply, run, now);
+        }
+
+        return true;
+    }
+
+    private void Reply(object token, PooledBuffer reply, in BatchRun run, Instant now)
+    {
+        ref readonly RequestHeader header = ref run.Header;
+        if (run.LacksReplicas && reply.Span[1] == (byte)BatchStatus.Ok)
+            ReplyHeader.PatchRefusedForReplicas(reply);
         _term.Output.NoteExecuted(token, run.Appended ? _term.LogEnd : 0);
         bool needsReplicas = run.Writes && header.Durability != WriteDurability.Primary;
         bool needsLease = !(run.Appended && needsReplicas) && (run.MeansToWrite || !header.Committed);
@@ -141,7 +173,6 @@ internal sealed partial class BatchExecutor
             _replies.ReplyWhenPersisted(pending, run.Observed, now);
         else
             _replies.ReplyWhenCommitted(pending, run.Observed, now);
-        return true;
     }
 
     private bool TryExecutePlainSets(ref BatchRun run, ref OperationReader reader, out OperationRun executed)
@@ -162,6 +193,12 @@ internal sealed partial class BatchExecutor
         PrimaryKeyspace? keyspace = ExecuteOperation(ref run, operation);
         if (run.MustWait)
             return false;
+        if (run.Waiter is not null)
+            _gate.Leave(ref run);
+
+        // A call that crosses shards has left the batch without a result.
+        if (run.Reply.Length == at)
+            return true;
         if (run.HidesExpired)
             run.RefuseToHide(at);
         executed = new OperationRun(keyspace?.Data, operation.Kind, (OperationStatus)run.Reply.Span[at], 1);
@@ -203,9 +240,13 @@ internal sealed partial class BatchExecutor
             return keyspace;
         }
 
+        if (!Transactions.Calls.IsEmpty && !Transactions.Calls.TryPass(ref run, operation))
+            return keyspace;
         if (run.Header.Repeats && _sessions.AnswerRepeated(ref run, keyspace, operation))
             return keyspace;
         if ((run.IsAboveFormatLevel || run.NeedsRoutingCheck) && Reject(ref run, keyspace, operation))
+            return keyspace;
+        if (_term.Locks.IsInUse && !_gate.TryPass(ref run, keyspace, operation))
             return keyspace;
         switch (operation.Kind)
         {

@@ -4,6 +4,7 @@ using Grid.Formats.Collections;
 using Grid.Formats.Operations;
 using Grid.Replication.Sessions;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 
 namespace Grid.Replication.Primary.Execution;
 
@@ -21,8 +22,14 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether the current operation has no result yet and had no effect. It runs again later, and the batch continues there.</summary>
     public bool MustWait;
 
-    /// <summary>Whether the current operation waits only for another thread.</summary>
+    /// <summary>Whether the current operation waits only for another thread or for transactions, and not for room.</summary>
     public bool HasYielded;
+
+    /// <summary>The current operation's place in the queues of keys that transactions hold, or null.</summary>
+    public LockOwner? Waiter;
+
+    /// <summary>The batch's calls that cross shards, or null if it has none.</summary>
+    public OpenBatch? Open;
 
     /// <summary>The format level that the current command waits for, or 0.</summary>
     public int AwaitedFormatLevel;
@@ -72,7 +79,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     public bool IsAboveFormatLevel;
 
     /// <summary>Whether a resend in a later term could apply a write twice or, without operation numbers, out of order.</summary>
-    public readonly bool MayBeApplied => Writes || (MeansToWrite && Header.FirstOperation == 0);
+    public readonly bool MayBeApplied => Writes || Open is { Writes: true } || (MeansToWrite && Header.FirstOperation == 0);
 
     public void Observe(long offset) => Observed = Math.Max(Observed, offset);
 
@@ -120,6 +127,10 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
 
     public readonly void AnswerNotOnDisk(string reason) =>
         new OperationResult { Status = OperationStatus.NotOnDisk, HasValue = true, Value = Encoding.UTF8.GetBytes(reason) }.Write(Reply);
+
+    /// <summary>Rejects an operation without effect, for a reason that may pass.</summary>
+    public readonly void AnswerOverloaded(string reason) =>
+        new OperationResult { Status = OperationStatus.Overloaded, HasValue = true, Value = Encoding.UTF8.GetBytes(reason) }.Write(Reply);
 
     public readonly void AnswerNoMemory() => new OperationResult
     {

@@ -7,6 +7,7 @@ using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Sessions;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
@@ -15,8 +16,8 @@ namespace Grid.Replication.Primary.Execution;
 /// Executes a command in three steps: the engine evaluates it without changing the store, its net effect is logged as one compound
 /// mutation, and that mutation is applied.
 /// </summary>
-internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces, EntryWriter entries, Deduplicator sessions, MemoryLimits limits)
-    : IShardRules
+internal sealed class CommandExecutor(
+    PrimaryTerm term, KeyspaceTable keyspaces, EntryWriter entries, Deduplicator sessions, MemoryLimits limits, LockGate gate) : IShardRules
 {
     private const int MaxKeyspaceNameBytes = 256;
 
@@ -28,20 +29,35 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
     private Func<string, int>? _idOf;
     private Instant _now;
 
+    /// <summary>The routing version of the running call's client if it needs a check, and otherwise 0.</summary>
+    private long _checkedRouting;
+    private bool _usesOutdatedRemoteKey;
+
     public CommandHost Host { get; set; } = CommandHost.Default;
 
     public ShardKeyCheck? KeyCheck { get; set; }
 
+    /// <summary>Takes over the calls that use keys of other shards. If it is null, they fail.</summary>
+    public Coordinator? Coordinator { get; set; }
+
+    private CommandContext Context => _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch });
+
+    /// <summary>Returns what a session records for a command: the filter of its other keys, or its reply if that is short.</summary>
+    public static long ResultOf(Transaction transaction, string keyspace, ulong routingHash, ReadOnlySpan<byte> reply) =>
+        OtherKeysOf(transaction, keyspace, routingHash) ?? ShortReply.Of(reply);
+
     /// <summary>Aborts the running call. <see cref="Execute"/> then throws <see cref="OperationCanceledException"/>.</summary>
     public void Abort() => _context?.Transaction.Abort();
 
-    public void Execute(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
+    /// <summary>Executes an operation of a batch, or evaluates a <paramref name="detached"/> call again.</summary>
+    public void Execute(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation, CrossShardCall? detached = null)
     {
         if (run.AwaitedFormatLevel != 0 && AwaitsFormatLevel(ref run, run.AwaitedFormatLevel))
             return;
-        CommandContext context = _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch });
+        CommandContext context = Context;
         Transaction transaction = context.Transaction;
-        _now = run.Now;
+        (_now, _checkedRouting, _usesOutdatedRemoteKey) = (run.Now, run.NeedsRoutingCheck ? run.Header.RoutingVersion : 0, false);
+        transaction.Remote = detached?.View;
         transaction.Begin(run.Now.UnixMs, run.Now.WallAheadMs, isReadOnly: operation.Kind == OperationKind.ReadCommand);
         try
         {
@@ -58,6 +74,12 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
                 run.MustWait = run.HasYielded = true;
             else if (context.AwaitedFormatLevel != 0 && !run.IsOverdue)
                 (run.MustWait, run.AwaitedFormatLevel) = (true, context.AwaitedFormatLevel);
+            else if (_usesOutdatedRemoteKey)
+                run.Answer(OperationStatus.RoutingChanged);
+            else if (detached is not null || transaction.Remote is not null)
+                Coordinate(ref run, call.Keyspace, operation, detached);
+            else if (term.Locks.IsInUse && !gate.TryPass(ref run, call.Keyspace, operation, transaction))
+                return;
             else if (!ObserveReads(ref run, transaction))
                 run.AnswerNoMemory();
             else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation.Number, transaction))
@@ -71,13 +93,56 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
         }
         finally
         {
-            transaction.End();
-            _reply.Clear();
-            _changes.Clear();
-            foreach (PrimaryKeyspace written in _written)
-                limits.NoteChanged(written, run.Now);
-            _written.Clear();
+            End(run.Now);
         }
+    }
+
+    /// <summary>Begins a transaction for another shard's request. The caller must call <see cref="End"/>.</summary>
+    public Transaction BeginPart(Instant now)
+    {
+        _now = now;
+        KeyCheck?.BeginPart();
+        Context.Transaction.Begin(now.UnixMs, now.WallAheadMs, isReadOnly: false);
+        return Context.Transaction;
+    }
+
+    /// <summary>Checks this shard's changes of a call across shards against the limits, and encodes them to be logged later.</summary>
+    /// <returns>False if it has written a rejection or set <see cref="BatchRun.MustWait"/>.</returns>
+    public bool TryEncodePart(ref BatchRun run, Transaction transaction, LimitExemption exemption, out ReadOnlySpan<byte> changes)
+    {
+        changes = [];
+        if (!TryAddWritten(ref run, StagingKeyspace.Name) || !TryCreateKeyspaces(ref run, transaction)
+            || !limits.MayGrow(ref run, _written, transaction, exemption))
+        {
+            return false;
+        }
+
+        if (!TryEncodeChanges(transaction))
+        {
+            run.AnswerNoMemory();
+            return false;
+        }
+
+        changes = _changes.Buffer.Span;
+        return true;
+    }
+
+    public void End(Instant now)
+    {
+        Context.Transaction.End();
+        _reply.Clear();
+        _changes.Clear();
+        foreach (PrimaryKeyspace written in _written)
+            limits.NoteChanged(written, now);
+        _written.Clear();
+    }
+
+    int IShardRules.ShardOf(string keyspace, ReadOnlySpan<byte> key)
+    {
+        if (Coordinator is null)
+            return -1;
+        _usesOutdatedRemoteKey |= KeyCheck!.IsOutdated(_checkedRouting, keyspace);
+        return KeyCheck.ShardOf(keyspace, key);
     }
 
     bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => KeyCheck?.Owns(keyspace, key) ?? true;
@@ -87,16 +152,30 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
     bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => term.ValueWatches.Covers(keyspace, key, _now);
 
     /// <summary>Returns the filter of the keys that a command opened besides its routing key, or null if there are none.</summary>
-    private static long? OtherKeysOf(Transaction transaction, PrimaryKeyspace routing, ulong routingHash)
+    private static long? OtherKeysOf(Transaction transaction, string keyspace, ulong routingHash)
     {
         long filter = transaction.HasScanned ? OtherKeys.All : 0;
         foreach (Entry entry in transaction.Entries)
         {
-            if (entry.Hash != routingHash || entry.Keyspace != routing.Data.Name)
+            if (entry.Hash != routingHash || entry.Keyspace != keyspace)
                 filter |= OtherKeys.Of((uint)entry.Hash);
         }
 
         return filter == 0 ? null : filter;
+    }
+
+    private void Coordinate(ref BatchRun run, string keyspace, in Operation operation, CrossShardCall? detached)
+    {
+        Transaction transaction = Context.Transaction;
+        Evaluation evaluation = new(transaction, _reply.Buffer.Span, Context.Exemption);
+        if (run.NeedsRoutingCheck && UsesOutdatedRouting(run.Header.RoutingVersion, operation, transaction))
+            run.Answer(OperationStatus.RoutingChanged);
+        else if (detached is not null)
+            Coordinator!.OnEvaluated(detached, evaluation);
+        else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation.Number, transaction))
+            run.Answer(OperationStatus.Overtaken);
+        else
+            Coordinator!.Detach(ref run, operation, keyspace, evaluation);
     }
 
     /// <summary>Returns whether a command opened a key on which the shard has rejected the client's earlier operations for their routing.</summary>
@@ -124,7 +203,7 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
 
     /// <summary>Records the offsets that the reply depends on, and deletes the expired entries that the command treated as missing.</summary>
     /// <returns>False if there was no memory for such a delete.</returns>
-    private bool ObserveReads(ref BatchRun run, Transaction transaction)
+    public bool ObserveReads(ref BatchRun run, Transaction transaction)
     {
         if (term.Committed < term.EpochStart)
             run.Observe(term.EpochStart);
@@ -166,7 +245,7 @@ internal sealed class CommandExecutor(PrimaryTerm term, KeyspaceTable keyspaces,
 
         ReadOnlySpan<byte> reply = _reply.Buffer.Span;
         (PrimaryKeyspace routing, ulong hash) = (routed ?? _written[0], KeyHash.Compute(operation.Key));
-        long result = OtherKeysOf(transaction, routing, hash) ?? ShortReply.Of(reply);
+        long result = ResultOf(transaction, routing.Data.Name, hash, reply);
         ReadOnlySpan<byte> recorded = (result == ShortReply.None || OtherKeys.IsFilter(result)) && operation.Number != 0 ? reply : [];
         if (!sessions.TryRemember(ref run, operation.Number, recorded.Length, out MutationOrigin origin))
             return;

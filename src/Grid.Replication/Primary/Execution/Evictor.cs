@@ -109,7 +109,7 @@ internal sealed class Evictor(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
         if (!wanted.IsPositive || (keyspace.Published!.Value.Nominee is { } nominee && !IsCold(data, nominee, silo)))
             return default;
         Amount before = Amount.Of(data);
-        Predicate<ulong>? isSpared = spared.Transaction is { } transaction ? transaction.HasOpened : null;
+        Predicate<ulong>? isSpared = SparedBy(data, spared.Transaction);
         for (; attempts > 0 && (wanted - before + Amount.Of(data)).IsPositive; attempts--)
         {
             bool isFound = data.TryFindVictim(
@@ -132,6 +132,13 @@ internal sealed class Evictor(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
             Publish(keyspace, keyspace.Published!.Value.Nominee);
         return before - Amount.Of(data);
     }
+
+    /// <summary>Returns the test for the keys that a call has opened or that a transaction has claimed, or null if there are none.</summary>
+    private Predicate<ulong>? SparedBy(Keyspace data, Transaction? transaction) =>
+        term.Locks.IsInUse ? ClaimedOrOpened(data, transaction) : transaction is null ? null : transaction.HasOpened;
+
+    private Predicate<ulong> ClaimedOrOpened(Keyspace data, Transaction? transaction) =>
+        hash => term.Locks.IsClaimed(data.Name, hash) || transaction?.HasOpened(hash) is true;
 
     private bool IsCold(Keyspace data, VictimRank rank, SiloAccount? silo) => (silo is null ? Ledger.NomineesOf(data.Name) : Ledger.NomineesOf(silo))
         .IsCold(data.Name, rank, data.Entries, term.Copy.Store.Memory.UseClock.Now);

@@ -12,6 +12,8 @@ namespace Grid.Replication.Primary.Execution;
 /// </summary>
 internal sealed class KeyspaceTable(PrimaryTerm term)
 {
+    private const int MaxNameBytes = 256;
+
     private readonly Dictionary<ulong, PrimaryKeyspace> _byHash = [];
     private PrimaryKeyspace? _last;
 
@@ -37,7 +39,7 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
         return _last = found;
     }
 
-    public PrimaryKeyspace? Find(string name) => _last?.Data.Name == name ? _last : Find(Encoding.UTF8.GetBytes(name));
+    public PrimaryKeyspace? Find(string name) => _last?.Data.Name == name ? _last : FindOther(name);
 
     /// <summary>Adds the keyspaces of the adopted copy.</summary>
     public void RestoreKeyspaces()
@@ -73,6 +75,12 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
     {
         foreach (PrimaryKeyspace keyspace in All)
             Bound(keyspace);
+    }
+
+    private PrimaryKeyspace? FindOther(string name)
+    {
+        Span<byte> bytes = stackalloc byte[MaxNameBytes];
+        return Encoding.UTF8.TryGetBytes(name, bytes, out int length) ? Find(bytes[..length]) : null;
     }
 
     /// <summary>Applies the configured limits to a keyspace.</summary>
@@ -120,7 +128,8 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
         PrimaryKeyspace? found = null;
         foreach (PrimaryKeyspace keyspace in All)
         {
-            bool isEmpty = keyspace.Data.Entries == 0 && keyspace.EmptiedAt <= term.Committed && keyspace.Tombstones.Count == 0;
+            bool isEmpty = keyspace.Data.Entries == 0 && keyspace.EmptiedAt <= term.Committed && keyspace.Tombstones.Count == 0
+                && !term.Locks.Needs(keyspace.Data.Name);
             if (isEmpty && (found is null || (keyspace.EmptiedAt, keyspace.Data.Id).CompareTo((found.EmptiedAt, found.Data.Id)) < 0))
                 found = keyspace;
         }

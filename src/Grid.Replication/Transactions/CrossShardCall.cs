@@ -1,0 +1,107 @@
+using Grid.Commands.Transactions;
+using Grid.Formats.Operations;
+using Grid.Formats.Transactions;
+using Grid.Replication.Primary.Execution;
+
+namespace Grid.Replication.Transactions;
+
+/// <summary>The progress of a <see cref="CrossShardCall"/>.</summary>
+internal enum CallPhase
+{
+    /// <summary>The call waits for entries of other shards and for its keys on this one. It is then evaluated.</summary>
+    Fetching,
+
+    /// <summary>The call is evaluated again on the next tick.</summary>
+    Delayed,
+
+    /// <summary>The call is evaluated again on a worker thread.</summary>
+    Yielded,
+
+    /// <summary>The call waits for the votes of the shards that it changes.</summary>
+    Preparing,
+
+    /// <summary>The call waits for the shards that it only reads.</summary>
+    Validating,
+
+    /// <summary>The decision may be in the log.</summary>
+    Deciding,
+}
+
+/// <summary>A command that uses keys of other shards, at its home.</summary>
+internal sealed class CrossShardCall : LockOwner
+{
+    /// <summary>The state of the call's execution. Its reply is the call's result alone.</summary>
+    public BatchRun Run;
+
+    private readonly byte[] _operation;
+    private readonly int _keyspaceLength;
+    private readonly int _keyLength;
+    private readonly OperationFlags _flags;
+    private readonly ulong _principal;
+
+    public CrossShardCall(TransactionId id, long startedMs, in BatchRun run, in Operation operation, string keyspace)
+        : base(id, startedMs, run.Now.MonotonicMs)
+    {
+        (Run, Keyspace, Number, Kind, IsWide) = (run, keyspace, operation.Number, operation.Kind, HasWideScope(operation));
+        _operation = [.. operation.Keyspace, .. operation.Key, .. operation.Value];
+        (_keyspaceLength, _keyLength, _flags, _principal) = (operation.Keyspace.Length, operation.Key.Length, operation.Flags, operation.Principal);
+    }
+
+    public required OpenBatch Batch { get; init; }
+
+    public string Keyspace { get; }
+
+    /// <summary>The client's number for the operation.</summary>
+    public long Number { get; }
+
+    public OperationKind Kind { get; }
+
+    /// <summary>Whether the client expects all of its later operations to wait for this one.</summary>
+    public bool IsWide { get; }
+
+    public int Bytes => _operation.Length;
+
+    public ReadOnlySpan<byte> Key => _operation.AsSpan(_keyspaceLength, _keyLength);
+
+    public Operation Operation => new()
+    {
+        Number = Number,
+        Kind = Kind,
+        Flags = _flags,
+        Principal = _principal,
+        Keyspace = _operation.AsSpan(0, _keyspaceLength),
+        Key = Key,
+        Value = _operation.AsSpan(_keyspaceLength + _keyLength),
+    };
+
+    public TransactionFlags Flags => Kind != OperationKind.WriteCommand ? TransactionFlags.None
+        : Run.Durability == WriteDurability.Persisted ? TransactionFlags.Exclusive | TransactionFlags.Persisted
+        : TransactionFlags.Exclusive;
+
+    public CallPhase Phase { get; set; }
+
+    /// <summary>The entries of other shards that the call has fetched.</summary>
+    public RemoteView? View { get; set; }
+
+    /// <summary>The result of the evaluation that is being prepared or validated.</summary>
+    public CallOutcome Outcome { get; set; }
+
+    public CallPeers Peers { get; } = new();
+
+    /// <summary>Whether the call changes other shards and has yet to be decided.</summary>
+    public bool IsInFlight => Phase >= CallPhase.Preparing && Outcome.Parts.Exists(static part => part.HasChanges);
+
+    public static bool HasWideScope(in Operation operation) => operation.Scope is OperationScope.Keyspace or OperationScope.Shard;
+
+    /// <summary>Returns whether the call has used up its own time or that of its request.</summary>
+    public bool IsOverdue(long nowMs) =>
+        nowMs - SinceMs >= (Run.Header.TimeoutMs > 0 ? Math.Min(Run.Header.TimeoutMs, LockTable.MaxWaitMs) : LockTable.MaxWaitMs);
+}
+
+/// <summary>The result of a complete evaluation.</summary>
+/// <param name="Parts">The reads and changes of the other shards.</param>
+/// <param name="Changes">The home's encoded changes.</param>
+/// <param name="Reply">The command's reply.</param>
+/// <param name="Result">What the session records in place of the reply, or besides it.</param>
+/// <param name="Version">The version that a call without changes returns.</param>
+internal readonly record struct CallOutcome(List<ShardPart> Parts, byte[] Changes, byte[] Reply, long Result, ulong Version);

@@ -1,0 +1,69 @@
+using Grid.Formats.Transactions;
+
+namespace Grid.Replication.Transactions;
+
+/// <summary>A transaction, or an operation that waits for one, as the <see cref="LockTable"/> sees it.</summary>
+/// <param name="id">Orders owners that started in the same millisecond.</param>
+/// <param name="startedMs">The Unix time at which the owner started. It is the same on every shard.</param>
+/// <param name="sinceMs">The time on this silo's monotonic clock at which the owner reached this shard.</param>
+internal class LockOwner(TransactionId id, long startedMs, long sinceMs)
+{
+    public TransactionId Id => id;
+
+    public long StartedMs => startedMs;
+
+    public long SinceMs => sinceMs;
+
+    /// <summary>Whether the owner has every key that it has claimed.</summary>
+    public bool IsGranted => WaitingClaims == 0;
+
+    /// <summary>Whether the claims are locks, which nobody can take away. Otherwise they are intents, which older owners can take.</summary>
+    public bool IsPinned { get; set; }
+
+    /// <summary>Whether <see cref="LockTable.TryTakeGranted"/> is to return the owner once it has its keys.</summary>
+    public bool IsParked { get; set; }
+
+    /// <summary>Whether <see cref="LockTable.ClaimForScan"/> has run.</summary>
+    public bool HasScanClaims { get; set; }
+
+    public int WaitingClaims { get; set; }
+
+    /// <summary>The start of the owner's list of claims.</summary>
+    public KeyClaim? Claims { get; set; }
+
+    public bool IsOlderThan(LockOwner other) =>
+        startedMs != other.StartedMs ? startedMs < other.StartedMs
+        : id.Home != other.Id.Home ? id.Home < other.Id.Home
+        : id.Number < other.Id.Number;
+}
+
+/// <summary>Identifies a lock. Keys with the same hash share one, which only makes them wait for each other.</summary>
+internal readonly record struct LockKey(string Keyspace, ulong Hash)
+{
+    /// <summary>Returns the lock that a clear takes.</summary>
+    public static LockKey Whole(string keyspace) => new(keyspace, 0);
+
+    public override int GetHashCode() => (int)Hash;
+}
+
+/// <summary>An owner's place in the queue of a key.</summary>
+internal sealed class KeyClaim(LockOwner owner, LockKey key)
+{
+    public LockOwner Owner => owner;
+
+    public LockKey Key => key;
+
+    public bool IsExclusive { get; set; }
+
+    public bool IsGranted { get; set; }
+
+    /// <summary>Whether the owner is pinned and changes the key.</summary>
+    public bool IsWritten { get; set; }
+
+    /// <summary>The claim of the next younger owner on the same key.</summary>
+    public KeyClaim? NextOfKey { get; set; }
+
+    public KeyClaim? NextOfOwner { get; init; }
+
+    public bool ConflictsWith(KeyClaim other) => IsExclusive || other.IsExclusive;
+}

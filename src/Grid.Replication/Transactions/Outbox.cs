@@ -1,0 +1,58 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Transactions;
+using Grid.Replication.Primary;
+using Grid.Replication.Time;
+
+namespace Grid.Replication.Transactions;
+
+/// <summary>Sends a primary's messages to other shards. A message that makes a promise waits as a reply to a client does.</summary>
+internal sealed class Outbox(PrimaryTerm term, WaitingReplies replies)
+{
+    private readonly ReusableBuffer _buffer = new();
+
+    /// <summary>Null if the shard takes part in no transactions.</summary>
+    public IShardMessenger? Messenger { get; set; }
+
+    /// <summary>Whether every in-sync copy has a working disk.</summary>
+    public bool CanPersist => term.InSync.FindDiskless(term.Copy.Persisted) is null;
+
+    public void Send(int shard, in TransactionMessage message)
+    {
+        (message with { Sender = term.Copy.Shard }).Write(_buffer.Buffer);
+        Messenger?.Send(shard, _buffer.Buffer.Span);
+        _buffer.Clear();
+    }
+
+    /// <summary>
+    /// Sends a message once an offset is committed and the lease is held, so that every later primary knows what this one knew. For a
+    /// persisted transaction, the log must also be on disk, unless a disk is missing: waiting for it would keep keys locked indefinitely.
+    /// </summary>
+    /// <param name="shard">The receiver.</param>
+    /// <param name="message">The message. It is dropped if the wait fails, and the protocol's timers repeat it.</param>
+    /// <param name="offset">The highest offset that the message depends on.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="needsReplicas">Whether enough copies must be in sync when the offset commits.</param>
+    public void SendWhenDurable(int shard, in TransactionMessage message, long offset, Instant now, bool needsReplicas = false)
+    {
+        if (Messenger is null || replies.Count >= term.Options.RepliesWaitingMax)
+            return;
+        PooledBuffer bytes = PooledBuffer.Rent(TransactionMessage.MaxHeadBytes + message.Body.Length);
+        (message with { Sender = term.Copy.Shard }).Write(bytes);
+        PendingReply pending = new(new Recipient(Messenger, shard), bytes, Writes: false, needsReplicas, NeedsLease: true);
+        if (message.IsPersisted && CanPersist)
+            replies.ReplyWhenPersisted(pending, offset, now);
+        else
+            replies.ReplyWhenCommitted(pending, offset, now);
+    }
+
+    /// <summary>The token of a message in <see cref="WaitingReplies"/>.</summary>
+    internal sealed class Recipient(IShardMessenger messenger, int shard)
+    {
+        /// <summary>Sends a message and releases it.</summary>
+        public void Send(PooledBuffer message)
+        {
+            messenger.Send(shard, message.Span);
+            message.Release();
+        }
+    }
+}

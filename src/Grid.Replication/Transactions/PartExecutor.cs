@@ -1,0 +1,193 @@
+using System.Text;
+using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
+using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
+using Grid.Formats.Transactions;
+using Grid.Replication.Primary;
+using Grid.Replication.Primary.Execution;
+using Grid.Replication.Time;
+
+namespace Grid.Replication.Transactions;
+
+/// <summary>Executes a home's requests against a participant's store, and sends every answer except the vote.</summary>
+/// <remarks>A request that must wait, for example for memory, gets no answer. The home repeats it.</remarks>
+internal sealed class PartExecutor(
+    PrimaryTerm term, CommandExecutor commands, TransactionLog log, Outbox outbox, WaitingReplies replies, IWriteAdmission admission)
+{
+    private readonly ReusableBuffer _answer = new();
+
+    /// <summary>Reads keys. The entries may be uncommitted, because their versions are validated later.</summary>
+    public void Fetch(Participation owner, ReadOnlySpan<byte> request, Instant now)
+    {
+        Transaction transaction = commands.BeginPart(now);
+        try
+        {
+            if (!request.IsEmpty)
+                KeyFetches.Serve(transaction, request, _answer.Buffer);
+            Answer(owner, TransactionMessageKind.Fetched, _answer.Buffer.Span);
+        }
+        catch (OutOfMemoryException)
+        {
+            _answer.Clear();
+            BatchRun run = BeginRun(owner, now);
+            run.AnswerNoMemory();
+            Reject(owner, run);
+        }
+        finally
+        {
+            End(now);
+        }
+    }
+
+    /// <summary>Checks that the keys of a part are as the home has read them, and that no transaction is about to change them.</summary>
+    public bool TryValidate(Participation owner, ReadOnlySpan<byte> part, Instant now)
+    {
+        BatchRun run = BeginRun(owner, now);
+        Transaction transaction = commands.BeginPart(now);
+        try
+        {
+            if (!TryLoad(owner, run, transaction, part, PartCheck.Unlocked))
+                return false;
+            foreach (Entry entry in transaction.Entries)
+            {
+                if (term.Locks.IsLockedFor(entry))
+                    return Conflict(owner, entry, now);
+            }
+
+            if (!TryObserve(ref run, transaction))
+                return Reject(owner, run);
+            TransactionMessage validated = new(TransactionMessageKind.Validated, owner.Id) { Round = owner.Round, Flags = owner.Durability };
+            outbox.SendWhenDurable(owner.Id.Home, validated, run.Observed, now);
+            return true;
+        }
+        finally
+        {
+            End(now);
+        }
+    }
+
+    /// <summary>Checks a part, locks its keys and logs it. It never waits for a key, because the transaction holds locks elsewhere.</summary>
+    public bool TryPrepare(Participation owner, ReadOnlySpan<byte> part, Instant now)
+    {
+        BatchRun run = BeginRun(owner, now);
+        if (!IsWritable(ref run, owner))
+            return Reject(owner, run);
+        Transaction transaction = commands.BeginPart(now);
+        try
+        {
+            if (!TryLoad(owner, run, transaction, part, PartCheck.Locking))
+                return false;
+            term.Locks.Claim(owner, transaction, isExclusive: false, now);
+            if (!owner.IsGranted)
+                return Conflict(owner, entry: null, now);
+            if (!TryObserve(ref run, transaction)
+                || !commands.TryEncodePart(ref run, transaction, new TransactionPart(part).Exemption, out ReadOnlySpan<byte> changes))
+            {
+                return Reject(owner, run);
+            }
+
+            PrepareRecord record = new()
+            {
+                IsPersisted = owner.Durability == TransactionFlags.Persisted,
+                Round = owner.Round,
+                StartedMs = owner.StartedMs,
+                Changes = changes,
+            };
+            long offset = log.Prepare(owner.Id, record, transaction);
+            if (run.IsRefused(offset))
+                return Reject(owner, run);
+            owner.Version = EntryVersion.Pack(term.Epoch, offset);
+            term.Locks.Pin(owner, transaction);
+            return true;
+        }
+        finally
+        {
+            End(now);
+        }
+    }
+
+    private BatchRun BeginRun(Participation owner, Instant now) => new(_answer.Buffer, default, term.Copy.Name.Silo, now)
+    {
+        Round = owner.LedgerRound,
+        IsOverdue = now.MonotonicMs - owner.WaitsSinceMs >= WaitingWrites.MaxWaitMs,
+    };
+
+    private void End(Instant now)
+    {
+        commands.End(now);
+        _answer.Clear();
+    }
+
+    /// <summary>The home has seen the format level, but this silo may not have learned it yet.</summary>
+    private bool IsWritable(ref BatchRun run, Participation owner)
+    {
+        if (commands.Host.FormatLevel() < FormatLevels.Extended)
+            _ = commands.Host.RequestFormatLevel(FormatLevels.Extended);
+        else if (!admission.EnoughToWrite(run.Now))
+            run.Answer(OperationStatus.NotEnoughReplicas);
+        else if (owner.Durability == TransactionFlags.Persisted && replies.WhyNotPersisted() is { } reason)
+            run.AnswerNotOnDisk(reason);
+        else
+            return admission.HasCapacity(run.Now);
+        return false;
+    }
+
+    private bool TryLoad(Participation owner, in BatchRun run, Transaction transaction, ReadOnlySpan<byte> part, PartCheck check)
+    {
+        try
+        {
+            bool isLoaded = PartLoader.TryLoad(transaction, part, check, out Entry? conflict);
+            transaction.EndEvaluation();
+            if (isLoaded)
+                return true;
+            if (conflict is not null)
+                return Conflict(owner, conflict, run.Now);
+            Answer(owner, TransactionMessageKind.Misrouted);
+            return false;
+        }
+        catch (OutOfMemoryException)
+        {
+            run.AnswerNoMemory();
+        }
+        catch (CommandException error)
+        {
+            run.AnswerCommand(Encoding.UTF8.GetBytes($"-{error.Message}\r\n"), version: 0);
+        }
+
+        return Reject(owner, run);
+    }
+
+    private bool TryObserve(ref BatchRun run, Transaction transaction)
+    {
+        if (commands.ObserveReads(ref run, transaction))
+            return true;
+        run.AnswerNoMemory();
+        return false;
+    }
+
+    private bool Conflict(Participation owner, Entry? entry, Instant now)
+    {
+        if (entry is not null)
+            term.Locks.Conflicts.Add(entry.Keyspace, entry.Key, now.MonotonicMs);
+        Answer(owner, TransactionMessageKind.Conflict);
+        return false;
+    }
+
+    /// <summary>Sends the rejection that a run has written. Without one, the part waits.</summary>
+    private bool Reject(Participation owner, in BatchRun run)
+    {
+        if (run.Reply.Length > 0)
+            Answer(owner, TransactionMessageKind.Rejected, run.Reply.Span);
+        _answer.Clear();
+        if (!run.MustWait)
+            return false;
+        if (owner.WaitsSinceMs is null)
+            (owner.WaitsSinceMs, owner.LedgerRound) = (run.Now.MonotonicMs, term.Ledger.NextRound);
+        term.Ledger.AwaitCapacity(term.Account);
+        return false;
+    }
+
+    private void Answer(Participation owner, TransactionMessageKind kind, ReadOnlySpan<byte> body = default) =>
+        outbox.Send(owner.Id.Home, new TransactionMessage(kind, owner.Id) { Round = owner.Round, Body = body });
+}

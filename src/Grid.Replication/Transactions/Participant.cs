@@ -1,0 +1,169 @@
+using Grid.Commands.Transactions;
+using Grid.Formats.Mutations;
+using Grid.Formats.Transactions;
+using Grid.Replication.Primary;
+using Grid.Replication.Time;
+using Grid.Storage;
+
+namespace Grid.Replication.Transactions;
+
+/// <summary>A primary's side of the transactions that other shards coordinate. See src/docs/internals/transactions.md.</summary>
+internal sealed class Participant(PrimaryTerm term, PartExecutor parts, TransactionLog log, Outbox outbox)
+{
+    /// <summary>How long intents outlast the home's last request. They only prevent conflicts, so losing them is safe.</summary>
+    public const int IntentMs = 2000;
+
+    /// <summary>Requests of further transactions are dropped, and their homes repeat them.</summary>
+    private const int MaxTransactions = 16_384;
+
+    private readonly Dictionary<TransactionId, Participation> _transactions = [];
+
+    public bool IsEmpty => _transactions.Count == 0;
+
+    private LockTable Locks => term.Locks;
+
+    /// <summary>Locks the keys of a prepare record in the adopted log, and asks its home for the outcome.</summary>
+    public void Restore(StoredPrepare prepare, Instant now)
+    {
+        Participation transaction = new(prepare.Id, prepare.StartedMs, now)
+        {
+            Round = prepare.Round,
+            Version = prepare.Version,
+            Durability = prepare.IsPersisted ? TransactionFlags.Persisted : TransactionFlags.None,
+            Timer = new ResendTimer(now),
+        };
+        _transactions.Add(prepare.Id, transaction);
+        foreach ((string keyspace, byte[] key, bool isWritten) in prepare.Keys)
+            Locks.Restore(transaction, keyspace, KeyHash.Compute(key), isWritten);
+        Vote(transaction, now);
+    }
+
+    public void OnFetch(in TransactionMessage request, Instant now)
+    {
+        if (Enter(request, now) is not { IsPinned: false, Fetch: null } transaction)
+            return;
+        if (!request.Body.IsEmpty)
+        {
+            bool isExclusive = (request.Flags & TransactionFlags.Exclusive) != 0;
+            foreach (PartKey key in KeyFetches.KeysOf(request.Body))
+                Locks.Claim(transaction, key.Keyspace, key.Key, KeyHash.Compute(key.Key), isExclusive, now);
+        }
+
+        if (transaction.IsGranted)
+        {
+            parts.Fetch(transaction, request.Body, now);
+            return;
+        }
+
+        transaction.Fetch = request.Body.ToArray();
+        Locks.Park(transaction);
+    }
+
+    /// <summary>Answers a fetch whose turn has come.</summary>
+    public void OnGranted(Participation transaction, Instant now)
+    {
+        if (transaction.Fetch is not { } request)
+            return;
+        (transaction.Fetch, transaction.RequestedAtMs) = (null, now.MonotonicMs);
+        parts.Fetch(transaction, request, now);
+    }
+
+    public void OnPrepare(in TransactionMessage request, Instant now)
+    {
+        if (Enter(request, now) is not { } transaction)
+            return;
+        if (!transaction.IsPinned && !parts.TryPrepare(transaction, request.Body, now))
+            return;
+        transaction.Timer = new ResendTimer(now);
+        Vote(transaction, now);
+    }
+
+    public void OnValidate(in TransactionMessage request, Instant now)
+    {
+        if (Enter(request, now) is { IsPinned: false } transaction && parts.TryValidate(transaction, request.Body, now))
+            Remove(transaction);
+    }
+
+    /// <summary>Applies the prepare record that the decision names. Any other one comes from a repeated request (invariant T5).</summary>
+    public void OnCommit(in TransactionMessage commit, Instant now)
+    {
+        if (_transactions.TryGetValue(commit.Id, out Participation? transaction))
+        {
+            bool isNamed = transaction.IsPinned && transaction.Version == commit.Argument;
+            if (isNamed ? log.Commit(commit.Id, now) == PrimaryTerm.NoMemory : !TryUnprepare(transaction))
+                return;
+            Remove(transaction);
+        }
+
+        outbox.SendWhenDurable(commit.Id.Home, new(TransactionMessageKind.Resolved, commit.Id) { Flags = commit.Flags }, term.LogEnd, now);
+    }
+
+    public void OnAbort(in TransactionMessage abort)
+    {
+        if (_transactions.TryGetValue(abort.Id, out Participation? transaction) && transaction.Round <= abort.Round && TryUnprepare(transaction))
+            Remove(transaction);
+    }
+
+    /// <summary>Repeats votes and drops abandoned intents. A lock never times out (invariant T2).</summary>
+    public void Tick(Instant now)
+    {
+        foreach (Participation transaction in _transactions.Values)
+        {
+            if (transaction.IsPinned && transaction.Timer.TryFire(now))
+                Vote(transaction, now);
+            else if (!transaction.IsPinned && now.MonotonicMs - transaction.RequestedAtMs >= IntentMs)
+                Remove(transaction);
+        }
+    }
+
+    /// <summary>Finds or creates the state for a request. The home has abandoned all lower rounds, including a prepare.</summary>
+    /// <returns>Null if the request must be ignored.</returns>
+    private Participation? Enter(in TransactionMessage request, Instant now)
+    {
+        if (!_transactions.TryGetValue(request.Id, out Participation? transaction))
+        {
+            if (_transactions.Count >= MaxTransactions)
+                return null;
+            _transactions.Add(request.Id, transaction = new Participation(request.Id, (long)request.Argument, now));
+        }
+
+        if (request.Round < transaction.Round)
+            return null;
+        if (request.Round > transaction.Round)
+        {
+            if (!TryUnprepare(transaction))
+                return null;
+            (transaction.Round, transaction.Fetch, transaction.Durability) = (request.Round, null, request.Flags & TransactionFlags.Persisted);
+        }
+
+        transaction.RequestedAtMs = now.MonotonicMs;
+        return transaction;
+    }
+
+    private bool TryUnprepare(Participation transaction)
+    {
+        if (transaction.IsPinned && log.Abort(transaction.Id) == PrimaryTerm.NoMemory)
+            return false;
+        Locks.Unpin(transaction);
+        return true;
+    }
+
+    private void Remove(Participation transaction)
+    {
+        _transactions.Remove(transaction.Id);
+        Locks.Release(transaction);
+    }
+
+    /// <summary>A vote is also the request for the outcome, so it is sent even if it cannot support a commit (invariant T1).</summary>
+    private void Vote(Participation transaction, Instant now)
+    {
+        bool isDegraded = !term.InSync.IsEnough || (transaction.Durability == TransactionFlags.Persisted && !outbox.CanPersist);
+        TransactionMessage vote = new(TransactionMessageKind.Vote, transaction.Id)
+        {
+            Round = transaction.Round,
+            Argument = transaction.Version,
+            Flags = transaction.Durability | (isDegraded ? TransactionFlags.Degraded : TransactionFlags.None),
+        };
+        outbox.SendWhenDurable(transaction.Id.Home, vote, EntryVersion.Offset(transaction.Version), now, needsReplicas: !isDegraded);
+    }
+}

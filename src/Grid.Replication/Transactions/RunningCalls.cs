@@ -1,0 +1,70 @@
+using Grid.Formats.Operations;
+using Grid.Formats.Transactions;
+using Grid.Replication.Primary;
+using Grid.Replication.Primary.Execution;
+
+namespace Grid.Replication.Transactions;
+
+/// <summary>The undecided calls of a home. It makes the operations that must not overtake them wait.</summary>
+internal sealed class RunningCalls(PrimaryTerm term)
+{
+    /// <summary>Further calls wait in their batches.</summary>
+    public const int MaxCalls = 1024;
+
+    private readonly Dictionary<TransactionId, CrossShardCall> _calls = [];
+    private long _bytes;
+    private int _wideCalls;
+    private bool _isAwaited;
+
+    public bool IsEmpty => _calls.Count == 0;
+
+    /// <summary>Whether a call has ended that a batch may be waiting for.</summary>
+    public bool WakesBatches { get; set; }
+
+    public CrossShardCall? Find(TransactionId id) => _calls.GetValueOrDefault(id);
+
+    public CrossShardCall[] ToArray() => [.. _calls.Values];
+
+    public void Add(CrossShardCall call)
+    {
+        _calls.Add(call.Id, call);
+        _bytes += call.Bytes;
+        _wideCalls += call.IsWide ? 1 : 0;
+    }
+
+    public void Remove(CrossShardCall call)
+    {
+        _calls.Remove(call.Id);
+        _bytes -= call.Bytes;
+        _wideCalls -= call.IsWide ? 1 : 0;
+        (WakesBatches, _isAwaited) = (WakesBatches || _isAwaited, false);
+    }
+
+    /// <summary>Returns whether another call may start. Otherwise makes the batch wait.</summary>
+    public bool HasCapacity(ref BatchRun run) => (_calls.Count < MaxCalls && _bytes <= term.Options.UncommittedBytesMax) || Wait(ref run);
+
+    /// <summary>
+    /// Returns whether an operation may run. Otherwise makes the batch wait. A retry waits for its first execution, whose outcome the session
+    /// then has (invariant T7). An operation whose keys its client doesn't know is ordered with all calls of that client.
+    /// </summary>
+    public bool TryPass(ref BatchRun run, in Operation operation)
+    {
+        bool isWide = CrossShardCall.HasWideScope(operation);
+        if (!run.Header.Repeats && !isWide && _wideCalls == 0)
+            return true;
+        foreach (CrossShardCall call in _calls.Values)
+        {
+            bool isRetry = run.Header.Repeats && call.Number == operation.Number;
+            if (call.Run.Header.Client == run.Header.Client && (isRetry || isWide || call.IsWide))
+                return Wait(ref run);
+        }
+
+        return true;
+    }
+
+    private bool Wait(ref BatchRun run)
+    {
+        _isAwaited = run.MustWait = run.HasYielded = true;
+        return false;
+    }
+}
