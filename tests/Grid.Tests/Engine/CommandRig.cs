@@ -39,6 +39,9 @@ internal sealed class CommandRig : IShardRules, IDisposable
     /// <summary>Keys with this prefix belong to another shard.</summary>
     public string ForeignPrefix { get; set; } = "foreign";
 
+    /// <summary>Replaces <see cref="ForeignPrefix"/>. It returns the shard of a key, or -1 for this one.</summary>
+    public Func<string, ReadOnlySpan<byte>, int>? OtherShardOf { get; set; }
+
     /// <summary>The version of the last mutation.</summary>
     public ulong Version { get; private set; }
 
@@ -59,22 +62,41 @@ internal sealed class CommandRig : IShardRules, IDisposable
 
     public byte[] Run(ReadOnlySpan<byte> command)
     {
-        Transaction transaction = _context.Transaction;
-        PooledBuffer reply = PooledBuffer.Rent(64);
-        transaction.Begin(NowMs, wallAheadMs: 0, isReadOnly: false);
+        Transaction transaction = Begin();
         try
         {
-            _context.Run(new CommandCall(Host, Keyspace, Principal), command, new RespWriter(reply, IsResp3), seed: 0);
-            foreach (Entry expired in transaction.Entries.Where(static entry => entry.StoredState == EntryState.Expired))
-                Store.Find(expired.Keyspace)!.Delete(expired.Key, expired.Hash, ++Version, expired: true);
-            if (transaction.HasChanges)
-                Commit(transaction);
-            return Take(reply);
+            byte[] reply = Evaluate(command);
+            Commit();
+            return reply;
         }
         finally
         {
             transaction.End();
         }
+    }
+
+    /// <summary>Begins the transaction, which the caller must end.</summary>
+    public Transaction Begin()
+    {
+        _context.Transaction.Begin(NowMs, wallAheadMs: 0, isReadOnly: false);
+        return _context.Transaction;
+    }
+
+    public byte[] Evaluate(ReadOnlySpan<byte> command)
+    {
+        PooledBuffer reply = PooledBuffer.Rent(64);
+        _context.Run(new CommandCall(Host, Keyspace, Principal), command, new RespWriter(reply, IsResp3), seed: 0);
+        return Take(reply);
+    }
+
+    /// <summary>Deletes the expired entries that the transaction opened, and applies its changes.</summary>
+    public void Commit()
+    {
+        Transaction transaction = _context.Transaction;
+        foreach (Entry expired in transaction.Entries.Where(static entry => entry.StoredState == EntryState.Expired))
+            Store.Find(expired.Keyspace)!.Delete(expired.Key, expired.Hash, ++Version, expired: true);
+        if (transaction.HasChanges)
+            Commit(transaction);
     }
 
     /// <summary>Runs code as the handler of a command, and returns the reply, which is empty unless the code fails.</summary>
@@ -97,7 +119,11 @@ internal sealed class CommandRig : IShardRules, IDisposable
 
     public void Dispose() => Store.Dispose();
 
-    bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => !Ascii.Equals(key[..Math.Min(key.Length, ForeignPrefix.Length)], ForeignPrefix);
+    bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => OtherShardOf is not null
+        ? OtherShardOf(keyspace, key) < 0
+        : !Ascii.Equals(key[..Math.Min(key.Length, ForeignPrefix.Length)], ForeignPrefix);
+
+    int IShardRules.ShardOf(string keyspace, ReadOnlySpan<byte> key) => OtherShardOf?.Invoke(keyspace, key) ?? -1;
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => 0;
 

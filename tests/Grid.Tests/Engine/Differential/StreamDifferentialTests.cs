@@ -104,7 +104,7 @@ public sealed class StreamDifferentialTests
             Assert.Fail($"{string.Join(' ', command)}\nserver: {Text(expected)}\nengine: {Text(actual)}");
     }
 
-    private sealed class Generator(Random random)
+    internal sealed class Generator(Random random)
     {
         private int _time;
 
