@@ -3,7 +3,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client;
 
-/// <summary>Conditions and operations on keys of one shard that take effect together or not at all.</summary>
+/// <summary>Conditions and operations on any keys that take effect together or not at all.</summary>
 /// <remarks>
 /// <para>
 /// The keys can be in different keyspaces of one client. All conditions are checked first. The operations then run in order, and each sees
@@ -153,7 +153,6 @@ public sealed class GridBatch
     /// The options for this call. By default, it has the strongest durability of its keyspaces and the other options of the first one.
     /// </param>
     /// <param name="cancellationToken">A token to cancel the call. A batch that was already sent may still take effect.</param>
-    /// <exception cref="GridCrossShardException">The keys are on different shards.</exception>
     /// <exception cref="GridIndeterminateException">All of the batch or none of it may have been applied.</exception>
     /// <exception cref="InvalidOperationException">The batch is empty or has already been executed.</exception>
     public ValueTask<GridBatchResult> ExecuteAsync(CallOptions options = default, CancellationToken cancellationToken = default) =>

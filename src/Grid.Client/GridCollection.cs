@@ -1,4 +1,5 @@
 using Grid.Client.Commands;
+using Grid.Client.Operations;
 
 namespace Grid.Client;
 
@@ -93,20 +94,20 @@ public abstract class GridCollection
     internal virtual CommandBuilder Command(ReadOnlySpan<byte> name) => CommandBuilder.Start(name).Add(_key);
 
     internal ValueTask<T> Read<T>(CommandBuilder command, ReplyParser<T> parser, object? state, in CallOptions options, CancellationToken token) =>
-        Channel.SendAsync(CommandEffect.Read, _key, command, parser, state, options, token);
+        Channel.SendAsync(CommandEffect.Read, _key, command.For(KeyspaceName), parser, state, options, token);
 
     internal ValueTask<T> Write<T>(CommandBuilder command, ReplyParser<T> parser, object? state, in CallOptions options, CancellationToken token) =>
-        Channel.SendAsync(CommandEffect.Write, _key, command, parser, state, options, token);
+        Channel.SendAsync(CommandEffect.Write, _key, command.For(KeyspaceName), parser, state, options, token);
 
     /// <summary>Runs a command with the effect <see cref="CommandEffect.Take"/>.</summary>
     internal ValueTask<T> Take<T>(CommandBuilder command, ReplyParser<T> parser, object? state, in CallOptions options, CancellationToken token) =>
-        Channel.SendAsync(CommandEffect.Take, _key, command, parser, state, options, token);
+        Channel.SendAsync(CommandEffect.Take, _key, command.For(KeyspaceName), parser, state, options, token);
 
     /// <summary>Repeats a command whenever the collection changes, until it finds something. See <see cref="KeyWait.Line"/>.</summary>
     internal ValueTask<GridValue<T>> Wait<T>(
         string? line, TimeSpan timeout, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, in CallOptions options,
         CancellationToken token) =>
-        Channel.WaitAsync(new KeyWait([_key], line, timeout), command, parser, state, options, token);
+        Channel.WaitAsync(new KeyWait([_key], line, timeout), command.For(KeyspaceName), parser, state, options, token);
 
     private protected static ReadOnlySpan<byte> Choose(
         SetCombination combination, ReadOnlySpan<byte> union, ReadOnlySpan<byte> intersection, ReadOnlySpan<byte> difference) => combination switch
@@ -121,23 +122,19 @@ public abstract class GridCollection
         ReadOnlySpan<byte> name, ReadOnlySpan<GridCollection> others, int limit, in CallOptions options, CancellationToken token) =>
         Read(AddKeys(CommandBuilder.Start(name).Add(1 + others.Length), others).Add("LIMIT"u8).AddCount(limit), Replies.Integer, null, options, token);
 
-    /// <summary>Returns the key of another collection that a command uses together with this one.</summary>
-    private protected OtherKey KeyOf(GridCollection other)
+    /// <summary>Returns a key of a command with several. The command must add this collection's key this way too.</summary>
+    private protected static CallKey KeyOf(GridCollection other, bool isWritten)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return other.KeyspaceName == KeyspaceName
-            ? new OtherKey(other._key)
-            : throw new ArgumentException(
-                $"The collections must be in one keyspace, but they are in '{KeyspaceName}' and '{other.KeyspaceName}'. " +
-                "To combine keyspaces, use a batch or a procedure.", nameof(other));
+        return new CallKey(other.KeyspaceName, other._key, isWritten);
     }
 
     /// <summary>Adds the key of this collection and those of the others.</summary>
-    private protected CommandBuilder AddKeys(CommandBuilder command, ReadOnlySpan<GridCollection> others)
+    private protected CommandBuilder AddKeys(CommandBuilder command, ReadOnlySpan<GridCollection> others, bool areWritten = false)
     {
-        command.Add(_key);
+        command.Add(KeyOf(this, areWritten));
         foreach (GridCollection other in others)
-            command.Add(KeyOf(other));
+            command.Add(KeyOf(other, areWritten));
         return command;
     }
 }

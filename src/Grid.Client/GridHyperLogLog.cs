@@ -40,23 +40,28 @@ public sealed class GridHyperLogLog<T> : GridCollection
         elements.IsEmpty ? new(false) : Write(Command("PFADD"u8).AddMembers(_elements, elements), Replies.Flag, null, options, cancellationToken);
 
     /// <summary>Estimates the number of distinct elements in this and other instances together.</summary>
-    /// <param name="others">The other instances, in the same keyspace.</param>
+    /// <param name="others">The other instances.</param>
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<long> CountUnionAsync(
         ReadOnlySpan<GridHyperLogLog<T>> others, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Read(Command("PFCOUNT"u8, others), Replies.Integer, null, options, cancellationToken);
+        Read(Command("PFCOUNT"u8, others, isWritten: false), Replies.Integer, null, options, cancellationToken);
 
     /// <summary>Adds the elements of other instances to this one, which keeps its expiry.</summary>
-    /// <param name="others">The other instances, in the same keyspace.</param>
+    /// <param name="others">The other instances.</param>
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask MergeAsync(
         ReadOnlySpan<GridHyperLogLog<T>> others, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("PFMERGE"u8, others), Replies.Ok, null, options, cancellationToken).WithoutResult();
+        Write(Command("PFMERGE"u8, others, isWritten: true), Replies.Ok, null, options, cancellationToken).WithoutResult();
 
     internal override CommandBuilder Command(ReadOnlySpan<byte> name) => base.Command(name).NeedsFormatLevel(FormatLevels.Extended);
 
-    private CommandBuilder Command(ReadOnlySpan<byte> name, ReadOnlySpan<GridHyperLogLog<T>> others) =>
-        AddKeys(CommandBuilder.Start(name).NeedsFormatLevel(FormatLevels.Extended), others);
+    private CommandBuilder Command(ReadOnlySpan<byte> name, ReadOnlySpan<GridHyperLogLog<T>> others, bool isWritten)
+    {
+        CommandBuilder command = CommandBuilder.Start(name).NeedsFormatLevel(FormatLevels.Extended).Add(KeyOf(this, isWritten));
+        foreach (GridHyperLogLog<T> other in others)
+            command.Add(KeyOf(other, isWritten: false));
+        return command;
+    }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Grid.Client.Commands;
 using Grid.Client.Serialization;
+using Grid.Formats.Commands;
 
 namespace Grid.Client;
 
@@ -30,13 +31,11 @@ public sealed class GridList<T> : GridCollection
 {
     private const string PopLine = "list";
 
-    private static readonly ReplyParser<GridValue<KeyValuePair<GridKey, T>>> KeyAndElement = new(static (ref reply, form) =>
-    {
-        if (reply.Read().IsNull)
-            return default;
-        GridKey key = new(reply.Read().Text);
-        return new(true, new(key, ValueReplies<T>.Many.Reader(ref reply, form)[0]));
-    });
+    private static readonly ReplyParser<GridValue<KeyValuePair<GridKey, T>>> KeyAndElement =
+        new(static (ref reply, form) => ReadKeyAndElement(ref reply, form, isQualified: false));
+
+    private static readonly ReplyParser<GridValue<KeyValuePair<GridKey, T>>> QualifiedKeyAndElement =
+        new(static (ref reply, form) => ReadKeyAndElement(ref reply, form, isQualified: true));
 
     private readonly Form<T> _elements;
 
@@ -120,7 +119,7 @@ public sealed class GridList<T> : GridCollection
     /// <summary>
     /// Removes and returns an element of the first list that is not empty, starting with this one, and waits if all are empty.
     /// </summary>
-    /// <param name="others">The further lists in order of priority. They must be in the same keyspace and shard.</param>
+    /// <param name="others">The further lists in order of priority. They can be in any keyspaces.</param>
     /// <param name="timeout">The maximum time to wait, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
     /// <param name="end">The end of the list.</param>
     /// <param name="options">The options for this call.</param>
@@ -134,9 +133,14 @@ public sealed class GridList<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         GridList<T>[] lists = [.. others];
-        KeyWait wait = new([Key.Bytes, .. lists.Select(list => KeyOf(list).Bytes)], PopLine, timeout);
-        CommandBuilder command = AddKeys(CommandBuilder.Start("LMPOP"u8).Add(1 + lists.Length), lists).Add(NameOf(end));
-        return Channel.WaitAsync(wait, command, KeyAndElement, _elements, options, cancellationToken);
+        CommandBuilder command = AddKeys(CommandBuilder.Start("LMPOP"u8).Add(1 + lists.Length), lists, areWritten: true).Add(NameOf(end));
+        bool isQualified = Array.Exists(lists, list => list.KeyspaceName != KeyspaceName);
+        KeyWait wait = new([Key.Bytes, .. lists.Select(static list => list.Key.Bytes)], PopLine, timeout)
+        {
+            Keyspaces = isQualified ? [KeyspaceName, .. lists.Select(static list => list.KeyspaceName)] : null,
+        };
+        return Channel.WaitAsync(
+            wait, command.For(KeyspaceName), isQualified ? QualifiedKeyAndElement : KeyAndElement, _elements, options, cancellationToken);
     }
 
     /// <summary>Moves an element to another list in one step.</summary>
@@ -287,6 +291,15 @@ public sealed class GridList<T> : GridCollection
         }
     }
 
+    private static GridValue<KeyValuePair<GridKey, T>> ReadKeyAndElement(ref RespReader reply, object? form, bool isQualified)
+    {
+        if (reply.Read().IsNull)
+            return default;
+        ReadOnlySpan<byte> text = reply.Read().Text;
+        GridKey key = new(isQualified ? QualifiedKey.Split(text, out _) : text);
+        return new(true, new(key, ValueReplies<T>.Many.Reader(ref reply, form)[0]));
+    }
+
     private static bool IsFirst(ListEnd end) => end is ListEnd.First or ListEnd.Last
         ? end == ListEnd.First
         : throw new ArgumentOutOfRangeException(nameof(end), end, "The end must be First or Last.");
@@ -298,7 +311,7 @@ public sealed class GridList<T> : GridCollection
     private CommandBuilder PopCommand(ListEnd end) => Command(At(end, "LPOP"u8, "RPOP"u8));
 
     private CommandBuilder MoveCommand(GridList<T> destination, ListEnd from, ListEnd to) =>
-        Command("LMOVE"u8).Add(KeyOf(destination)).Add(NameOf(from)).Add(NameOf(to));
+        AddKeys(CommandBuilder.Start("LMOVE"u8), [destination], areWritten: true).Add(NameOf(from)).Add(NameOf(to));
 
     private ValueTask<bool> Insert(ReadOnlySpan<byte> side, T pivot, T element, in CallOptions options, CancellationToken token) =>
         Write(Command("LINSERT"u8).Add(side).AddElement(_elements, pivot).AddElement(_elements, element), Replies.Flag, null, options, token);

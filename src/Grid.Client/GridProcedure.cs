@@ -1,6 +1,8 @@
 using Grid.Client.Commands;
+using Grid.Client.Operations;
 using Grid.Client.Serialization;
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 
 namespace Grid.Client;
 
@@ -29,7 +31,7 @@ public abstract class GridProcedure
     internal abstract void Run(ProcedureContext context, ReadOnlySpan<byte> argument, PooledBuffer result);
 }
 
-/// <summary>Code that runs on the primary of a shard, where it reads and writes any keys of that shard in one atomic step.</summary>
+/// <summary>Code that runs on the primary of a shard, where it reads and writes any keys in one atomic step.</summary>
 /// <remarks>
 /// <para>
 /// One instance serves all shards of a silo concurrently, so it must be thread-safe. The shard serves nothing else while a call runs, so
@@ -37,7 +39,7 @@ public abstract class GridProcedure
 /// </para>
 /// <para>
 /// Only the writes are replicated, so the code does not have to be deterministic. They take effect at most once for each call, but the code
-/// can run again after a failover. If it throws, nothing is written.
+/// can run again after a failover, and usually runs more than once if it uses other shards. If it throws, nothing is written.
 /// </para>
 /// </remarks>
 /// <typeparam name="TArgument">The type of the argument.</typeparam>
@@ -51,12 +53,19 @@ public abstract class GridProcedure<TArgument, TResult> : GridProcedure
     {
     }
 
+    /// <summary>Initializes a new instance of the <see cref="GridProcedure{TArgument, TResult}"/> class.</summary>
+    /// <param name="reference">The reference through which clients call the procedure.</param>
+    protected GridProcedure(GridProcedureReference<TArgument, TResult> reference)
+        : base((reference ?? throw new ArgumentNullException(nameof(reference))).Name)
+    {
+    }
+
     /// <summary>Runs one call.</summary>
     /// <remarks>
     /// The tasks of <paramref name="context"/> and of its collections are always complete. Await nothing else: if the returned task is not
     /// complete, the call fails and nothing is written.
     /// </remarks>
-    /// <param name="context">The caller's keyspace on this shard. It is valid only on this thread and until this method returns.</param>
+    /// <param name="context">The caller's keyspace. It is valid only on this thread and until this method returns.</param>
     /// <param name="argument">The caller's argument.</param>
     /// <returns>The result for the caller.</returns>
     protected abstract ValueTask<TResult> RunAsync(ProcedureContext context, TArgument argument);
@@ -88,6 +97,10 @@ public static class GridProcedureExtensions
     /// <summary>
     /// Runs a <see cref="GridProcedure{TArgument, TResult}"/> on the primary of a key's shard, with the permissions of this client's user.
     /// </summary>
+    /// <remarks>
+    /// The call keeps its order with the client's other calls on that shard if it uses no other. To order it on keys of several shards, await
+    /// it or use a <see cref="GridProcedureReference{TArgument, TResult}"/>.
+    /// </remarks>
     /// <typeparam name="TArgument">The procedure's argument type.</typeparam>
     /// <typeparam name="TResult">The procedure's result type.</typeparam>
     /// <param name="keyspace">The keyspace of the procedure's context.</param>
@@ -98,7 +111,6 @@ public static class GridProcedureExtensions
     /// <param name="cancellationToken">A token to cancel the call. A call that was already sent may still take effect.</param>
     /// <exception cref="GridProcedureException">The procedure threw an exception.</exception>
     /// <exception cref="GridProcedureNotFoundException">The primary's silo does not have the procedure.</exception>
-    /// <exception cref="GridCrossShardException">The procedure used a key of another shard.</exception>
     /// <exception cref="GridCommandException">The procedure exceeded a limit.</exception>
     /// <exception cref="GridIndeterminateException">All of the procedure's writes or none of them may have been applied.</exception>
     public static ValueTask<TResult> CallAsync<TArgument, TResult>(
@@ -111,9 +123,41 @@ public static class GridProcedureExtensions
     {
         ClusterChannel channel = ClusterChannel.Of(keyspace);
         GridProcedure.CheckName(name);
-        CommandBuilder command = CommandBuilder.Start("GRID.CALL"u8).Add(name).Add(key.Bytes).AddValue(channel.FormOf<TArgument>(), argument);
-        command.Widen(Formats.Operations.OperationScope.Shard);
+        return Call<TArgument, TResult>(channel, name, [key], argument, options, cancellationToken);
+    }
+
+    /// <summary>Runs a procedure through its reference, with the permissions of this client's user.</summary>
+    /// <typeparam name="TArgument">The procedure's argument type.</typeparam>
+    /// <typeparam name="TResult">The procedure's result type.</typeparam>
+    /// <param name="keyspace">The keyspace of the procedure's context, and of the keys that the reference returns.</param>
+    /// <param name="procedure">The procedure.</param>
+    /// <param name="argument">The argument.</param>
+    /// <param name="options">The options for this call.</param>
+    /// <param name="cancellationToken">A token to cancel the call. A call that was already sent may still take effect.</param>
+    /// <exception cref="GridProcedureException">The procedure threw an exception.</exception>
+    /// <exception cref="GridProcedureNotFoundException">The primary's silo does not have the procedure.</exception>
+    /// <exception cref="GridCommandException">The procedure exceeded a limit.</exception>
+    /// <exception cref="GridIndeterminateException">All of the procedure's writes or none of them may have been applied.</exception>
+    public static ValueTask<TResult> CallAsync<TArgument, TResult>(
+        this IKeyspace keyspace,
+        GridProcedureReference<TArgument, TResult> procedure,
+        TArgument argument,
+        CallOptions options = default,
+        CancellationToken cancellationToken = default)
+    {
+        ClusterChannel channel = ClusterChannel.Of(keyspace);
+        ArgumentNullException.ThrowIfNull(procedure);
+        return Call<TArgument, TResult>(channel, procedure.Name, procedure.KeysOf(argument), argument, options, cancellationToken);
+    }
+
+    private static ValueTask<TResult> Call<TArgument, TResult>(
+        ClusterChannel channel, string name, ReadOnlySpan<GridKey> keys, TArgument argument, in CallOptions options, CancellationToken token)
+    {
+        CommandBuilder command = CommandBuilder.Start("GRID.CALL"u8).Add(name).Add(keys[0].Bytes).AddValue(channel.FormOf<TArgument>(), argument);
+        command.Widen(OperationScope.Shard);
+        foreach (GridKey key in keys)
+            command.Uses(new CallKey(channel.Keyspace, key.Bytes, IsWritten: true));
         return channel.SendAsync(
-            CommandEffect.Write, key.Span, command, ValueReplies<TResult>.Required, channel.FormOf<TResult>(), options, cancellationToken);
+            CommandEffect.Write, keys[0].Span, command, ValueReplies<TResult>.Required, channel.FormOf<TResult>(), options, token);
     }
 }

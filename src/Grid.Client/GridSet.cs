@@ -121,8 +121,11 @@ public sealed class GridSet<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>True if this set had the member.</returns>
     public ValueTask<bool> MoveAsync(
-        T member, GridSet<T> destination, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("SMOVE"u8).Add(KeyOf(destination)).AddMember(_members, member), Replies.Flag, null, options, cancellationToken);
+        T member, GridSet<T> destination, CallOptions options = default, CancellationToken cancellationToken = default)
+    {
+        CommandBuilder command = AddKeys(CommandBuilder.Start("SMOVE"u8), [destination], areWritten: true);
+        return Write(command.AddMember(_members, member), Replies.Flag, null, options, cancellationToken);
+    }
 
     /// <summary>Reads the union, intersection or difference of this set and others.</summary>
     /// <param name="combination">How to combine the sets.</param>
@@ -154,7 +157,7 @@ public sealed class GridSet<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         CommandBuilder command = CommandBuilder.Start(Choose(combination, "SUNIONSTORE"u8, "SINTERSTORE"u8, "SDIFFSTORE"u8));
-        return Write(AddKeys(command.Add(KeyOf(destination)), others), Replies.Integer, null, options, cancellationToken);
+        return Write(AddKeys(command.Add(KeyOf(destination, isWritten: true)), others), Replies.Integer, null, options, cancellationToken);
     }
 
     /// <summary>Counts the members that this set has in common with all others.</summary>

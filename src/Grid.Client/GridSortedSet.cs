@@ -202,7 +202,8 @@ public sealed partial class GridSortedSet<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         CommandBuilder command = CommandBuilder.Start(Choose(combination, "ZUNIONSTORE"u8, "ZINTERSTORE"u8, "ZDIFFSTORE"u8));
-        AddKeys(command.Add(KeyOf(destination)).Add(1 + others.Length), others).AddScoreOptions(scores, combination, 1 + others.Length);
+        command.Add(KeyOf(destination, isWritten: true));
+        AddKeys(command.Add(1 + others.Length), others).AddScoreOptions(scores, combination, 1 + others.Length);
         return Write(command, Replies.Integer, null, options, cancellationToken);
     }
 

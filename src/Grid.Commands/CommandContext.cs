@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Commands.Batches;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
 using Grid.Formats.Commands;
@@ -39,6 +40,9 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
 
     /// <inheritdoc cref="CommandCall.Principal"/>
     public ulong Principal => _call.Principal;
+
+    /// <summary>Opens the keys of the current command if they name their keyspaces. Otherwise null.</summary>
+    public AcrossCommand? Across { get; set; }
 
     /// <summary>Receives the reply of the current command.</summary>
     public RespWriter Reply { get; private set; }
@@ -181,7 +185,16 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     }
 
     /// <summary>Returns the entry for a key of the current keyspace.</summary>
-    public Entry Open(ReadOnlySpan<byte> key) => transaction.Open(Keyspace, key);
+    public Entry Open(ReadOnlySpan<byte> key) => Across is null ? transaction.Open(Keyspace, key) : Across.Open(key);
+
+    /// <summary>Returns the command that some arguments name.</summary>
+    /// <exception cref="CommandException">The command is unknown, or has the wrong number of arguments.</exception>
+    public CommandSpec Find(CommandArguments arguments)
+    {
+        CommandSpec spec = _call.Host.Commands().Find(arguments[0])
+            ?? throw new CommandException($"ERR unknown command '{CommandException.Quote(arguments[0])}'");
+        return spec.Accepts(arguments.Count) ? spec : throw CommandException.WrongArity(spec.Name);
+    }
 
     /// <summary>Makes the first fetch of a call include the keys that a script declares, so that it need not discover them one by one.</summary>
     /// <returns>Whether the evaluation is void, so that running the script is a waste.</returns>
@@ -299,10 +312,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         try
         {
             CommandArguments arguments = CommandArguments.Parse(command, ranges);
-            CommandSpec spec = _call.Host.Commands().Find(arguments[0])
-                ?? throw new CommandException($"ERR unknown command '{CommandException.Quote(arguments[0])}'");
-            if (!spec.Accepts(arguments.Count))
-                throw CommandException.WrongArity(spec.Name);
+            CommandSpec spec = Find(arguments);
             Demand(keyspace, spec.Access);
             if (spec.FormatLevel != 0)
                 DemandFormatLevel(spec.FormatLevel, spec.Name);

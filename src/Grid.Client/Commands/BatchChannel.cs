@@ -22,7 +22,7 @@ internal sealed class BatchChannel(BatchRecorder recorder, ClusterChannel origin
             if (_isClosed || _command is not null)
                 throw new InvalidOperationException($"The delegate of {nameof(GridBatch)}.Add can call only one method, before it returns.");
             TaskCompletionSource<T> result = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            _command = new RecordedCommand(origin, effect, key.ToArray(), command.Written.ToArray(), reply =>
+            _command = RecordedCommand.Of(origin, effect, key, command, reply =>
             {
                 try
                 {
@@ -32,8 +32,7 @@ internal sealed class BatchChannel(BatchRecorder recorder, ClusterChannel origin
                 {
                     result.SetException(unreadable);
                 }
-            })
-            { FormatLevel = command.FormatLevel, Scope = command.Scope };
+            });
             recorder.Commands.Add(_command);
             Recorded = result.Task;
             return result.Task;

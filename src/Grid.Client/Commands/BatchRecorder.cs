@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Grid.Client.Operations;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
@@ -10,8 +11,20 @@ internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effe
     /// <inheritdoc cref="CommandBuilder.FormatLevel"/>
     public int FormatLevel { get; init; }
 
-    /// <inheritdoc cref="CommandBuilder.Scope"/>
-    public OperationScope Scope { get; init; }
+    /// <summary>All keys that the command uses.</summary>
+    public required CallKey[] Keys { get; init; }
+
+    /// <summary>Copies a command out of its builder.</summary>
+    public static RecordedCommand Of(
+        ClusterChannel origin, CommandEffect effect, ReadOnlySpan<byte> key, CommandBuilder command, Action<ReadOnlySpan<byte>> complete)
+    {
+        byte[] copy = key.ToArray();
+        return new RecordedCommand(origin, effect, copy, command.Written.ToArray(), complete)
+        {
+            FormatLevel = command.FormatLevel,
+            Keys = command.Keys.IsEmpty ? [new(origin.Keyspace, copy, effect != CommandEffect.Read)] : [.. command.Keys],
+        };
+    }
 }
 
 /// <summary>Collects the conditions and commands of a batch, and sends them as one GRID.BATCH command. Not thread-safe.</summary>
@@ -56,14 +69,15 @@ internal sealed class BatchRecorder
         if (effect != CommandEffect.Read)
             options = options with { Durability = options.Durability ?? StrongestDurability() };
         CommandBuilder batch = Encode();
-        foreach ((ClusterChannel origin, byte[] other, _, _) in _conditions)
-            batch.Widen(ScopeFor(origin, other));
         foreach (RecordedCommand command in Commands)
-            batch.Widen(ScopeFor(command.Origin, command.Key)).Widen(command.Scope);
-        return route.SendAsync(effect, key, batch, Outcome, this, options, token);
+        {
+            foreach (CallKey used in command.Keys)
+                batch.Uses(used, route.Keyspace, key);
+        }
 
-        OperationScope ScopeFor(ClusterChannel origin, byte[] other) =>
-            origin.Keyspace != route.Keyspace ? OperationScope.Shard : other.AsSpan().SequenceEqual(key) ? OperationScope.Key : OperationScope.Keyspace;
+        foreach ((ClusterChannel origin, byte[] other, _, _) in _conditions)
+            batch.Uses(new CallKey(origin.Keyspace, other, IsWritten: false), route.Keyspace, key);
+        return route.SendAsync(effect, key, batch, Outcome, this, options, token);
     }
 
     private CommandBuilder Encode()

@@ -30,6 +30,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             Operation template = Describe(wait.Line is null ? CommandEffect.Read : CommandEffect.Take, command);
             (OperationKind kind, OperationFlags flags, byte[] encoded, int level) =
                 (template.Kind, template.Flags, template.Value.ToArray(), command.FormatLevel);
+            CallKey[]? keys = CallKey.ForOperation(Keyspace, wait.Keys[0], command.Keys);
 
             // A pop that needs no replicas can succeed while one that needs them cannot.
             Durability durability = calls.Settings(options).Durability;
@@ -37,7 +38,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             return KeyWaiter.WaitAsync(calls, wait with { Line = line, Request = XxHash3.HashToUInt64(encoded) }, AttemptAsync, token);
 
             ValueTask<GridValue<T>> AttemptAsync(WaitTicket ticket) => calls.Command(
-                wait.Keys[0], new() { Kind = kind, Flags = flags, Value = encoded }, parser.ResultReader, state, options, default, level, ticket);
+                wait.Keys[0], new() { Kind = kind, Flags = flags, Value = encoded }, parser.ResultReader, state, options, default, level, ticket, keys);
         }
 
         static ArgumentOutOfRangeException InvalidTimeout(TimeSpan timeout) =>
@@ -58,7 +59,8 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             if (effect == CommandEffect.Take && !token.IsCancellationRequested)
                 token = CancellationToken.None;
             IRecipient? recipient = effect == CommandEffect.Take ? SteadyRecipient.Instance : null;
-            return calls.Command(key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient);
+            CallKey[]? keys = CallKey.ForOperation(Keyspace, key, command.Keys);
+            return calls.Command(key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient, keys);
         }
     }
 

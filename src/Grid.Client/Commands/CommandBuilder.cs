@@ -1,4 +1,7 @@
+using System.Runtime.InteropServices;
+using Grid.Client.Operations;
 using Grid.Client.Serialization;
+using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
@@ -6,18 +9,21 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
 
-/// <summary>A key that a command uses besides the one that selects its shard, in the same keyspace.</summary>
-internal readonly record struct OtherKey(byte[] Bytes);
-
 /// <summary>Encodes one command in a per-thread buffer.</summary>
 /// <remarks>Not thread-safe. A builder that is abandoned because of an exception is garbage collected, and the thread gets a new one.</remarks>
 internal sealed class CommandBuilder : IDisposable
 {
+    private const int MaxRetainedKeys = 1024;
+
     [ThreadStatic]
     private static CommandBuilder? _idle;
 
     private readonly ReusableBuffer _command = new();
     private readonly ReusableBuffer _serialized = new();
+    private readonly List<CallKey> _keys = [];
+
+    /// <summary>The positions of the arguments that were added as a <see cref="CallKey"/>.</summary>
+    private readonly List<int> _keyOffsets = [];
 
     /// <summary>The encoded command, which is valid until the builder is disposed.</summary>
     public ReadOnlySpan<byte> Written => _command.Buffer.Span;
@@ -27,6 +33,9 @@ internal sealed class CommandBuilder : IDisposable
 
     /// <summary>The keys that the command may use. The client keeps it in order with all operations on them.</summary>
     public OperationScope Scope { get; private set; }
+
+    /// <summary>The keys of a command with several. Empty if it has only the key with which it is sent.</summary>
+    public ReadOnlySpan<CallKey> Keys => CollectionsMarshal.AsSpan(_keys);
 
     /// <summary>Starts a command. A reentrant call, for example from a serializer, gets another builder.</summary>
     public static CommandBuilder Start(ReadOnlySpan<byte> name)
@@ -66,7 +75,35 @@ internal sealed class CommandBuilder : IDisposable
         return this;
     }
 
-    public CommandBuilder Add(OtherKey key) => Widen(OperationScope.Keyspace).Add(key.Bytes);
+    /// <summary>Records a key that the command uses, without adding an argument.</summary>
+    public CommandBuilder Uses(CallKey key)
+    {
+        _keys.Add(key);
+        return this;
+    }
+
+    /// <summary>Records a key of a nested command, and widens the scope as far as it is from the key with which the command is sent.</summary>
+    public CommandBuilder Uses(CallKey key, string routeKeyspace, ReadOnlySpan<byte> route) => Uses(key).Widen(
+        key.Keyspace != routeKeyspace ? OperationScope.Shard : route.SequenceEqual(key.Key) ? OperationScope.Key : OperationScope.Keyspace);
+
+    /// <summary>Adds a key argument of a command with several. All of them must be added this way.</summary>
+    public CommandBuilder Add(CallKey key)
+    {
+        _keyOffsets.Add(Written.Length);
+        return Uses(key).Widen(OperationScope.Keyspace).Add(key.Key);
+    }
+
+    /// <summary>Completes a command that is sent to a keyspace. If it has keys of others, it is wrapped in GRID.ACROSS.</summary>
+    public CommandBuilder For(string keyspace)
+    {
+        foreach (CallKey key in Keys)
+        {
+            if (key.Keyspace != keyspace)
+                return QualifyKeys();
+        }
+
+        return this;
+    }
 
     public CommandBuilder Add(string argument)
     {
@@ -115,7 +152,27 @@ internal sealed class CommandBuilder : IDisposable
     public void Dispose()
     {
         _command.Clear();
-        _idle = this;
+        _keys.Clear();
+        _keyOffsets.Clear();
+        if (_keys.Capacity <= MaxRetainedKeys)
+            _idle = this;
+    }
+
+    private CommandBuilder QualifyKeys()
+    {
+        CommandWriter qualified = new(_serialized.Buffer);
+        int next = 0;
+        for (SpanReader arguments = new(Written); arguments.Remaining > 0;)
+        {
+            bool isKey = next < _keyOffsets.Count && _keyOffsets[next] == arguments.Position;
+            ReadOnlySpan<byte> argument = arguments.ReadBytes();
+            qualified.Add(isKey ? QualifiedKey.Join(_keys[next++].Keyspace, argument) : argument);
+        }
+
+        _command.Clear();
+        Add(QualifiedKey.Command).Add(qualified.Written);
+        _serialized.Clear();
+        return Widen(OperationScope.Shard).NeedsFormatLevel(FormatLevels.Extended);
     }
 
     private CommandBuilder Add<T>(Form<T> form, T value, int maxBytes, string role)

@@ -9,6 +9,9 @@ namespace Grid.Client.Commands;
 /// <param name="Timeout">The maximum time to wait, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
 internal readonly record struct KeyWait(byte[][] Keys, string? Line, TimeSpan Timeout)
 {
+    /// <summary>The keyspace of each key, or null if all are in the caller's. The first key is always in the caller's.</summary>
+    public string[]? Keyspaces { get; init; }
+
     /// <summary>A hash of everything that determines the reply to an attempt, such as the command and the user.</summary>
     public ulong Request { get; init; }
 

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
-using Grid.Client.Routing;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
@@ -56,7 +55,7 @@ internal sealed class KeyWaiter
         if (!waiter.HasSameRequest(calls.Name, wait.Keys[0], ticket) && await TryAsync().ConfigureAwait(false) is { Found: true } first)
             return first;
 
-        List<(AwaitedKey Key, LinkedListNode<WaitTicket> Place)> places = waiter.Join(calls, wait.Keys, ticket);
+        List<(AwaitedKey Key, LinkedListNode<WaitTicket> Place)> places = waiter.Join(calls, wait, ticket);
         try
         {
             // The watch may have ended during the failed attempt, and the caller's next wait must also check the shard first.
@@ -89,7 +88,7 @@ internal sealed class KeyWaiter
             ticket.OnAttempt();
             try
             {
-                if (wait.Line is not null && (hasFailed || waiter.AreIdle(calls.Name, wait.Keys)) && AreOnOneShard(calls, wait.Keys))
+                if (wait.Line is not null && (hasFailed || waiter.AreIdle(calls.Name, wait)))
                     await CheckShardAsync(calls, wait.Keys[0], ticket).ConfigureAwait(false);
                 hasFailed = false;
                 return await attempt(ticket).ConfigureAwait(false);
@@ -114,37 +113,43 @@ internal sealed class KeyWaiter
         return calls.Command(key, read, Readers.IsOk, null, new() { ReadMode = ReadMode.Linearizable }, default, recipient: ticket);
     }
 
-    private static bool AreOnOneShard(KeyspaceCalls calls, byte[][] keys) =>
-        calls.Dispatcher.ShardCount is > 0 and var shards
-        && keys.DistinctBy(key => calls.Dispatcher.Routing.ShardOf(calls.Name, key, shards)).Count() == 1;
-
     private bool HasSameRequest(string keyspace, byte[] key, WaitTicket ticket)
     {
         lock (_lock)
             return ticket.Line.Length > 0 && Find(keyspace, key)?.HasSameRequest(ticket) == true;
     }
 
-    private bool AreIdle(string keyspace, byte[][] keys)
+    private bool AreIdle(string keyspace, in KeyWait wait)
     {
         lock (_lock)
-            return _keys.Count > 0 && Array.TrueForAll(keys, key => Find(keyspace, key) is { IsIdle: true });
+        {
+            for (int i = 0; i < wait.Keys.Length; i++)
+            {
+                if (Find(wait.Keyspaces?[i] ?? keyspace, wait.Keys[i]) is not { IsIdle: true })
+                    return false;
+            }
+
+            return true;
+        }
     }
 
     private AwaitedKey? Find(string keyspace, byte[] key) =>
         _keys.Count == 0 ? null : _keys.GetValueOrDefault((keyspace, Encoding.Latin1.GetString(key)));
 
     /// <summary>Joins the lines of all keys in one step, so that callers have the same order in each of them.</summary>
-    private List<(AwaitedKey, LinkedListNode<WaitTicket>)> Join(KeyspaceCalls calls, byte[][] keys, WaitTicket ticket)
+    private List<(AwaitedKey, LinkedListNode<WaitTicket>)> Join(KeyspaceCalls calls, in KeyWait wait, WaitTicket ticket)
     {
-        List<(AwaitedKey, LinkedListNode<WaitTicket>)> places = new(keys.Length);
+        List<(AwaitedKey, LinkedListNode<WaitTicket>)> places = new(wait.Keys.Length);
         lock (_lock)
         {
-            foreach (byte[] key in keys)
+            for (int i = 0; i < wait.Keys.Length; i++)
             {
-                (string, string) name = (calls.Name, Encoding.Latin1.GetString(key));
+                (string keyspace, byte[] key) = (wait.Keyspaces?[i] ?? calls.Name, wait.Keys[i]);
+                (string, string) name = (keyspace, Encoding.Latin1.GetString(key));
                 if (!_keys.TryGetValue(name, out AwaitedKey? awaited))
                 {
-                    _keys[name] = awaited = new AwaitedKey(calls, key, _lock, onClosed: () => _keys.Remove(name));
+                    KeyspaceCalls watched = keyspace == calls.Name ? calls : new(calls.Dispatcher, calls.Feeds, keyspace, options: null);
+                    _keys[name] = awaited = new AwaitedKey(watched, key, _lock, onClosed: () => _keys.Remove(name));
                     awaited.Start(usesFeed: _keys.Count <= MaxWatchedKeys);
                 }
 

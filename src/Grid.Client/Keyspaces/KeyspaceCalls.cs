@@ -181,12 +181,13 @@ internal sealed class KeyspaceCalls
     /// <param name="token">Cancels the call.</param>
     /// <param name="formatLevel">See <see cref="CallSettings.FormatLevel"/>.</param>
     /// <param name="recipient">The caller, if the command must be withdrawn or resolved instead of being canceled.</param>
+    /// <param name="keys">See <see cref="PendingOperation.Keys"/>.</param>
     public ValueTask<T> Command<T>(
         ReadOnlySpan<byte> key, Operation command, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0, IRecipient? recipient = null)
+        int formatLevel = 0, IRecipient? recipient = null, CallKey[]? keys = null)
     {
         Checks.Value(command.Value);
-        return Call(key, ref command, reader, state, options, token, formatLevel, recipient);
+        return Call(key, ref command, reader, state, options, token, formatLevel, recipient, keys);
     }
 
     /// <summary>Starts a multi-key read or delete.</summary>
@@ -294,7 +295,7 @@ internal sealed class KeyspaceCalls
 
     private ValueTask<T> Call<T>(
         ReadOnlySpan<byte> key, ref Operation data, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0, IRecipient? recipient = null)
+        int formatLevel = 0, IRecipient? recipient = null, CallKey[]? keys = null)
     {
         Checks.Key(key);
         data.Key = key;
@@ -302,6 +303,8 @@ internal sealed class KeyspaceCalls
         if (token.IsCancellationRequested)
             return ValueTask.FromCanceled<T>(token);
         var call = SingleOperation<T>.Rent(Dispatcher.Calls, Name, data.Kind, settings.ForPrimary, reader, state, token, recipient);
+        if (keys is not null)
+            call.Keys = keys;
         ValueTask<T> task = call.Task;
         Dispatcher.Start(call, data);
         return task;

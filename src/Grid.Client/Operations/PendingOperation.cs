@@ -40,6 +40,11 @@ internal abstract class PendingOperation
     /// <summary>Whether the call has several keys. False for a call on all shards.</summary>
     public bool IsOfManyKeys { get; private set; }
 
+    /// <summary>
+    /// The keys of a command that has several, starting with the operation's own. Null if they share a shard under any routing.
+    /// </summary>
+    public CallKey[]? Keys { get; set; }
+
     /// <summary>Whether the caller chose the shards, so that a change to the routing does not move the call.</summary>
     public bool IsShardBound { get; set; }
 
@@ -82,6 +87,7 @@ internal abstract class PendingOperation
         Keyspace = keyspace;
         Kind = kind;
         IsShardBound = false;
+        Keys = null;
         Settings = settings;
         State = state;
         _began = calls.Meter.Now();
@@ -92,6 +98,10 @@ internal abstract class PendingOperation
         _token = token;
         _registration = token.UnsafeRegister(static operation => ((PendingOperation)operation!).Cancel(), this);
     }
+
+    /// <summary>Initializes an object that represents another call in a pipeline. That call keeps the cancellation and the telemetry.</summary>
+    protected void StandFor(PendingOperation call, string keyspace) =>
+        (Keyspace, Kind, Settings, DeadlineMs, Position, Span) = (keyspace, call.Kind, call.Settings, call.DeadlineMs, call.Position, call.Span);
 
     /// <summary>Claims the right to complete the call. Returns false if another thread has claimed it.</summary>
     protected bool TryClaim() => Interlocked.CompareExchange(ref _phase, Claimed, Pending) == Pending;

@@ -129,6 +129,15 @@ internal static class PipelineErrors
         Keyspace = operation.Keyspace,
     };
 
+    /// <summary>Creates the exception for an operation that was never sent, because it had to follow another across shards.</summary>
+    public static GridTimeoutException WaitedForOrder(PendingOperation operation, int shard) => new(
+        $"{What(operation, shard)} was not sent within {operation.Settings.TimeoutMs} ms{Unchanged(operation)}: an earlier call of this " +
+        "client that may use the same keys has not ended. Run `grid status` to check the shards, and retry.")
+    {
+        Shard = shard,
+        Keyspace = operation.Keyspace,
+    };
+
     /// <summary>Creates the exception for a read that waited behind a write that lacks replicas until a later write overtook both.</summary>
     public static GridUnavailableException OvertakenWhileWaiting(PendingOperation operation, int shard) => new(
         $"{What(operation, shard)} was waiting behind a write that needs more copies in sync, and a later write of this client that may " +

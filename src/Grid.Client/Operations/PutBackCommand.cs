@@ -9,6 +9,9 @@ namespace Grid.Client.Operations;
 /// <param name="Encoded">The encoded command.</param>
 internal sealed record PutBackCommand(byte[] Key, byte[] Encoded)
 {
+    /// <summary>The keyspace of the collection, if the command named it. Otherwise it is that of the command.</summary>
+    public string? Keyspace { get; init; }
+
     private enum Pop
     {
         None,
@@ -25,14 +28,14 @@ internal sealed record PutBackCommand(byte[] Key, byte[] Encoded)
     public static bool IsPop(string name) => Classify(name).Kind != Pop.None;
 
     /// <inheritdoc cref="IsPop(string)"/>
-    public static bool IsPop(ReadOnlySpan<byte> command) => IsPop(NameOf(CommandArguments.Parse(command, [])));
+    public static bool IsPop(ReadOnlySpan<byte> command) => IsPop(NameOf(Parse(command, out _)));
 
     /// <summary>Returns the inverse of a command, or null if it is not a pop or has removed nothing.</summary>
     /// <param name="command">The encoded command.</param>
     /// <param name="reply">Its reply in RESP2 or RESP3.</param>
     public static PutBackCommand? For(ReadOnlySpan<byte> command, ReadOnlySpan<byte> reply)
     {
-        CommandArguments arguments = CommandArguments.Parse(command, []);
+        CommandArguments arguments = Parse(command, out bool isQualified);
         string name = NameOf(arguments);
         (Pop kind, bool isKeyInReply) = Classify(name);
         if (kind == Pop.None || ValuesOf(reply) is not [_, ..] values)
@@ -45,9 +48,12 @@ internal sealed record PutBackCommand(byte[] Key, byte[] Encoded)
         }
 
         byte[] key = isKeyInReply ? values[0] : arguments[1].ToArray();
+        string? keyspace = null;
+        if (isQualified)
+            key = QualifiedKey.Split(key, out keyspace).ToArray();
         PooledBuffer buffer = PooledBuffer.Rent(reply.Length + key.Length + 16);
         Write(new CommandWriter(buffer), kind, key, values.AsSpan(isKeyInReply ? 1 : 0));
-        PutBackCommand inverse = new(key, buffer.Span.ToArray());
+        PutBackCommand inverse = new(key, buffer.Span.ToArray()) { Keyspace = keyspace };
         buffer.Release();
         return inverse;
     }
@@ -63,6 +69,13 @@ internal sealed record PutBackCommand(byte[] Key, byte[] Encoded)
         }
 
         return [.. values];
+    }
+
+    private static CommandArguments Parse(ReadOnlySpan<byte> command, out bool isQualified)
+    {
+        CommandArguments arguments = CommandArguments.Parse(command, []);
+        isQualified = arguments.Is(0, QualifiedKey.Command);
+        return isQualified ? CommandArguments.Parse(arguments[1], []) : arguments;
     }
 
     private static string NameOf(CommandArguments arguments) => Encoding.ASCII.GetString(arguments[0]).ToUpperInvariant();

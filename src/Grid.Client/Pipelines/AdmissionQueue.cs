@@ -89,6 +89,12 @@ internal sealed class AdmissionQueue(OperationDispatcher dispatcher, Outstanding
         return true;
     }
 
+    /// <summary>Like <see cref="TryHold"/>, without a limit, for an operation that was counted elsewhere until now.</summary>
+    public void Hold(in QueuedCall call) => Count(call, 1);
+
+    /// <summary>Stops counting a held operation. Hold the lock.</summary>
+    public void Unhold(in QueuedCall call) => Count(call, -1);
+
     /// <summary>Puts held operations ahead of the queued calls. Hold the lock.</summary>
     public void PutFirst(IEnumerable<QueuedCall> held)
     {
@@ -179,7 +185,7 @@ internal sealed class AdmissionQueue(OperationDispatcher dispatcher, Outstanding
         for (int i = 0; reader.TryRead(out Operation data); i++)
         {
             if (call.SetShardCount is null)
-                (call.Shard ?? dispatcher.PipelineOf(pipelines, call.Operation, data.Key)).Enqueue(call.Operation, call.FirstIndex + i, data);
+                (call.Shard ?? dispatcher.PipelineOf(pipelines, call.Operation, data.Key)).Start(call.Operation, call.FirstIndex + i, data);
             else
                 StartOnAll(call, data, pipelines);
         }
@@ -193,7 +199,7 @@ internal sealed class AdmissionQueue(OperationDispatcher dispatcher, Outstanding
         call.SetShardCount!(pipelines.Length);
         capacity.Add(pipelines.Length, pipelines.Length * call.Bytes);
         for (int shard = 0; shard < pipelines.Length; shard++)
-            pipelines[shard].Enqueue(call.Operation, shard, data);
+            pipelines[shard].Start(call.Operation, shard, data);
     }
 
     private GridException TimedOut(PendingOperation operation) =>

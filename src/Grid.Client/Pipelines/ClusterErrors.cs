@@ -18,6 +18,14 @@ internal static class ClusterErrors
         Keyspace = operation.Keyspace,
     };
 
+    /// <summary>Creates the exception for a call on several shards, or one that waited for it, which can't be moved in order.</summary>
+    public static GridUnavailableException Unordered(PendingOperation operation, int shardCount) => new(
+        $"{operation.Kind} on keyspace '{operation.Keyspace}' was not executed because the cluster was re-created with {shardCount} shards; " +
+        "nothing was changed. Retry the operation.")
+    {
+        Keyspace = operation.Keyspace,
+    };
+
     /// <summary>Creates the exception for a shard-wide operation whose shard no longer exists.</summary>
     public static GridUnavailableException OtherShards(PendingOperation operation, int shard, int shardCount) => new(
         $"{operation.Kind} on keyspace '{operation.Keyspace}' was not sent to shard {shard} because the cluster was re-created with " +

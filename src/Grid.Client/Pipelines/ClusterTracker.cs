@@ -119,6 +119,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
             // New calls queue behind the operations that are being moved.
             dispatcher.Admission.Activate();
             ShardSet next = CreateShards(info);
+            foreach (QueuedCall held in _shards.CrossShard.TakeHeld())
+                held.Fail(ClusterErrors.Unordered(held.Operation, next.Count), dispatcher.Work);
             failed = Array.ConvertAll(_shards.Pipelines, pipeline => pipeline.Retire(next.Pipelines));
             (_shards, _recreated) = (next, null);
         }

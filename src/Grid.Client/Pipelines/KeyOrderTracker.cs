@@ -71,8 +71,7 @@ internal sealed class KeyOrderTracker
     /// <summary>The reads or the writes of a key, a keyspace or the shard.</summary>
     private readonly record struct Place(OperationScope Scope, ulong Hash, bool IsWrite)
     {
-        public static Place Of(in Footprint operation, OperationScope scope, bool isWrite) =>
-            new(scope, scope switch { OperationScope.Key => operation.Key, OperationScope.Keyspace => operation.Keyspace, _ => 0 }, isWrite);
+        public static Place Of(in Footprint operation, OperationScope scope, bool isWrite) => new(scope, operation.HashOf(scope), isWrite);
     }
 
     private readonly record struct Numbers(long First, long Last)

@@ -157,7 +157,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         bool isAdmitted = TryAdmitShardBound(operation, 1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
         if (isAdmitted)
-            shard.Enqueue(operation, 0, data);
+            shard.Start(operation, 0, data);
         else
             Enqueue(QueuedCall.Of(operation, data) with { Shard = shard });
     }
@@ -176,7 +176,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 
         operation.Resize(pipelines.Length);
         for (int shard = 0; shard < pipelines.Length; shard++)
-            pipelines[shard].Enqueue(operation, shard, data);
+            pipelines[shard].Start(operation, shard, data);
     }
 
     /// <summary>Starts a lookup of an earlier operation's result. It changes nothing, so it passes the limits and the queue.</summary>

@@ -12,6 +12,9 @@ internal struct PipelineGate(ReadGates gates, int shard)
     /// <summary>Whether direct reads that started before the gate closed are in flight. The pipeline sends nothing until they end.</summary>
     public bool AwaitsReads { readonly get; private set; }
 
+    /// <summary>Whether the gate is open and direct reads are in flight.</summary>
+    public readonly bool HasReads => !_isClosed && !gates.IsIdle(shard);
+
     /// <summary>Closes the gate, and reserves operation numbers for the reads in flight.</summary>
     public void Close(SendQueue queue)
     {

@@ -37,6 +37,18 @@ internal sealed class PipelineState
 
     public bool HasBatches => Queue.Head is not null || !Window.IsEmpty;
 
+    /// <summary>The lowest operation number in a pending or queued batch, or the next number if there is none.</summary>
+    public long OldestPending
+    {
+        get
+        {
+            long oldest = Queue.Head?.FirstOperation ?? Queue.NextOperation;
+            foreach (Batch batch in Window.Pending)
+                oldest = Math.Min(oldest, batch.FirstOperation);
+            return oldest;
+        }
+    }
+
     /// <summary>Fails an operation. Its caller resumes when the run from <see cref="TakeFailed"/> is started.</summary>
     public void Fail(PendingOperation operation, int index, Exception error)
     {

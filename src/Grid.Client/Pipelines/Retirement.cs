@@ -1,3 +1,4 @@
+using Grid.Client.Operations;
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
 
@@ -49,6 +50,12 @@ internal static class Retirement
             if (!ClusterErrors.HasKey(operation.Kind))
             {
                 state.Fail(operation, index, ClusterErrors.OtherShards(operation, state.Shard, next.Length));
+                continue;
+            }
+
+            if (operation is CrossShardCall || CallKey.CrossShards(operation.Keys, state.Dispatcher.Routing, next.Length))
+            {
+                state.Fail(operation, index, ClusterErrors.Unordered(operation, next.Length));
                 continue;
             }
 

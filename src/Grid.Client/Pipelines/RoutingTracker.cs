@@ -20,7 +20,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     private const int ResendMisroutedMs = 1000;
     private const int MaxPollMs = 200;
 
-    private readonly List<(QueuedCall Call, OperationScope Scope, long Number)> _misrouted = [];
+    private readonly List<(QueuedCall Call, OperationScope Scope, long Number, bool IsClaimed)> _misrouted = [];
     private volatile KeyspaceRouting _current = KeyspaceRouting.Initial;
     private volatile RoutingSwitch? _switch;
     private bool _isRefreshing;
@@ -67,7 +67,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
         {
             isKept = !dispatcher.IsClosed && admission.TryHold(call, _misrouted.Count);
             if (isKept)
-                _misrouted.Add((call, data.Scope, data.Number));
+                _misrouted.Add((call, data.Scope, data.Number, IsClaimed: false));
         }
 
         if (isKept)
@@ -81,8 +81,10 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     {
         if (_switch is not { } pending)
             return true;
-        if (!dispatcher.Capacity.IsUnused)
+        CrossShardOrder crossShard = dispatcher.Cluster.Shards!.CrossShard;
+        if (dispatcher.Capacity.Used.Operations != crossShard.HeldCount)
             return false;
+        CollectClaimed(crossShard);
         if (pending.ShardCount == pipelines.Length)
         {
             _current = pending.Routing;
@@ -160,6 +162,30 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
         return true;
     }
 
+    /// <summary>
+    /// Ends the claims that were made under the old routing. Their operations, which no later one has passed, are admitted again with the
+    /// rejected ones.
+    /// </summary>
+    private void CollectClaimed(CrossShardOrder crossShard)
+    {
+        long number = Operation.NumberMax;
+        foreach (QueuedCall held in crossShard.TakeHeld())
+        {
+            new OperationReader(held.Request.Span, 1).TryRead(out Operation data);
+            admission.Hold(held);
+            _misrouted.Add((held, data.Scope, ++number, IsClaimed: held.Operation.Keys is not null));
+        }
+
+        for (int i = 0; i < _misrouted.Count; i++)
+        {
+            if (_misrouted[i].Call is not { Operation: CrossShardCall sent } rejected)
+                continue;
+            admission.Unhold(rejected);
+            _misrouted[i] = (sent.Restore(rejected), OperationScope.Shard, 0, IsClaimed: true);
+            admission.Hold(_misrouted[i].Call);
+        }
+    }
+
     /// <summary>Returns the rejected operations in the order in which they were started, and fails those that may have been overtaken.</summary>
     private List<QueuedCall> OrderMisrouted(ShardPipeline[] pipelines)
     {
@@ -168,14 +194,15 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
             .ToLookup(static one => one.Call.Shard!.Shard, static one => one.Call.Operation.Position);
         (int queuedClears, StartOrder order) = (admission.ClearCount, dispatcher.Order);
         List<QueuedCall> calls = [];
-        foreach ((QueuedCall call, OperationScope scope, _) in _misrouted
+        foreach ((QueuedCall call, OperationScope scope, _, bool isClaimed) in _misrouted
             .OrderBy(static one => (one.Call.Operation.Position, one.Scope == OperationScope.Key, one.Number)))
         {
             // A shard that had not loaded the change has executed its part of a later clear. Calls on other keyspaces were never held up.
             new OperationReader(call.Request.Span, 1).TryRead(out Operation data);
             int shard = (call.Shard ?? dispatcher.PipelineOf(pipelines, call.Operation, data.Key)).Shard;
             int clearsToCome = queuedClears + rejectedClears[shard].Count(position => position > call.Operation.Position);
-            if (order.ClearsAfter(call.Operation) > clearsToCome || (scope == OperationScope.Shard && order.HasOtherKeyspaceAfter(call.Operation)))
+            bool isOvertakenElsewhere = scope == OperationScope.Shard && !isClaimed && order.HasOtherKeyspaceAfter(call.Operation);
+            if (order.ClearsAfter(call.Operation) > clearsToCome || isOvertakenElsewhere)
                 admission.Fail(call, RoutingIsChanging(call.Operation));
             else
                 calls.Add(call);

@@ -16,6 +16,9 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
     /// <summary>The number of the latest batch with a write, or 0 once it or a later batch was answered.</summary>
     private long _unconfirmedWrite;
 
+    /// <summary>The number of the latest abandoned batch with a write, or 0 once a later batch was answered.</summary>
+    private long _abandonedWrite;
+
     /// <summary>The number of the oldest batch.</summary>
     public long Low { get; private set; } = 1;
 
@@ -39,6 +42,9 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
             return hasWrites;
         }
     }
+
+    /// <summary>Whether a write was abandoned and can still take effect.</summary>
+    public bool HasAbandonedWrite => _abandonedWrite != 0;
 
     public bool IsEmpty => Low == _next;
 
@@ -67,6 +73,8 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
         IsLatestAnswered |= batch.Number == _next - 1;
         if (batch.Number >= _unconfirmedWrite)
             _unconfirmedWrite = 0;
+        if (batch.Number >= _abandonedWrite)
+            _abandonedWrite = 0;
         MarkDone(batch);
     }
 
@@ -76,6 +84,8 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
         batch.IsDone = true;
         batch.NeedsSend = false;
         PendingCount--;
+        if (batch is { IsAnswered: false, HasWrites: true })
+            _abandonedWrite = Math.Max(_abandonedWrite, batch.Number);
         while (Low < _next && SlotOf(Low) is { IsDone: true } oldest)
         {
             SlotOf(Low++) = null;
@@ -124,7 +134,7 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
 
         PendingCount = 0;
         if (restartsNumbers)
-            (Low, _next, _unconfirmedWrite) = (1, 1, Math.Min(_unconfirmedWrite, 1));
+            (Low, _next, _unconfirmedWrite, _abandonedWrite) = (1, 1, Math.Min(_unconfirmedWrite, 1), Math.Min(_abandonedWrite, 1));
     }
 
     private ref Batch? SlotOf(long number) => ref _slots[(int)number & (_slots.Length - 1)];

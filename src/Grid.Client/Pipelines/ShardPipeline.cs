@@ -40,13 +40,15 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
     private readonly UnresolvedCommands _unresolved;
     private readonly WriteParking _parking;
     private readonly BatchTimeouts _timeouts;
+    private readonly EarlierOperations _earlier;
+    private readonly CrossShardOrder _crossShard;
     private PipelineGate _gate;
     private Phase _phase;
     private bool _isPumping;
 
-    public ShardPipeline(OperationDispatcher dispatcher, BatchAddress address, ReadGates gates)
+    public ShardPipeline(OperationDispatcher dispatcher, BatchAddress address, ReadGates gates, CrossShardOrder crossShard)
     {
-        _dispatcher = dispatcher;
+        (_dispatcher, _crossShard) = (dispatcher, crossShard);
         _gate = new PipelineGate(gates, address.Shard);
         _state = new PipelineState(dispatcher, address);
         _unresolved = new UnresolvedCommands(this, _state);
@@ -54,6 +56,7 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
         _parking = new WriteParking(_state, _unresolved);
         _replies = new ReplyHandler(_state, _parking, _unresolved);
         _timeouts = new BatchTimeouts(_state, _unresolved);
+        _earlier = new EarlierOperations(_state, _parking);
     }
 
     private enum Phase : byte
@@ -76,7 +79,7 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
         {
             lock (_lock)
             {
-                bool hasWrites = _phase != Phase.Active || !_parking.IsEmpty || _state.Window.HasUnsettledWrites;
+                bool hasWrites = _phase != Phase.Active || _crossShard.Involves(Shard) || !_parking.IsEmpty || _state.Window.HasUnsettledWrites;
                 for (Batch? queued = _state.Queue.Head; queued is not null && !hasWrites; queued = queued.Next)
                     hasWrites = queued.HasWrites;
                 return hasWrites;
@@ -86,8 +89,15 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
 
     private bool MaySend => _phase == Phase.Active && !_gate.AwaitsReads;
 
-    /// <summary>Appends an operation to the pipeline.</summary>
-    public void Enqueue(PendingOperation operation, int index, in Operation data)
+    /// <summary>Appends an admitted operation, unless <see cref="CrossShardOrder"/> takes it.</summary>
+    public void Start(PendingOperation operation, int index, in Operation data)
+    {
+        if (!_crossShard.TryTake(Shard, operation, index, data))
+            Enqueue(operation, index, data);
+    }
+
+    /// <summary>Appends an operation to the pipeline. A caller that holds a lock must not let it run inline.</summary>
+    public void Enqueue(PendingOperation operation, int index, in Operation data, bool mayRunInline = true)
     {
         bool isLarge = Batch.SizeOf(data) >= _dispatcher.Settings.LargeOperationBytes;
         Batch? single = isLarge ? _state.Pool.CreateSingle(operation, index, data) : null;
@@ -107,7 +117,7 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
 
         if (isRetired)
             _dispatcher.Cluster.Redirect(operation, index, data);
-        AfterEnqueue(operation, data.Scope, pump);
+        AfterEnqueue(operation, data.Scope, pump, mayRunInline);
     }
 
     /// <summary>Appends some operations of a call, none of which is large, in the order of <paramref name="indexes"/>.</summary>
@@ -154,6 +164,24 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
 
         AfterEnqueue(lookup, data.Scope, pump);
         return true;
+    }
+
+    /// <summary>Returns whether a call on several shards must wait for operations here. <see cref="CrossShardOrder.Wake"/> follows.</summary>
+    /// <param name="keys">The call's keys on this shard.</param>
+    /// <param name="closesGate">Whether the direct reads in flight may be earlier than the call.</param>
+    /// <param name="needsProbe">Whether only the reply to a new operation can end the wait.</param>
+    public bool HasEarlier(ReadOnlySpan<ShardFootprint> keys, bool closesGate, out bool needsProbe)
+    {
+        lock (_lock)
+        {
+            if (closesGate && _gate.HasReads)
+                _gate.Close(_state.Queue);
+            needsProbe = _state.Window.HasAbandonedWrite && !_state.HasBatches;
+            if (_earlier.Conflict(keys, _gate.AwaitsReads))
+                return true;
+            OpenGateIfIdle();
+            return false;
+        }
     }
 
     /// <inheritdoc cref="UnresolvedCommands.Settle"/>
@@ -317,9 +345,9 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
     private static string? ErrorOf(Attempt attempt, ReadOnlySpan<byte> reply) =>
         attempt.Span is not null && ReplyHeader.ReadStatus(reply) is not BatchStatus.Ok and var status ? GridAttributes.NameOf(status) : null;
 
-    private void AfterEnqueue(PendingOperation operation, OperationScope scope, bool pump)
+    private void AfterEnqueue(PendingOperation operation, OperationScope scope, bool pump, bool mayRunInline = true)
     {
-        IContinuations? answered = pump && _dispatcher.SendsInline(operation, scope, Shard)
+        IContinuations? answered = pump && mayRunInline && _dispatcher.SendsInline(operation, scope, Shard)
             ? TakeAttempt(out pump)?.Start(_dispatcher.Router, _dispatcher.Meter, Shard, inline: true)
             : null;
         QueuePumpIf(pump);
@@ -359,6 +387,8 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
     private bool EndStep()
     {
         _state.TakeFailed()?.StartElsewhere();
+        if (_earlier.TryEndWait(_gate.AwaitsReads))
+            _crossShard.Wake(Shard);
         return !_isPumping && (_isPumping = MaySend && _sender.HasWork);
     }
 

@@ -21,8 +21,9 @@ internal sealed class ShardSet
         _dispatcher = dispatcher;
         Gates = new ReadGates(address.ShardCount);
         Pipelines = new ShardPipeline[address.ShardCount];
+        CrossShard = new CrossShardOrder(dispatcher, Pipelines);
         for (int shard = 0; shard < Pipelines.Length; shard++)
-            Pipelines[shard] = new ShardPipeline(dispatcher, address with { Shard = shard }, Gates);
+            Pipelines[shard] = new ShardPipeline(dispatcher, address with { Shard = shard }, Gates, CrossShard);
         _reads = new DirectReads(dispatcher, Pipelines, Gates);
     }
 
@@ -30,13 +31,15 @@ internal sealed class ShardSet
 
     public ReadGates Gates { get; }
 
+    public CrossShardOrder CrossShard { get; }
+
     public int Count => Pipelines.Length;
 
     /// <summary>Starts an operation on the shard of its key.</summary>
     public void Start(PendingOperation operation, int index, in Operation data)
     {
         int shard = _dispatcher.Routing.ShardOf(operation.Keyspace, data.Key, Count);
-        if (!_reads.TryStart(shard, operation, index, data))
+        if (!CrossShard.TryTake(shard, operation, index, data) && !_reads.TryStart(shard, operation, index, data))
             Pipelines[shard].Enqueue(operation, index, data);
     }
 
@@ -74,13 +77,14 @@ internal sealed class ShardSet
     {
         int shard = routing.ShardOf(operation.Keyspace, key, Count);
         isLast = false;
-        return _dispatcher.Router.FindLocal(shard) is { } local && Gates.IsIdle(shard)
+        return _dispatcher.Router.FindLocal(shard) is { } local && !CrossShard.Involves(shard) && Gates.IsIdle(shard)
             && LeasedReads.TryRead(local, shard, routing.Version, operation, index, key, out isLast);
     }
 
     public void Tick(long now)
     {
         _reads.Tick(now);
+        CrossShard.Tick(now);
         for (int shard = 0; shard < Count; shard++)
         {
             // A pipeline whose gate is open has no operations.
@@ -92,6 +96,7 @@ internal sealed class ShardSet
     /// <summary>Fails all pending operations at client shutdown.</summary>
     public void Close()
     {
+        CrossShard.Tick(long.MaxValue);
         _reads.Tick(long.MaxValue);
         foreach (ShardPipeline pipeline in Pipelines)
             pipeline.Close();
@@ -121,7 +126,14 @@ internal sealed class ShardSet
             int shard = shards[order[from] - first];
             while (to < count && shards[order[to] - first] == shard)
                 to++;
-            Pipelines[shard].Enqueue(operation, keys, order[from..to]);
+            if (!CrossShard.Involves(shard))
+            {
+                Pipelines[shard].Enqueue(operation, keys, order[from..to]);
+                continue;
+            }
+
+            foreach (int index in order[from..to])
+                Pipelines[shard].Start(operation, index, keys.Template with { Key = keys.KeyAt(index), Value = keys.ValueAt(index) });
         }
     }
 

@@ -18,6 +18,9 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     /// <summary>How long after its deadline a pop without a caller is still looked up, and how long its put-back is retried.</summary>
     private const int MaxOverdueMs = 10 * 60_000;
 
+    /// <summary>How long after its deadline a call on several shards is still looked up, and holds back later calls on its keys.</summary>
+    private const int MaxClaimedMs = 5000;
+
     private const int LookupTimeoutMs = 2000;
     private const int MinPauseMs = 50;
     private const int MaxPauseMs = 1000;
@@ -27,7 +30,9 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     private readonly string _keyspace;
     private readonly CallSettings _settings;
     private readonly (long Number, OperationFlags Flags, ulong Principal, byte[] Key, byte[] Command) _request;
+    private readonly Action? _releaseClaim;
     private PendingOperation? _caller;
+    private long _claimEndsAtMs = long.MaxValue;
     private long _endsAtMs;
     private int _pauseMs = MinPauseMs;
     private ITimer? _pause;
@@ -38,6 +43,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
         (_dispatcher, _pipeline, _caller, _keyspace, _settings) = (dispatcher, pipeline, caller, caller.Keyspace, caller.Settings);
         _request = (data.Number, data.Flags & ~OperationFlags.OnlyLookUp, data.Principal, data.Key.ToArray(), data.Value.ToArray());
         IsPop = PutBackCommand.IsPop(data.Value);
+        _releaseClaim = (caller as CrossShardCall)?.KeepClaim();
     }
 
     private bool IsPop { get; }
@@ -51,10 +57,13 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
         long now = _dispatcher.Clock.NowMs;
         if (_caller is { Recipient.Interest: not Interest.UntilResolved } caller && (now >= caller.DeadlineMs || IsCallerGone))
         {
-            _endsAtMs = IsPop ? now + MaxOverdueMs : now;
+            _claimEndsAtMs = _releaseClaim is null ? now : now + MaxClaimedMs;
+            _endsAtMs = IsPop ? now + MaxOverdueMs : _claimEndsAtMs;
             FailCaller(PipelineErrors.Unresolved(caller, Shard, IsPop));
         }
 
+        if (now >= _claimEndsAtMs)
+            _releaseClaim?.Invoke();
         if (_caller is null && now >= _endsAtMs)
         {
             End($"the shard did not respond for {MaxOverdueMs / 60_000} minutes");
@@ -92,7 +101,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
             return;
         }
 
-        _pipeline.Settle(_request.Number);
+        Settle();
         if (result.Status == OperationStatus.Overtaken)
         {
             if (_caller is not null)
@@ -116,11 +125,17 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     /// <summary>Stops without knowing the outcome.</summary>
     private void End(string reason)
     {
-        _pipeline.Settle(_request.Number);
+        Settle();
         if (_caller is not null)
             FailCaller(PipelineErrors.Undecidable(_caller, Shard, reason, null));
         else if (IsPop)
             _dispatcher.OnElementsLost?.Invoke(_keyspace, $"the outcome of the pop is unknown, because {reason}");
+    }
+
+    private void Settle()
+    {
+        _pipeline.Settle(_request.Number);
+        _releaseClaim?.Invoke();
     }
 
     private void FailCaller(GridException error)
@@ -163,9 +178,9 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     private ValueTask<string?> SendAsync(PutBackCommand command, IRecipient recipient)
     {
         var call = SingleOperation<string?>.Rent(
-            _dispatcher.Calls, _keyspace, OperationKind.WriteCommand, _settings, ErrorOf, null, default, recipient);
+            _dispatcher.Calls, command.Keyspace ?? _keyspace, OperationKind.WriteCommand, _settings, ErrorOf, null, default, recipient);
         ValueTask<string?> task = call.Task;
-        _dispatcher.Start(call, Describe(command.Key, command.Encoded));
+        _dispatcher.Start(call, Describe(command.Key, command.Encoded) with { Scope = OperationScope.Key });
         return task;
 
         static string? ErrorOf(PendingOperation call, in OperationResult result) =>

@@ -13,13 +13,7 @@ internal sealed class UnresolvedCommands(ShardPipeline pipeline, PipelineState s
     private SortedSet<long>? _numbers;
 
     /// <summary>Returns the number below which every operation of the pipeline was answered or abandoned.</summary>
-    public long SettledBelow()
-    {
-        long settled = state.Queue.Head?.FirstOperation ?? state.Queue.NextOperation;
-        foreach (Batch batch in state.Window.Pending)
-            settled = Math.Min(settled, batch.FirstOperation);
-        return _numbers is { Count: > 0 } ? Math.Min(settled, _numbers.Min) : settled;
-    }
+    public long SettledBelow() => _numbers is { Count: > 0 } ? Math.Min(state.OldestPending, _numbers.Min) : state.OldestPending;
 
     /// <summary>Lets the shard forget an unresolved command.</summary>
     public void Settle(long operation) => _numbers?.Remove(operation);

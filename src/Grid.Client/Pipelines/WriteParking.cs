@@ -21,6 +21,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
 
     public bool IsEmpty => _parked.IsEmpty;
 
+    /// <inheritdoc cref="ParkedOperations.Blocks"/>
+    public bool Blocks(in Footprint operation) => !IsEmpty && _parked.Blocks(operation);
+
     /// <summary>Shortens the next delay again, because a write that needs replicas was accepted.</summary>
     public void ResetBackoff() => _retries = 0;
 

@@ -7,7 +7,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Commands.Batches;
 
-/// <summary>Commands for optimistic transactions: two read a version, and two run other commands if conditions hold.</summary>
+/// <summary>Commands for optimistic transactions: they read versions, try writes, and run other commands if conditions hold.</summary>
 internal static class BatchCommands
 {
     private const int ArgumentsPerCondition = 4;
@@ -21,6 +21,8 @@ internal static class BatchCommands
         // The keys are in several keyspaces and in nested commands, so the sender chooses the shard.
         new("GRID.BATCH", -3, KeyAccess.None, Batch) { CanWrite = true, Keys = (0, 0, 1) },
         new("GRID.MULTI", -3, KeyAccess.None, Multi) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
+        new("GRID.TRY", -4, KeyAccess.None, Try) { Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
+        AcrossCommand.Spec,
     ];
 
     private static void WriteVersion(RespWriter reply, ulong version)
@@ -66,6 +68,39 @@ internal static class BatchCommands
             command.Write(prefix);
             command.Write(commands[next + 2]);
             CallUnlessDenied(context, keyspace, command.WrittenSpan, reply);
+        }
+    }
+
+    /// <summary>
+    /// <c>GRID.TRY keys [keyspace key]... [keyspace command]...</c> replies with the versions of the keys and the replies of the commands, which
+    /// can be errors, and then drops the commands' writes.
+    /// </summary>
+    private static void Try(CommandContext context, CommandArguments arguments)
+    {
+        long keys = arguments.NonNegative(1);
+        if (arguments.Count % 2 != 0 || keys > (arguments.Count - 2) / 2)
+            throw CommandException.Syntax();
+        (string keyspace, RespWriter reply) = (context.Keyspace, context.Reply);
+        reply.Array((arguments.Count - 2) / 2);
+        context.Transaction.BeginTrial();
+        try
+        {
+            for (int next = 2; next < arguments.Count; next += 2)
+            {
+                keyspace = arguments.Keyspace(next, keyspace);
+                if (next > 2 * keys)
+                {
+                    context.TryCall(keyspace, arguments[next + 1], reply);
+                    continue;
+                }
+
+                context.Demand(keyspace, KeyAccess.Read);
+                WriteVersion(reply, context.Transaction.Open(keyspace, arguments[next + 1]).Version);
+            }
+        }
+        finally
+        {
+            context.Transaction.EndTrial();
         }
     }
 

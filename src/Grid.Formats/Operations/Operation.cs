@@ -58,10 +58,10 @@ public ref struct Operation
     /// <summary>Whether the operation runs a command.</summary>
     public readonly bool IsCommand => Kind >= OperationKind.ReadCommand;
 
-    /// <summary>The keys that the operation may use. Only a command's scope can be set. The client orders by it, and shards ignore it.</summary>
+    /// <summary>The keys that the operation may use. Only a command's scope can be set.</summary>
     internal OperationScope Scope
     {
-        readonly get => IsCommand ? (OperationScope)Math.Min((byte)Flags & ScopeBits, (int)OperationScope.Shard)
+        readonly get => IsCommand ? (OperationScope)((byte)Flags & ScopeBits)
             : Kind is OperationKind.Clear or OperationKind.Scan ? OperationScope.Keyspace
             : OperationScope.Key;
         set => Flags = (OperationFlags)(((byte)Flags & ~ScopeBits) | (byte)value);

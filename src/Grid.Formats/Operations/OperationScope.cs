@@ -1,6 +1,6 @@
 namespace Grid.Formats.Operations;
 
-/// <summary>The keys of its shard that an operation may read or write. A command carries the value in its two lowest flag bits.</summary>
+/// <summary>The keys that an operation may read or write. A command carries the value in its two lowest flag bits.</summary>
 internal enum OperationScope : byte
 {
     /// <summary>Only the operation's own key.</summary>
@@ -11,4 +11,9 @@ internal enum OperationScope : byte
 
     /// <summary>Any key of any keyspace.</summary>
     Shard = 2,
+
+    /// <summary>
+    /// Keys of several shards. The client has no other operation in flight that conflicts with it, so the shard need not order it.
+    /// </summary>
+    Independent = 3,
 }

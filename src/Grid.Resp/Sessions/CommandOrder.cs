@@ -2,9 +2,9 @@ namespace Grid.Resp.Sessions;
 
 /// <summary>Tracks a connection's calls in flight, and decides whether the next one can start without overtaking any of them.</summary>
 /// <remarks>
-/// Calls reach a shard in order. All connections share one client, so a call states only its routing key as its scope: a wider one would
-/// hold up other connections while it waits for a retry. A call therefore waits here if it shares a key with an earlier one that has
-/// another routing key, or if it is a barrier. Not thread-safe.
+/// Calls with the same routing key take effect in order. All connections share one client, so a call states only that key as its scope: a
+/// wider one would hold up other connections while it waits. A call therefore waits here if it may share a key with an earlier one that has
+/// another routing key. A barrier may use any key of any shard. Not thread-safe.
 /// </remarks>
 internal sealed class CommandOrder
 {
@@ -25,10 +25,7 @@ internal sealed class CommandOrder
             return true;
         foreach (ShardCall earlier in _calls)
         {
-            bool mustWait = earlier.Shard != call.Shard
-                ? call.IsBarrier && earlier.IsWrite
-                : (call.IsWrite || earlier.IsWrite) && !call.HasSameRoute(earlier) && call.Overlaps(earlier);
-            if (mustWait)
+            if ((call.IsWrite || earlier.IsWrite) && !call.HasSameRoute(earlier) && call.Overlaps(earlier))
                 return false;
         }
 

@@ -26,7 +26,7 @@ internal static class FakeCommand
 
     public static OperationResult Execute(scoped ReadOnlySpan<byte> command, FakeShard shard)
     {
-        List<string> replies = [.. StepsOf(command).Select(step => Execute(step, shard))];
+        List<string> replies = [.. StepsOf(command).Select(step => Execute(step, shard.OwnerOf?.Invoke(step) ?? shard))];
         string reply = Split(command)[0] == "GRID.CALL" ? "$0\r\n\r\n" : $"*{replies.Count}\r\n{string.Concat(replies)}";
         return new OperationResult { HasValue = true, Value = Encoding.Latin1.GetBytes(reply) };
     }

@@ -55,6 +55,9 @@ internal sealed class FakeShard(int number, TimeProvider time)
     /// <summary>A keyspace whose routing has changed since the initial version.</summary>
     public string? ChangedKeyspace { get; set; }
 
+    /// <summary>Returns the shard that executes a step of a command. By default, this one executes all steps.</summary>
+    public Func<FakeStep, FakeShard>? OwnerOf { get; set; }
+
     /// <summary>The number of values read.</summary>
     public int ValuesRead { get; private set; }
 
@@ -236,7 +239,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
             return Status(OperationStatus.NotEnoughReplicas);
         int before = Applied.Count + Clears.Count;
         OperationResult result = operation.IsCommand ? FakeCommand.Execute(operation.Value, this) : Execute(operation);
-        if (Applied.Count + Clears.Count > before)
+        if (Applied.Count + Clears.Count > before || steps.Exists(static step => step.Value is not null))
             effects[operation.Number] = new Effect(steps, result.Version, result.Number, result.Value.ToArray());
         return result;
     }

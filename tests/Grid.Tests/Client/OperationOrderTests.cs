@@ -26,23 +26,24 @@ public sealed class OperationOrderTests
     {
         IKeyspace bytes = Keyspace.Bytes;
         (GridList<string> list, GridSet<string> set, GridSortedSet<string> sorted) =
-            (bytes.GetList<string>("a"), bytes.GetSet<string>("a"), bytes.GetSortedSet<string>("a"));
+            (bytes.GetList<string>("{t}a"), bytes.GetSet<string>("{t}a"), bytes.GetSortedSet<string>("{t}a"));
         GridBatch conditional = new();
-        conditional.RequireAbsent(Keyspace, "b");
-        conditional.Set(Keyspace, "a", "1");
+        conditional.RequireAbsent(Keyspace, "{t}b");
+        conditional.Set(Keyspace, "{t}a", "1");
         GridBatch moving = new();
-        moving.Add(list, inBatch => inBatch.MoveAsync(bytes.GetList<string>("b")));
+        moving.Add(list, inBatch => inBatch.MoveAsync(bytes.GetList<string>("{t}b")));
 
         Assert.Equal(OperationScope.Key, ScopeOf(list.PopAsync()));
-        Assert.Equal(OperationScope.Key, ScopeOf(Batch("1", (Keyspace, "a"), (Keyspace, "a"))));
-        Assert.Equal(OperationScope.Keyspace, ScopeOf(list.MoveAsync(bytes.GetList<string>("b"))));
-        Assert.Equal(OperationScope.Keyspace, ScopeOf(set.MoveAsync("x", bytes.GetSet<string>("b"))));
-        Assert.Equal(OperationScope.Keyspace, ScopeOf(set.CountIntersectionAsync([bytes.GetSet<string>("b")])));
-        Assert.Equal(OperationScope.Keyspace, ScopeOf(sorted.StoreByRankAsync(bytes.GetSortedSet<string>("b"), 0, -1)));
+        Assert.Equal(OperationScope.Key, ScopeOf(Batch("1", (Keyspace, "{t}a"), (Keyspace, "{t}a"))));
+        Assert.Equal(OperationScope.Keyspace, ScopeOf(list.MoveAsync(bytes.GetList<string>("{t}b"))));
+        Assert.Equal(OperationScope.Keyspace, ScopeOf(set.MoveAsync("x", bytes.GetSet<string>("{t}b"))));
+        Assert.Equal(OperationScope.Keyspace, ScopeOf(set.CountIntersectionAsync([bytes.GetSet<string>("{t}b")])));
+        Assert.Equal(OperationScope.Keyspace, ScopeOf(sorted.StoreByRankAsync(bytes.GetSortedSet<string>("{t}b"), 0, -1)));
         Assert.Equal(OperationScope.Keyspace, ScopeOf(conditional.ExecuteAsync()));
         Assert.Equal(OperationScope.Keyspace, ScopeOf(moving.ExecuteAsync()));
-        Assert.Equal(OperationScope.Shard, ScopeOf(Batch("1", (Keyspace, "a"), (Other, "a"))));
-        Assert.Equal(OperationScope.Shard, ScopeOf(bytes.CallAsync<string, string>("p", "a", "k a 1")));
+        Assert.Equal(OperationScope.Shard, ScopeOf(Batch("1", (Keyspace, "{t}a"), (Other, "{t}a"))));
+        Assert.Equal(OperationScope.Shard, ScopeOf(bytes.CallAsync<string, string>("p", "{t}a", "k a 1")));
+        Assert.Equal(OperationScope.Independent, ScopeOf(Batch("1", (Keyspace, KeyOn(0)), (Keyspace, KeyOn(1)))));
     }
 
     [Fact]

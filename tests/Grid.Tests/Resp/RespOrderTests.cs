@@ -31,8 +31,6 @@ public sealed class RespOrderTests : IDisposable
     [InlineData("SET e 1", "RENAME a e")]
     [InlineData("GET e", "RENAME a e")]
     [InlineData("SMOVE a e x", "SMOVE i e x")]
-    [InlineData("MOVE a 1", "GET e")]
-    [InlineData("SET c 1", "EVAL return 1 a")]
     public void A_command_waits_for_one_with_another_first_key_if_they_share_a_key(string first, string second)
     {
         _rig.Connect().Send(first, second, "GET b");
@@ -41,6 +39,20 @@ public sealed class RespOrderTests : IDisposable
     }
 
     [Theory]
+    [InlineData("MOVE a 1", "GET e")]
+    [InlineData("SET c 1", "EVAL return 1 a")]
+    [InlineData("GET b", "EVAL return 1 a")]
+    [InlineData("EVAL return 1 a", "GET b")]
+    [InlineData("EVAL return 1 a", "EVAL return 1 b")]
+    public void A_command_that_can_use_any_key_is_ordered_with_all_shards(string first, string second)
+    {
+        _rig.Connect().Send(first, second);
+        _rig.Run(Assert.Single(_rig.InFlight));
+        Assert.Single(_rig.InFlight);
+    }
+
+    [Theory]
+    [InlineData("EVAL return 1 a", "EVAL return 1 a")]
     [InlineData("RENAME a e", "GET a")]
     [InlineData("RENAME a e", "GET i")]
     [InlineData("RENAME a e", "SET b 1")]
@@ -69,12 +81,12 @@ public sealed class RespOrderTests : IDisposable
     }
 
     [Fact]
-    public void A_transaction_waits_for_writes_on_other_shards_and_holds_back_only_its_own_shard()
+    public void A_transaction_waits_for_earlier_writes_and_holds_back_later_commands()
     {
         _rig.Connect().Send("SET b 1", "MULTI", "SET a 1", "SET e 1", "EXEC", "GET c", "GET e");
         Assert.Equal(["SET b"], _rig.InFlight);
         _rig.Run("SET b");
-        Assert.Equal(["EXEC", "GET c"], _rig.InFlight);
+        Assert.Equal(["EXEC"], _rig.InFlight);
         _rig.Run("EXEC");
         Assert.Equal(["GET c", "GET e"], _rig.InFlight);
     }
