@@ -96,22 +96,18 @@ internal static class BlockingCommands
     private static async Task RunAsync(RespSession session, CommandSpec spec, RespRequest request, Wait wait, RespWriter reply)
     {
         int[] keys = [.. ShardCommands.FindKeys(spec, request.Arguments)];
-        bool isSplit = ShardCommands.ShardOf(session, session.State.Keyspace, request.Arguments, keys) == ShardCommands.SeveralShards;
-        if (isSplit && !wait.TriesEachKey)
-            throw CommandException.CrossShard();
-        RespRequest[] attempts = isSplit
-            ? [.. keys.Select(index => RespRequest.Build(command => command.Add(spec.Name).Add(request.Arguments[index]).Add(0)))]
-            : [wait.PinsIds ? await PinIdsAsync(session, request, keys).ConfigureAwait(false) : request];
+        bool spansShards = ShardCommands.SpansShards(session, spec, request.Arguments);
+        RespRequest attempt = wait.PinsIds ? await PinIdsAsync(session, request, keys).ConfigureAwait(false) : request;
 
         // A wait on several shards can be held up by one of them, so others must not queue behind it.
         KeyWait awaited = new([.. keys.Take(wait.MaxKeys).Select(index => request.Arguments[index].ToArray())], wait.Line, wait.Timeout);
         awaited = awaited with
         {
-            Line = isSplit ? $"{wait.Line} on {string.Join(' ', ShardsOf(session, awaited.Keys))}" : wait.Line,
+            Line = spansShards && wait.Line is not null ? $"{wait.Line} on {string.Join(' ', ShardsOf(session, request, keys))}" : wait.Line,
             Request = HashOf(session, request, wait),
         };
         GridValue<byte[]> found = default;
-        await BlockAsync(session, async blocked => found = await WaitAsync(session, blocked, wait, awaited, attempts).ConfigureAwait(false))
+        await BlockAsync(session, async blocked => found = await WaitAsync(session, blocked, wait, awaited, attempt).ConfigureAwait(false))
             .ConfigureAwait(false);
         if (found.Found)
             reply.Raw(found.Value);
@@ -119,8 +115,8 @@ internal static class BlockingCommands
             reply.NullArray();
     }
 
-    private static IEnumerable<int> ShardsOf(RespSession session, byte[][] keys) =>
-        keys.Select(key => session.Server.Data.ShardOf(session.State.Keyspace, key)).Distinct().Order();
+    private static IEnumerable<int> ShardsOf(RespSession session, RespRequest request, int[] keys) =>
+        keys.Select(index => session.Server.Data.ShardOf(session.State.Keyspace, request.Arguments[index])).Distinct().Order();
 
     /// <summary>Returns the <see cref="KeyWait.Request"/> of a command.</summary>
     private static ulong HashOf(RespSession session, RespRequest request, Wait wait)
@@ -132,9 +128,10 @@ internal static class BlockingCommands
     }
 
     private static ValueTask<GridValue<byte[]>> WaitAsync(
-        RespSession session, BlockedCommand blocked, Wait wait, KeyWait awaited, RespRequest[] attempts)
+        RespSession session, BlockedCommand blocked, Wait wait, KeyWait awaited, RespRequest request)
     {
         bool hasWaited = false;
+        RespRequest[] attempts = [request];
         awaited = awaited with { OnJoined = () => blocked.IsWaiting = !blocked.Token.IsCancellationRequested };
         return session.Server.Data.WaitAsync(session.State.Keyspace, awaited, AttemptAsync, blocked.Token);
 
@@ -145,6 +142,12 @@ internal static class BlockingCommands
             foreach (RespRequest attempt in attempts)
             {
                 byte[] reply = await ShardCommands.CallAsync(session, attempt).ConfigureAwait(false);
+                if (wait.TriesEachKey && attempts.Length == 1 && awaited.Keys.Length > 1 && RespErrors.IsCrossShard(reply))
+                {
+                    attempts = [.. awaited.Keys.Select(key => RespRequest.Build(command => command.Add(request.Arguments[0]).Add(key).Add(0)))];
+                    return await AttemptAsync(ticket).ConfigureAwait(false);
+                }
+
                 if (reply.StartsWith("-TRYAGAIN"u8) || reply.StartsWith("-NOREPLICAS"u8))
                     isUnavailable = true;
                 else if (hasWaited && !wait.EndsOnWrongType && reply.StartsWith("-WRONGTYPE"u8))
@@ -195,7 +198,7 @@ internal static class BlockingCommands
         /// <summary>How many of its first keys can end the wait.</summary>
         public int MaxKeys { get; init; } = int.MaxValue;
 
-        /// <summary>Whether keys on several shards are tried one after another.</summary>
+        /// <summary>Whether its keys are tried one after another if older silos prevent a call on several shards.</summary>
         public bool TriesEachKey { get; init; }
 
         /// <summary>Whether a key that gets another type during the wait ends it with an error.</summary>

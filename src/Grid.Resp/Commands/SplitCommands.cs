@@ -7,23 +7,36 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>Runs multi-key commands whose keys are on several shards, as one call for each shard. The whole is not atomic.</summary>
+/// <summary>Runs multi-key commands whose keys are on several shards while the cluster is below format level 3.</summary>
+/// <remarks>
+/// The command is first sent whole, which raises the level. If older silos prevent that, it runs as they run it: as one call for each shard,
+/// which is not atomic.
+/// </remarks>
 internal static class SplitCommands
 {
     /// <summary>The memory that a member of an intermediate set counts for, in addition to its bytes.</summary>
     private const int MemberOverheadBytes = 8;
 
     /// <summary>Splits MGET.</summary>
-    public static RespRouter Values { get; } = Deferred(GetValuesAsync, Scheduling.Concurrent);
+    public static RespRouter Values { get; } = Deferred(GetValuesAsync);
 
     /// <summary>Splits MSET, and the commands that reply with a number of keys.</summary>
-    public static RespRouter Sum { get; } = Deferred(SumAsync, Scheduling.Concurrent);
+    public static RespRouter Sum { get; } = Deferred(SumAsync);
 
     /// <summary>Computes SUNION, SINTER, SDIFF and SINTERCARD at the port, from one set at a time.</summary>
-    public static RespRouter Sets { get; } = Deferred(CombineSetsAsync, Scheduling.Exclusive);
+    public static RespRouter Sets { get; } = Deferred(CombineSetsAsync);
 
-    private static RespRouter Deferred(AsyncRespHandler handler, Scheduling scheduling) =>
-        (session, command, _, encoded) => session.Defer(command, new RespRequest(encoded), handler, scheduling);
+    private static RespRouter Deferred(AsyncRespHandler split) => (session, command, _, encoded) =>
+        session.Defer(command, new RespRequest(encoded), (_, request, reply) => RunAsync(session, request, split, reply), Scheduling.Exclusive);
+
+    private static async Task RunAsync(RespSession session, RespRequest request, AsyncRespHandler split, RespWriter reply)
+    {
+        byte[] whole = await ShardCommands.CallAsync(session, request).ConfigureAwait(false);
+        if (RespErrors.IsCrossShard(whole))
+            await split(session, request, reply).ConfigureAwait(false);
+        else
+            reply.Raw(whole);
+    }
 
     /// <summary>Sends each shard the command with only its keys.</summary>
     /// <returns>For each shard, the indexes of its keys among the arguments and its reply.</returns>
@@ -31,8 +44,6 @@ internal static class SplitCommands
     {
         CommandSpec spec = session.Server.Commands.Resolve(request.Arguments).Spec!;
         int step = spec.Keys.Step;
-        if ((request.Arguments.Count - 1) % step != 0)
-            throw CommandException.WrongArity(spec.Name);
         int[][] parts = [.. ShardCommands.FindKeys(spec, request.Arguments).ToArray()
             .GroupBy(index => session.Server.Data.ShardOf(session.State.Keyspace, request.Arguments[index]))
             .Select(static part => part.ToArray())];
@@ -42,9 +53,6 @@ internal static class SplitCommands
             foreach (int index in keys.SelectMany(key => Enumerable.Range(key, step)))
                 command.Add(request.Arguments[index]);
         }))];
-
-        // No part is sent unless all can be.
-        Array.ForEach(requests, static part => ShardCommands.CheckSize(part.Encoded));
         byte[][] replies = await Task.WhenAll(requests.Select(part => ShardCommands.CallAsync(session, part))).ConfigureAwait(false);
         if (replies.Select(RespErrors.ErrorOf).FirstOrDefault(static error => error is not null) is { } first)
             throw spec.CanWrite && replies.Any(MayHaveChanged) ? RespErrors.PartlyApplied(spec.Name, first) : new CommandException(first);

@@ -8,7 +8,7 @@ using Grid.Resp.Sessions;
 namespace Grid.Resp.Commands;
 
 /// <summary>
-/// One EXEC. Its data commands run atomically at their shard. The port's own commands, such as PUBLISH, run afterward if the batch did,
+/// One EXEC. Its data commands run atomically as one batch. The port's own commands, such as PUBLISH, run afterward if the batch did,
 /// and the replies are merged in the queued order.
 /// </summary>
 internal sealed class TransactionRun
@@ -16,9 +16,9 @@ internal sealed class TransactionRun
     private readonly RespSession _session;
     private readonly List<Step> _steps = [];
     private readonly WatchedKeys? _watched;
-    private (string Keyspace, byte[] Key, int Shard)? _route;
+    private readonly (string Keyspace, byte[] Key)? _route;
 
-    /// <exception cref="CommandException">A command is refused or cannot run in its order, or the keys are on several shards.</exception>
+    /// <exception cref="CommandException">A command is refused or cannot run in its order.</exception>
     public TransactionRun(RespSession session, QueuedTransaction transaction, WatchedKeys? watched)
     {
         (_session, _watched) = (session, watched);
@@ -29,18 +29,16 @@ internal sealed class TransactionRun
             Step step = Plan(command, request, keyspace);
             _steps.Add(step);
             wide ??= command.Has(CommandTraits.AllShards) ? command : null;
-            if (!step.IsAtShard)
-                continue;
-            if (wide is not null)
+            if (step.IsAtShard && wide is not null)
                 throw new CommandException($"EXECABORT Transaction discarded because {wide.Name} uses all shards and must follow the data commands.");
-            foreach (int index in ShardCommands.FindKeys(command.Spec!, step.Request.Arguments))
-                AddKey(keyspace, step.Request.Arguments[index]);
         }
 
-        foreach ((string watchedKeyspace, string key) in watched?.Versions.Keys.AsEnumerable() ?? [])
-            AddKey(watchedKeyspace, Encoding.Latin1.GetBytes(key));
+        // The batch goes to a shard that it writes, because every other shard that it writes must log twice.
+        _route = FirstKey(needsWrite: true) ?? FirstKey(needsWrite: false);
+        if (_route is null && watched?.Versions.Keys.FirstOrDefault() is ({ } watchedKeyspace, var key))
+            _route = (watchedKeyspace, Encoding.Latin1.GetBytes(key));
         if (_route is null && _steps.Find(static step => step.IsAtShard) is { } keyless)
-            AddKey(keyless.Keyspace, ShardCommands.NoKey);
+            _route = (keyless.Keyspace, ShardCommands.NoKey.ToArray());
     }
 
     /// <summary>The port's own commands use the connection's state, so no other command may run before they have.</summary>
@@ -102,17 +100,23 @@ internal sealed class TransactionRun
         }
     }
 
-    private void AddKey(string keyspace, ReadOnlySpan<byte> key)
+    private (string Keyspace, byte[] Key)? FirstKey(bool needsWrite)
     {
-        int shard = _session.Server.Data.ShardOf(keyspace, key);
-        _route ??= (keyspace, key.ToArray(), shard);
-        if (_route.Value.Shard != shard)
-            throw CommandException.CrossShard();
+        foreach (Step step in _steps)
+        {
+            if (step.IsAtShard && (step.Command.Spec!.CanWrite || !needsWrite)
+                && ShardCommands.FindKeys(step.Command.Spec, step.Request.Arguments) is [var first, ..])
+            {
+                return (step.Keyspace, step.Request.Arguments[first].ToArray());
+            }
+        }
+
+        return null;
     }
 
     private Task<byte[]> SendAsync()
     {
-        (string keyspace, byte[] key, int shard) = _route!.Value;
+        (string keyspace, byte[] key) = _route!.Value;
         bool isWrite = _steps.Exists(static step => step.IsAtShard && step.Command.Spec!.CanWrite);
         TransactionBatch batch = new(_watched);
         foreach (Step step in _steps.Where(static step => step.IsAtShard))
@@ -125,7 +129,7 @@ internal sealed class TransactionRun
 
         (RespRequest request, int level) = batch.Encode(_session.Server.FormatLevel);
         level = _steps.Select(static step => step.IsAtShard ? step.Command.Spec!.FormatLevel : 0).Append(level).Max();
-        ShardCall call = new(_session, keyspace, shard, key, isWrite) { IsBarrier = true, FormatLevel = level };
+        ShardCall call = new(_session, keyspace, _session.Server.Data.ShardOf(keyspace, key), key, isWrite) { IsBarrier = true, FormatLevel = level };
         return ShardCommands.CallAsync(_session, call, key, request);
     }
 

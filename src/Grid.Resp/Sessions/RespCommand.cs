@@ -78,7 +78,7 @@ internal sealed record RespCommand(string Name, int Arity)
     /// <summary>Starts the command outside a transaction, in place of the default.</summary>
     public RespRouter? Router { get; init; }
 
-    /// <summary>Runs the command if its keys are on several shards. Without it, that is an error.</summary>
+    /// <summary>Runs the command if its keys are on several shards and the format level may not allow transactions.</summary>
     public RespRouter? Splitter { get; init; }
 
     /// <summary>Converts the command to the one that the shard runs.</summary>

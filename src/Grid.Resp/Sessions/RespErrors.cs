@@ -37,6 +37,9 @@ internal static class RespErrors
     /// <summary>Returns whether a reply reports a write with an unknown outcome.</summary>
     public static bool IsIndeterminate(ReadOnlySpan<byte> reply) => reply.StartsWith("-INDETERMINATE"u8);
 
+    /// <summary>Returns whether a reply reports that a call cannot use several shards, as while silos of version 0.2 are running.</summary>
+    public static bool IsCrossShard(ReadOnlySpan<byte> reply) => reply.StartsWith("-CROSSSLOT"u8);
+
     /// <summary>Returns the message of an error reply, or null for any other reply.</summary>
     public static string? ErrorOf(byte[] reply) => reply[0] == (byte)RespType.Error ? Encoding.UTF8.GetString(reply.AsSpan()[1..^2]) : null;
 

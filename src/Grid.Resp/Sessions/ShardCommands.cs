@@ -8,12 +8,9 @@ using Grid.Resp.Protocol;
 
 namespace Grid.Resp.Sessions;
 
-/// <summary>Finds the shard of an engine command and sends it there on behalf of a connection.</summary>
+/// <summary>Sends an engine command to the shard of its first key on behalf of a connection. That shard reaches the other keys.</summary>
 internal static class ShardCommands
 {
-    /// <summary>The shard of a command whose keys are on several.</summary>
-    public const int SeveralShards = -1;
-
     private const int MaxRetainedKeys = 1024;
 
     [ThreadStatic]
@@ -22,14 +19,18 @@ internal static class ShardCommands
     /// <summary>The routing key of a command without keys.</summary>
     public static ReadOnlySpan<byte> NoKey => "{}"u8;
 
-    /// <summary>Sends a command whose reply goes to the client as it is, or splits it if its keys are on several shards.</summary>
+    /// <summary>Sends a command whose reply goes to the client as it is.</summary>
     /// <exception cref="CommandException">The command cannot be sent.</exception>
     public static void Forward(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
-        if (Prepare(session, command, arguments, out ReadOnlySpan<byte> key) is { } call)
-            session.Forward(call, ToOperation(session, call, key, encoded));
-        else
-            (command.Splitter ?? throw CommandException.CrossShard())(session, command, arguments, encoded);
+        if (command.Splitter is { } splitter && session.Server.FormatLevel < FormatLevels.Extended && SpansShards(session, command.Spec!, arguments))
+        {
+            splitter(session, command, arguments, encoded);
+            return;
+        }
+
+        ShardCall call = Prepare(session, command, arguments, out ReadOnlySpan<byte> key);
+        session.Forward(call, ToOperation(session, call, key, encoded));
     }
 
     /// <summary>Runs GET, or SET without options, as the shard's own operation, which is faster but has no user to check.</summary>
@@ -53,7 +54,7 @@ internal static class ShardCommands
     public static Task<byte[]> CallAsync(RespSession session, RespRequest request)
     {
         RespCommand command = session.Server.Commands.Resolve(request.Arguments);
-        ShardCall call = Prepare(session, command, request.Arguments, out ReadOnlySpan<byte> key) ?? throw CommandException.CrossShard();
+        ShardCall call = Prepare(session, command, request.Arguments, out ReadOnlySpan<byte> key);
         return session.CallAsync(call, ToOperation(session, call, key, request.Encoded));
     }
 
@@ -71,19 +72,19 @@ internal static class ShardCommands
         return CollectionsMarshal.AsSpan(keys);
     }
 
-    /// <summary>Returns the shard of some arguments, or <see cref="SeveralShards"/>.</summary>
+    /// <summary>Returns whether the keys of a command are on several shards.</summary>
     /// <exception cref="CommandException">An argument is not a valid key.</exception>
-    public static int ShardOf(RespSession session, string keyspace, CommandArguments arguments, ReadOnlySpan<int> keys)
+    public static bool SpansShards(RespSession session, CommandSpec spec, CommandArguments arguments)
     {
-        IRespData data = session.Server.Data;
-        int shard = data.ShardOf(keyspace, keys.IsEmpty ? NoKey : CheckKey(arguments[keys[0]]));
-        for (int i = 1; i < keys.Length; i++)
+        (int first, bool spans) = (-1, false);
+        foreach (int index in FindKeys(spec, arguments))
         {
-            if (data.ShardOf(keyspace, CheckKey(arguments[keys[i]])) != shard)
-                shard = SeveralShards;
+            int shard = session.Server.Data.ShardOf(session.State.Keyspace, CheckKey(arguments[index]));
+            first = first < 0 ? shard : first;
+            spans |= shard != first;
         }
 
-        return shard;
+        return spans;
     }
 
     /// <exception cref="CommandException">The key is empty or too long.</exception>
@@ -103,16 +104,14 @@ internal static class ShardCommands
         session.Forward(new ShardCall(session, keyspace, shard, operation.Key, operation.Kind == OperationKind.Set) { Command = name }, operation);
     }
 
-    /// <returns>Null if the keys are on several shards.</returns>
-    private static ShardCall? Prepare(RespSession session, RespCommand command, CommandArguments arguments, out ReadOnlySpan<byte> key)
+    private static ShardCall Prepare(RespSession session, RespCommand command, CommandArguments arguments, out ReadOnlySpan<byte> key)
     {
         string keyspace = session.State.Keyspace;
         ReadOnlySpan<int> keys = FindKeys(command.Spec!, arguments);
         key = keys.IsEmpty ? NoKey : arguments[keys[0]];
-        int shard = ShardOf(session, keyspace, arguments, keys);
-        if (shard == SeveralShards)
-            return null;
-        ShardCall call = new(session, keyspace, shard, key, command.Spec!.CanWrite)
+        foreach (int index in keys)
+            CheckKey(arguments[index]);
+        ShardCall call = new(session, keyspace, session.Server.Data.ShardOf(keyspace, key), key, command.Spec!.CanWrite)
         {
             Command = command.Name,
             FormatLevel = command.Spec.FormatLevel,
