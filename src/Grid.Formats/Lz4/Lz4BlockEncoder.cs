@@ -78,12 +78,19 @@ internal sealed class Lz4BlockEncoder : IDisposable
         return (stored ? raw : length, stored);
     }
 
-    /// <summary>Discards all content to start a new frame.</summary>
-    public void Reset()
+    /// <summary>Discards all content, so that later blocks do not refer to it.</summary>
+    public void ForgetHistory()
     {
-        _compressor.Reset();
+        if (_end > 0)
+            _compressor.Reset();
         _start = 0;
         _end = 0;
+    }
+
+    /// <summary>Discards all content and state to start a new frame.</summary>
+    public void Reset()
+    {
+        ForgetHistory();
         _trialLeft = FirstTrialBytes;
         _pause = FirstPauseBytes;
         _pauseLeft = 0;

@@ -11,6 +11,8 @@ namespace Grid.Formats.Lz4;
 /// <remarks>The owner's <c>fail</c> callback creates exceptions, because the owner knows the offset and records the error.</remarks>
 internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax, FrameFailure fail) : IFrameDecoder
 {
+    private const int MinLookAheadBytes = 256;
+
     private readonly PieceAssembler _assembler = new();
     private readonly byte[] _descriptor = new byte[Lz4FrameHeader.FlagsLength + 9];
     private Lz4FrameHeader _header;
@@ -59,7 +61,7 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
                 return VcsReadStatus.NeedInput;
             if (_state == State.Block)
             {
-                produced = DecodeBlock(piece);
+                produced = DecodeBlock(piece, input);
                 _state = State.BlockSize;
                 if (produced.Length > 0)
                     return VcsReadStatus.Produced;
@@ -137,7 +139,27 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
         return _header.ContentChecksum ? State.ContentChecksum : State.Ended;
     }
 
-    private ReadOnlySpan<byte> DecodeBlock(ReadOnlySpan<byte> piece)
+    /// <summary>Returns whether the next blocks are stored and fill the whole history, so that no block can refer to the current one.</summary>
+    private bool ReplacesHistory(ReadOnlySpan<byte> following)
+    {
+        int overhead = _header.BlockChecksum ? 2 * sizeof(uint) : sizeof(uint);
+        long stored = 0;
+        while (BinaryPrimitives.TryReadUInt32LittleEndian(following, out uint block) && block > Lz4FrameHeader.StoredBit)
+        {
+            long length = block & ~Lz4FrameHeader.StoredBit;
+            if ((stored += length) > Lz4BlockCompressor.ReachBytes)
+                return true;
+
+            // A run of tiny blocks must not be scanned again for each of them.
+            if (length < MinLookAheadBytes || length + overhead > following.Length)
+                break;
+            following = following[((int)length + overhead)..];
+        }
+
+        return false;
+    }
+
+    private ReadOnlySpan<byte> DecodeBlock(ReadOnlySpan<byte> piece, scoped ReadOnlySpan<byte> following)
     {
         ReadOnlySpan<byte> body = piece;
         if (_header.BlockChecksum)
@@ -150,7 +172,7 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
 
         ReadOnlySpan<byte> decoded;
         if ((_block & Lz4FrameHeader.StoredBit) != 0)
-            decoded = _window!.Store(body);
+            decoded = ReplacesHistory(following) ? body : _window!.Store(body);
         else if (!_window!.TryDecode(body, _header.BlockBytesMax, out decoded))
             throw fail(VcsError.Corrupt, "an LZ4 block cannot be decoded");
 

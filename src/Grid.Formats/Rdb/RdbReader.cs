@@ -152,6 +152,8 @@ public sealed partial class RdbReader : IDisposable
     // Parses one step and buffers any input that is too short for it. Returns the number of bytes consumed.
     private int Parse(ReadOnlySpan<byte> input)
     {
+        if (_state == State.Element && _expiry is null && ReadPlainStrings(input) is > 0 and var run)
+            return run;
         _needed = Step(input, out int consumed);
         BytesConsumed += consumed;
         if (_needed == 0)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Grid.Formats.Rdb;
@@ -79,6 +80,7 @@ public sealed class RdbWriter
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="expiryUnixMs">Milliseconds since 1970, or 0 for none.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void WriteEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
     {
         bool onePiece = value.Length <= OnePieceMax;
@@ -140,6 +142,7 @@ public sealed class RdbWriter
         Advance(sizeof(long));
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int PutLength(Span<byte> target, ulong length)
     {
         switch (length)

@@ -10,6 +10,9 @@ internal sealed class ChunkSink(int chunkBytes, int headRoom) : IBufferWriter<by
     private readonly Queue<PooledBuffer> _full = new();
     private PooledBuffer? _current;
 
+    /// <summary>The number of bytes that fit in the current chunk, or in a new one if there is none.</summary>
+    public int FreeBytes => _current is null ? chunkBytes : headRoom + chunkBytes - _current.Length;
+
     public void Advance(int count) => _current!.Advance(count);
 
     public Span<byte> GetSpan(int sizeHint = 0)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
@@ -70,6 +71,7 @@ internal sealed class SnapshotAssembler(ISnapshotHandler handler) : IRdbHandler
 
     public void OnResizeDb(ulong keys, ulong keysWithExpiry) => handler.OnSizeHint(keys, keysWithExpiry);
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void OnString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
     {
         if (!_inKeyspace || _ended)
@@ -77,7 +79,7 @@ internal sealed class SnapshotAssembler(ISnapshotHandler handler) : IRdbHandler
         if (_pieces.IsInsideCollection)
             throw Error(PayloadFault.Corrupt, "an entry interrupts a collection");
         if (expiryUnixMs <= 0)
-            throw Error(PayloadFault.Corrupt, $"an entry has the invalid expiry {expiryUnixMs}");
+            throw InvalidExpiry(expiryUnixMs.Value);
         if (_group == SnapshotFields.GroupEntriesMax)
             throw Error(PayloadFault.Corrupt, "too many entries without versions");
         _group++;
@@ -210,6 +212,9 @@ internal sealed class SnapshotAssembler(ISnapshotHandler handler) : IRdbHandler
             throw Error(PayloadFault.Corrupt, "a field is not UTF-8");
         }
     }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private SnapshotFormatException InvalidExpiry(long expiry) => Error(PayloadFault.Corrupt, $"an entry has the invalid expiry {expiry}");
 
     private SnapshotFormatException Error(PayloadFault fault, string detail) => new(fault, detail, Reader?.BytesConsumed ?? 0);
 }

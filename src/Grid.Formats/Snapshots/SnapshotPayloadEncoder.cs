@@ -35,14 +35,17 @@ public sealed class SnapshotPayloadEncoder : IDisposable
     /// <param name="chunkBytes">The maximum payload per chunk, at least <see cref="ChunkBytesMin"/>. Pooling works best if this plus the
     /// header space is a power of two.</param>
     /// <param name="headRoom">The number of bytes to reserve for a header at the start of each chunk.</param>
-    public SnapshotPayloadEncoder(SnapshotCodec codec, bool checksums = true, int chunkBytes = 256 << 10, int headRoom = 0)
+    /// <param name="contentChecksum">Whether the checksums of an LZ4 frame include that of the whole content, besides those of its blocks.</param>
+    public SnapshotPayloadEncoder(SnapshotCodec codec, bool checksums = true, int chunkBytes = 256 << 10, int headRoom = 0, bool contentChecksum = true)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(chunkBytes, ChunkBytesMin);
         ArgumentOutOfRangeException.ThrowIfNegative(headRoom);
         _sink = new ChunkSink(chunkBytes, headRoom);
         _checksums = checksums;
-        if (codec != SnapshotCodec.None)
-            _frame = new VcsFrameWriter(_sink, VcsStreamKind.Snapshot, codec == SnapshotCodec.Zstd ? VcsCodec.Zstd : VcsCodec.Lz4, checksums);
+        if (codec == SnapshotCodec.Zstd)
+            _frame = new VcsFrameWriter(_sink, VcsStreamKind.Snapshot, VcsCodec.Zstd, checksums);
+        else if (codec != SnapshotCodec.None)
+            _frame = new VcsFrameWriter(_sink, VcsStreamKind.Snapshot, new Lz4FrameSettings(checksums, checksums && contentChecksum));
     }
 
     /// <summary>The number of bytes of the RDB file so far; after <see cref="Finish"/> its length.</summary>
@@ -63,7 +66,10 @@ public sealed class SnapshotPayloadEncoder : IDisposable
         if (_frame is not null)
         {
             _frame.Effort = Effort;
-            _frame.Write(raw);
+            if (Effort == Lz4Effort.None && _frame.Codec == VcsCodec.Lz4)
+                WriteStored(_frame, raw);
+            else
+                _frame.Write(raw);
             return;
         }
 
@@ -102,5 +108,16 @@ public sealed class SnapshotPayloadEncoder : IDisposable
     {
         _frame?.Dispose();
         _sink.Dispose();
+    }
+
+    /// <summary>Sizes the blocks so that they fill each chunk.</summary>
+    private void WriteStored(VcsFrameWriter frame, ReadOnlySpan<byte> raw)
+    {
+        for (int length; raw.Length > 0; raw = raw[length..])
+        {
+            int free = _sink.FreeBytes - VcsFrameWriter.BlockOverheadBytes;
+            length = Math.Min(raw.Length, free is > 0 and < Lz4FrameHeader.OwnBlockBytes ? free : Lz4FrameHeader.OwnBlockBytes);
+            frame.Write(raw[..length]);
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
@@ -86,6 +87,7 @@ public sealed class SnapshotWriter
     /// <param name="value">The value.</param>
     /// <param name="expiryUnixMs">Milliseconds since 1970; 0: never.</param>
     /// <param name="version">The entry's version.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void WriteEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs, ulong version)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(expiryUnixMs);
@@ -134,7 +136,9 @@ public sealed class SnapshotWriter
     private static void Require(bool condition, string rule)
     {
         if (!condition)
-            throw new InvalidOperationException($"A snapshot {rule}.");
+            Fail(rule);
+
+        static void Fail(string rule) => throw new InvalidOperationException($"A snapshot {rule}.");
     }
 
     private void EndGroup()

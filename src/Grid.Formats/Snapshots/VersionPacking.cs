@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Grid.Formats.Snapshots;
 
 /// <summary>Encodes a group of versions as zigzag varint deltas. The first delta is relative to 0.</summary>
@@ -8,6 +10,7 @@ internal static class VersionPacking
 
     /// <summary>Packs <paramref name="versions"/>; <paramref name="target"/> has <see cref="BytesMax"/> bytes for each.</summary>
     /// <returns>The number of bytes used.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static int Pack(ReadOnlySpan<ulong> versions, Span<byte> target)
     {
         int at = 0;
@@ -31,6 +34,7 @@ internal static class VersionPacking
 
     /// <summary>Unpacks into exactly the length of <paramref name="versions"/>.</summary>
     /// <returns>False if the bytes are malformed or hold another number of versions.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static bool TryUnpack(ReadOnlySpan<byte> packed, Span<ulong> versions)
     {
         int at = 0;

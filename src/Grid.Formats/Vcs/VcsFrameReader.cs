@@ -9,8 +9,8 @@ namespace Grid.Formats.Vcs;
 /// <remarks>
 /// <para>
 /// Call <see cref="Read"/> with a piece of input until it stops returning <see cref="VcsReadStatus.Produced"/>. Each call produces at most
-/// one block (64 or 128 KiB from Grid, never more than 4 MiB), so the caller can limit its work. The output points into the input for a
-/// plain payload, or into the reader's window for a frame, and is valid until the next call.
+/// one block (64 or 128 KiB from Grid, never more than 4 MiB), so the caller can limit its work. The output points into the input or
+/// into the reader's window, and is valid until the next call.
 /// </para>
 /// <para>
 /// The reader never consumes bytes after the frame. At the end of the input, call <see cref="ValidateFrameEnd"/> to check that the frame is

@@ -22,6 +22,9 @@ namespace Grid.Formats.Vcs;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VcsFrameWriter : IDisposable
 {
+    /// <summary>The size of an LZ4 block's length and checksum.</summary>
+    internal const int BlockOverheadBytes = 2 * sizeof(uint);
+
     private static readonly int BlockCapacity =
         sizeof(uint) + Lz4BlockCompressor.OutputBytesMax(Lz4FrameHeader.OwnBlockBytes) + sizeof(uint);
 
@@ -105,6 +108,11 @@ public sealed class VcsFrameWriter : IDisposable
                 RawBytes += content.Length;
                 _unflushed = true;
                 WireBytes += _zstd.Write(content, _sink);
+                content = default;
+            }
+            else if (Effort == Lz4Effort.None)
+            {
+                WriteStored(content);
                 content = default;
             }
 
@@ -203,6 +211,29 @@ public sealed class VcsFrameWriter : IDisposable
         int raw = _encoder!.BytesReady;
         Span<byte> target = _sink.GetSpan(Math.Min(BlockCapacity, 2 * sizeof(uint) + Lz4BlockCompressor.OutputBytesMax(raw)));
         (int length, bool stored) = _encoder.Encode(target[sizeof(uint)..], Effort);
+        EndBlock(target, length, stored);
+    }
+
+    /// <summary>Copies content directly into uncompressed blocks. It bypasses the encoder, so later blocks cannot refer to earlier ones.</summary>
+    private void WriteStored(ReadOnlySpan<byte> content)
+    {
+        if (_encoder!.BytesReady > 0)
+            EmitBlock();
+        _encoder.ForgetHistory();
+        if (_settings.ContentChecksum)
+            _content.Append(content);
+        RawBytes += content.Length;
+        for (int length; content.Length > 0; content = content[length..])
+        {
+            length = Math.Min(content.Length, Lz4FrameHeader.OwnBlockBytes);
+            Span<byte> target = _sink.GetSpan(length + BlockOverheadBytes);
+            content[..length].CopyTo(target[sizeof(uint)..]);
+            EndBlock(target, length, stored: true);
+        }
+    }
+
+    private void EndBlock(Span<byte> target, int length, bool stored)
+    {
         BinaryPrimitives.WriteUInt32LittleEndian(target, (uint)length | (stored ? Lz4FrameHeader.StoredBit : 0));
         int end = sizeof(uint) + length;
         if (_settings.BlockChecksum)

@@ -28,6 +28,51 @@ public sealed class Lz4EffortTests
         Assert.Equal(content, decoded.ToArray());
     }
 
+    /// <summary>The decoder skips the history for stored blocks, but other encoders, such as that of 0.2.0, refer back to them.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_compressed_block_can_refer_to_the_end_of_a_run_of_stored_blocks(int storedBlocks)
+    {
+        byte[] stored = Samples.RandomBytes(storedBlocks * 40_000, seed: 1);
+        byte[] repeated = stored[^Math.Min(stored.Length, 60_000)..][..5000];
+        ArrayBufferWriter<byte> sink = new();
+        using VcsFrameWriter writer = new(sink, VcsStreamKind.Snapshot, Lz4FrameSettings.Snapshot) { Effort = Lz4Effort.Full };
+        foreach (byte[] block in stored.Chunk(40_000).Append(repeated))
+        {
+            writer.Write(block);
+            writer.Flush();
+        }
+
+        writer.Finish();
+
+        byte[] frame = sink.WrittenSpan.ToArray();
+        Assert.Equal(storedBlocks, VcsTesting.Blocks(frame).Count(static block => block.Stored));
+        Assert.Equal([.. stored, .. repeated], VcsTesting.Read(frame).Output);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Writes_of_any_size_can_alternate_between_storing_and_compressing(int seed)
+    {
+        Random random = new(seed);
+        byte[] content = Samples.Text(2 << 20, seed);
+        ArrayBufferWriter<byte> sink = new();
+        using VcsFrameWriter writer = new(sink, VcsStreamKind.Snapshot, Lz4FrameSettings.Snapshot);
+        for (int at = 0, length; at < content.Length; at += length)
+        {
+            length = Math.Min(content.Length - at, 1 + random.Next(1 << random.Next(19)));
+            writer.Effort = (Lz4Effort)random.Next(3);
+            writer.Write(content.AsSpan(at, length));
+        }
+
+        writer.Finish();
+
+        Assert.Equal(content, VcsTesting.Read(sink.WrittenSpan.ToArray()).Output);
+    }
+
     [Theory]
     [InlineData(Lz4Effort.Normal, true)]
     [InlineData(Lz4Effort.Full, false)]
