@@ -28,6 +28,7 @@ using Grid.Silo.Topics;
 using Grid.Storage;
 using Grid.Storage.Pages;
 using Grid.Streams;
+using Grid.Streams.Queues;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
@@ -159,6 +160,7 @@ public static class GridSiloExtensions
         services.AddLoop<PairConnections>();
         services.AddSingleton<ISiloConnections>(static sp => sp.GetRequiredService<PairConnections>());
         services.AddSingleton<CommandSubscribers>();
+        services.AddKeyedSingleton<IDirectRoutes, SnapshotRoutes>(GridConstants.StreamProvider);
 
         TopicService.AddTo(services);
         services.AddGridClient();

@@ -1,4 +1,5 @@
 using Grid.Streams.Hosting;
+using Grid.Streams.Queues;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -58,6 +59,7 @@ public static class GridStreamsHostingExtensions
         OptionsOf(services, name),
         services.GetService<TimeProvider>() ?? TimeProvider.System,
         services.GetKeyedService<IGridStreamFaults>(name),
+        services.GetKeyedService<IDirectRoutes>(name),
         services.GetRequiredService<ILogger<GridStreamAdapter>>());
 
     private static RetryBackoff PausesOf(IServiceProvider services, string name)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
@@ -108,11 +109,13 @@ public sealed class SnapshotLoad : ISnapshotHandler, IDisposable
 
     void ISnapshotHandler.OnKeyspace(int database, string name) => _keyspace = _target.Store.GetOrCreate(database, name);
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     void ISnapshotHandler.OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) =>
         _group.Add(_keyspace!.Load(key, KeyHash.Compute(key), value, expiryUnixMs));
 
     void ISnapshotHandler.OnCollection(in CollectionPiece piece) => _keyspace!.LoadPiece(piece);
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     void ISnapshotHandler.OnVersions(ReadOnlySpan<ulong> versions)
     {
         if (versions.Length != _group.Count)

@@ -12,13 +12,14 @@ namespace Grid.Silo.Pairs;
 /// Manages direct connections to other silos, separate from those of Orleans. A call on them costs one write and one read, which is far
 /// less than an Orleans call. Without a connection, callers use the silo's service.
 /// </summary>
-/// <remarks>Thread-safe. Keeps one outbound connection to each live silo that accepts them, and tracks the inbound connections.</remarks>
+/// <remarks>Thread-safe. Keeps one outbound connection to each live silo that accepts them, and another once a snapshot is sent to
+/// that silo. Also tracks the inbound connections.</remarks>
 internal sealed class PairConnections(
     SiloConnector connector, SiloMembership membership, TimeProvider time, ILogger<PairConnections> logger) : SiloLoop, ISiloConnections
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<string, ConnectionSlot> _kept = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<Route, ConnectionSlot> _kept = new();
     private readonly ConcurrentDictionary<ConnectionContext, string> _received = new();
     private readonly Lock _polling = new();
 
@@ -29,29 +30,18 @@ internal sealed class PairConnections(
     internal TimeSpan ConnectTime { get; init; } = ConnectionSlot.DefaultConnectTimeout;
 
     /// <inheritdoc/>
-    public RequestConnection? Find(string silo) => _kept.TryGetValue(silo, out ConnectionSlot? kept) ? kept.Current : null;
+    public RequestConnection? Find(string silo) => _kept.TryGetValue(new Route(silo), out ConnectionSlot? kept) ? kept.Current : null;
 
     /// <summary>Starts connecting to a silo that has announced support for direct connections.</summary>
     /// <returns>A task that completes after the first attempt, whether or not it succeeds.</returns>
-    public Task Want(string silo)
-    {
-        if (_kept.TryGetValue(silo, out ConnectionSlot? kept))
-            return kept.Attempt;
-        if (!membership.Current.Reachable.Contains(silo))
-            return Task.CompletedTask;
-        lock (_polling)
-        {
-            // Start the first attempt before publishing the entry.
-            if (!_kept.TryGetValue(silo, out kept))
-            {
-                kept = new ConnectionSlot(time) { ConnectTimeout = ConnectTime };
-                MaintainConnection(silo, kept);
-                _kept[silo] = kept;
-            }
-        }
+    public Task Want(string silo) => Keep(new Route(silo))?.Attempt ?? Task.CompletedTask;
 
-        return kept.Attempt;
-    }
+    /// <summary>
+    /// Returns the connection for snapshots to a silo, and starts connecting if necessary. Writes would queue behind snapshots on a shared
+    /// connection.
+    /// </summary>
+    /// <returns>Null if the silo is unreachable.</returns>
+    public ConnectionSlot? ForSnapshots(string silo) => Keep(new Route(silo, CarriesSnapshots: true));
 
     /// <summary>Registers an inbound connection, so that it is closed when its silo is declared dead.</summary>
     /// <returns>A registration to dispose when the connection closes.</returns>
@@ -65,9 +55,29 @@ internal sealed class PairConnections(
 
     protected override void Dispose(bool disposing)
     {
-        foreach (string silo in _kept.Keys)
-            Forget(silo);
+        foreach (Route route in _kept.Keys)
+            Forget(route);
         base.Dispose(disposing);
+    }
+
+    private ConnectionSlot? Keep(Route route)
+    {
+        if (_kept.TryGetValue(route, out ConnectionSlot? kept))
+            return kept;
+        if (!membership.Current.Reachable.Contains(route.Silo))
+            return null;
+        lock (_polling)
+        {
+            // Start the first attempt before publishing the entry.
+            if (!_kept.TryGetValue(route, out kept))
+            {
+                kept = new ConnectionSlot(time) { ConnectTimeout = ConnectTime };
+                MaintainConnection(route.Silo, kept);
+                _kept[route] = kept;
+            }
+        }
+
+        return kept;
     }
 
     private async Task KeepAsync(CancellationToken stopping)
@@ -98,8 +108,8 @@ internal sealed class PairConnections(
     {
         lock (_polling)
         {
-            foreach ((string silo, ConnectionSlot kept) in _kept)
-                MaintainConnection(silo, kept);
+            foreach ((Route route, ConnectionSlot kept) in _kept)
+                MaintainConnection(route.Silo, kept);
         }
     }
 
@@ -107,17 +117,19 @@ internal sealed class PairConnections(
 
     private void ForgetGone()
     {
-        foreach (string gone in _kept.Keys.Except(membership.Current.Reachable))
+        foreach (Route gone in _kept.Keys.Where(route => !membership.Current.Reachable.Contains(route.Silo)))
             Forget(gone);
     }
 
-    private void Forget(string silo)
+    private void Forget(Route route)
     {
-        if (!_kept.TryRemove(silo, out ConnectionSlot? kept))
+        if (!_kept.TryRemove(route, out ConnectionSlot? kept))
             return;
         lock (_polling)
             kept.Dispose();
     }
+
+    private readonly record struct Route(string Silo, bool CarriesSnapshots = false);
 
     private sealed class Received(PairConnections connections, ConnectionContext connection) : IDisposable
     {

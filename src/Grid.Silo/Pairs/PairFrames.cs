@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Grid.Client.Contracts;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -9,6 +10,9 @@ namespace Grid.Silo.Pairs;
 /// <summary>Encodes the silo-to-silo messages on a direct connection. src/docs/reference/formats.md describes the format.</summary>
 internal static class PairFrames
 {
+    /// <summary>The size of the shard number that precedes a snapshot item.</summary>
+    public const int ShardBytes = sizeof(int);
+
     private const int CopyIdBytes = 16;
 
     /// <summary>The minimum size of an acknowledgement.</summary>
@@ -52,6 +56,18 @@ internal static class PairFrames
             items.Add(reader.ReadVarInt(), Frame.Copy(reader.ReadBytes()));
         return items;
     }
+
+    /// <summary>Encodes the shard number that precedes a snapshot item.</summary>
+    public static byte[] WriteShard(int shard)
+    {
+        byte[] prefix = new byte[ShardBytes];
+        BinaryPrimitives.WriteInt32LittleEndian(prefix, shard);
+        return prefix;
+    }
+
+    /// <summary>Decodes the shard number that precedes a snapshot item.</summary>
+    /// <exception cref="MalformedException">The payload is too short.</exception>
+    public static int ReadShard(ReadOnlySpan<byte> payload) => (int)new SpanReader(payload).ReadUInt32();
 
     /// <summary>Encodes a response.</summary>
     public static PooledBuffer WriteAnswer(PairAnswer answer)

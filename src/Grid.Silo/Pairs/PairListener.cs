@@ -54,7 +54,8 @@ internal sealed partial class PairListener(PairReceiver replicas, SiloFront fron
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
         string? problem = WhyRejected(handshake.Version, to, from);
-        await context.Transport.Output.WriteAsync(Handshake.Response(problem, Handshake.Queries).ToBytes(), cancellation).ConfigureAwait(false);
+        Handshake response = Handshake.Response(problem, Handshake.Queries, Handshake.Snapshots);
+        await context.Transport.Output.WriteAsync(response.ToBytes(), cancellation).ConfigureAwait(false);
         if (problem is not null)
         {
             LogRefused(context.RemoteEndPoint, problem);

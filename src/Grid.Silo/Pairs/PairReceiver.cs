@@ -1,4 +1,5 @@
 using Grid.Client.Contracts;
+using Grid.Formats.Buffers;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 
@@ -20,6 +21,10 @@ internal sealed class PairReceiver(CopyHost host)
             bytes += items[i].Blob.Length;
         return bytes <= BytesAtOnceMax ? new ValueTask<PairAnswer>(Take(items)) : new ValueTask<PairAnswer>(Task.Run(() => Take(items)));
     }
+
+    /// <inheritdoc cref="ICommandReceiver.TakeSnapshotItemAsync"/>
+    public Task<bool> TakeSnapshotItemAsync(int shard, PooledBuffer buffer, int start) =>
+        host.Find(shard) is { Commands: { } replica } hosted ? replica.TakeSnapshotItemAsync(hosted, buffer, start) : Task.FromResult(false);
 
     private PairAnswer Take(BatchBundle items)
     {

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts;
+using Grid.Formats.Buffers;
 using Grid.Silo.Requests;
 using Grid.Transport;
 using Grid.Transport.Frames;
@@ -22,6 +23,8 @@ internal sealed partial class ServedSilo(
     {
         if (request.Kind == FrameKind.Replicate)
             _ = ReplicateAsync(request.Id, PairFrames.ReadItems(request.Payload));
+        else if (request.Kind == FrameKind.SnapshotItem)
+            _ = TakeSnapshotItemAsync(request.Id, PairFrames.ReadShard(request.Payload), request.Keep());
         else
             base.Handle(request);
     }
@@ -34,6 +37,26 @@ internal sealed partial class ServedSilo(
         try
         {
             Reply(id, PairFrames.WriteAnswer(await replicas.TakeAsync(items).ConfigureAwait(false)).HandOver());
+        }
+        catch (Exception internalError)
+        {
+            LogInternalError(logger, internalError, silo);
+            Fail(id, internalError.Message);
+        }
+    }
+
+    /// <summary>The sender limits the items in flight for each shard.</summary>
+    private async Task TakeSnapshotItemAsync(int id, int shard, PooledBuffer payload)
+    {
+        try
+        {
+            bool isTaken = await replicas.TakeSnapshotItemAsync(shard, payload, PairFrames.ShardBytes).ConfigureAwait(false);
+            payload.ReleaseReceived();
+            using FlushScope scope = FlushScope.Begin();
+            if (isTaken)
+                Reply(id, []);
+            else
+                Fail(id, $"shard {shard} has no active replica");
         }
         catch (Exception internalError)
         {

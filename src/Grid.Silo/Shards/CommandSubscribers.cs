@@ -4,8 +4,8 @@ using Orleans.Streams;
 namespace Grid.Silo.Shards;
 
 /// <summary>
-/// Detects subscribers to the command streams other than the replicas. The streams have a public namespace, and if application grains
-/// subscribe to them, all commands must go through the streams.
+/// Detects subscribers to the replication streams other than the replicas. The streams have public namespaces, and if application grains
+/// subscribe to one, Orleans must deliver all of its items.
 /// </summary>
 /// <remarks>Thread-safe. Subscriptions are implicit, so Orleans knows a silo's subscribers as soon as it joins.</remarks>
 internal sealed class CommandSubscribers(
@@ -16,30 +16,38 @@ internal sealed class CommandSubscribers(
     private Poll? _latest;
 
     /// <summary>Whether links must use the command streams, because of a setting or of other subscribers.</summary>
-    public bool RequireStreams
+    public bool RequireStreams => settings.Current.ReplicateOverStreams || Latest.HasCommandSubscribers;
+
+    /// <summary>Whether pulling agents must deliver the snapshot streams, because of a setting or of other subscribers.</summary>
+    public bool RequireSnapshotAgents => settings.Current.ReplicateOverStreams || Latest.HasSnapshotSubscribers;
+
+    private Poll Latest
     {
         get
         {
-            if (settings.Current.ReplicateOverStreams)
-                return true;
             (MajorMinorVersion version, var all) = bindings.GetAllBindings();
             Poll? latest = Volatile.Read(ref _latest);
             if (latest is null || latest.Version != version)
-                Volatile.Write(ref _latest, latest = new Poll(version, all.Values.Any(Follows)));
-            return latest.Found;
+                Volatile.Write(ref _latest, latest = Inspect(version, all.Values));
+            return latest;
         }
     }
 
-    private bool Follows(GrainBindings grain) => grain.GrainType != Replicas && grain.Bindings.Any(binding =>
+    private Poll Inspect(MajorMinorVersion version, IEnumerable<GrainBindings> grains) => new(
+        version,
+        grains.Any(grain => Follows(grain, GridConstants.CommandStreams)),
+        grains.Any(grain => Follows(grain, GridConstants.SnapshotStreams)));
+
+    private bool Follows(GrainBindings grain, string streams) => grain.GrainType != Replicas && grain.Bindings.Any(binding =>
         binding.GetValueOrDefault(WellKnownGrainTypeProperties.BindingTypeKey) == WellKnownGrainTypeProperties.StreamBindingTypeValue
         && binding.GetValueOrDefault(WellKnownGrainTypeProperties.StreamBindingPatternKey) is { } pattern
-        && IsOurs(pattern));
+        && Matches(pattern, streams));
 
-    private bool IsOurs(string pattern)
+    private bool Matches(string pattern, string streams)
     {
         try
         {
-            return patterns.Any(provider => provider.TryGetPredicate(pattern, out IStreamNamespacePredicate? names) && names.IsMatch(GridConstants.CommandStreams));
+            return patterns.Any(provider => provider.TryGetPredicate(pattern, out IStreamNamespacePredicate? names) && names.IsMatch(streams));
         }
         catch (Exception)
         {
@@ -48,5 +56,5 @@ internal sealed class CommandSubscribers(
         }
     }
 
-    private sealed record Poll(MajorMinorVersion Version, bool Found);
+    private sealed record Poll(MajorMinorVersion Version, bool HasCommandSubscribers, bool HasSnapshotSubscribers);
 }

@@ -1,6 +1,5 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
-using Grid.Formats.Links;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
@@ -59,7 +58,6 @@ internal sealed partial class ReplicaGrain(
     private IShardReplicationGrain? _primary;
     private Acknowledgement? _acknowledgement;
     private ReplicaSync? _sync;
-    private ReceivedBase? _base;
     private bool _dismissed;
     private long _loadSince;
 
@@ -263,41 +261,6 @@ internal sealed partial class ReplicaGrain(
         _dismissed = false;
     }
 
-    /// <summary>Handles a snapshot stream item. The loading runs on low-priority background threads.</summary>
-    private async Task TakeSnapshotItemAsync(PooledBuffer item)
-    {
-        SnapshotPiece? piece = null;
-        Run((replica, now) => piece = replica.BeginSnapshotItem(item.Span, now));
-        if (piece is null)
-            return;
-
-        // Always dispose the piece, even if the replica was replaced or removed, because it keeps all loaded data alive.
-        using (piece)
-        {
-            Task written = BaseFor(piece.Of)?.AppendAsync(item, LinkItem.HeadLength) ?? Task.CompletedTask;
-            await background.RunAsync(() =>
-            {
-                // A load allocates continuously, and preparing large pages in advance is cheapest.
-                pages.Prepare();
-                piece.Load(item.Span);
-            });
-            await written;
-            Run((replica, now) => replica.EndPiece(piece, now));
-        }
-    }
-
-    /// <summary>Returns the writer that saves the incoming snapshot as the new copy's checkpoint.</summary>
-    /// <remarks>Heartbeats, which are empty pieces, may arrive before the first data.</remarks>
-    private ReceivedBase? BaseFor(SnapshotLoad load) => load.WireBytes == 0 ? _base ??= bases.Receive(load.Target, load.Announcement) : _base;
-
-    /// <summary>Completes the checkpoint if the load became the silo's copy, and discards it otherwise.</summary>
-    private void EndBase(ReceivedBase received)
-    {
-        _base = null;
-        bool isLoaded = _hosted?.Copy is { State: CopyState.Complete } copy && copy == received.Copy;
-        _ = received.EndAsync(isLoaded);
-    }
-
     private readonly record struct StepOutcome(bool OwnsCopy, Acknowledgement? Acknowledgement);
 
     private sealed class ItemObserver(ReplicaGrain grain, bool commands) : IAsyncBatchObserver<PooledBuffer>
@@ -315,7 +278,7 @@ internal sealed partial class ReplicaGrain(
             else
             {
                 foreach (SequentialItem<PooledBuffer> item in items)
-                    await grain.TakeSnapshotItemAsync(item.Item);
+                    await grain.QueueSnapshotItem(item.Item, start: 0);
             }
 
             foreach (SequentialItem<PooledBuffer> item in items)

@@ -12,6 +12,10 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     private const int BackgroundNiceness = 5;
     private const int ThreadsMax = 16;
 
+    /// <summary>The scheduler that the current thread belongs to, if any.</summary>
+    [ThreadStatic]
+    private static BackgroundThreads? _owner;
+
     private readonly BlockingCollection<Task> _queue = [];
 
     /// <summary>Starts one thread per CPU, up to a limit.</summary>
@@ -52,10 +56,12 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
         ThreadPool.UnsafeQueueUserWorkItem(static late => late.Threads.TryExecuteTask(late.Task), (Threads: this, Task: task), preferLocal: false);
     }
 
-    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
+        !taskWasPreviouslyQueued && _owner == this && TryExecuteTask(task);
 
     private void Run()
     {
+        _owner = this;
         Niceness.OfThisThread(BackgroundNiceness);
         foreach (Task task in _queue.GetConsumingEnumerable())
             TryExecuteTask(task);

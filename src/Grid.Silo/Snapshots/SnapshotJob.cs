@@ -12,7 +12,7 @@ namespace Grid.Silo.Snapshots;
 /// Runs one snapshot of a primary. The snapshot is sent directly to its cohort, or written to a file and sent from there.
 /// </summary>
 /// <remarks>
-/// Runs outside the grain; only scan slices and reports to the state machine run on its turns. Members also join and leave on those turns,
+/// Runs outside the grain; only reports to the state machine run on its turns. Members also join and leave on those turns,
 /// before anything is sent, so a member whose link ends immediately receives nothing.
 /// </remarks>
 internal sealed class SnapshotJob : IDisposable
@@ -44,6 +44,7 @@ internal sealed class SnapshotJob : IDisposable
         await using IAsyncEnumerator<PooledBuffer> chunks = producer.ProduceAsync(_cancelled).GetAsyncEnumerator(_cancelled);
         while (await cohort.WhileProducingAsync(chunks.MoveNextAsync()))
         {
+            TieringPause.OfProcess.Extend();
             if (cohort.Count > 0)
                 await cohort.SendAsync(chunks.Current, _cancelled);
             else
@@ -132,7 +133,7 @@ internal sealed class SnapshotJob : IDisposable
     /// <summary>Call this when no more work will be started. Work in progress continues.</summary>
     public void Dispose() => _cancel.Dispose();
 
-    /// <summary>Frees the scan on a turn, like all access to the store.</summary>
+    /// <summary>Frees the scan under the copy's lock, like all access to the store.</summary>
     public Task EndScanAsync() => _setting.OnTurn(() =>
     {
         Plan.Scan.Dispose();
@@ -146,11 +147,14 @@ internal sealed class SnapshotJob : IDisposable
         return outcome;
     }
 
-    private SnapshotProducer NewProducer(CompressionTuner? tuner) => new(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn)
+    private SnapshotProducer NewProducer(CompressionTuner? tuner)
     {
-        Effort = _setting.Effort == CompressionEffort.Full ? Lz4Effort.Full : Lz4Effort.Normal,
-        Tuner = _setting.Effort == CompressionEffort.Adaptive && Plan.Announcement is { Compressed: true, Codec: VcsCodec.Lz4 } ? tuner : null,
-    };
+        bool adapts = _setting.Effort == CompressionEffort.Adaptive && Plan.Announcement is { Compressed: true, Codec: VcsCodec.Lz4 };
+        return new SnapshotProducer(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn, tuner: adapts ? tuner : null)
+        {
+            Effort = _setting.Effort == CompressionEffort.Full ? Lz4Effort.Full : Lz4Effort.Normal,
+        };
+    }
 
     private CohortSender NewSender(IReadOnlyList<SyncMember> members, SnapshotItems items) =>
         new(members, items, _setting.RateLimiter, _setting.StallTime, (member, problem) => _setting.MemberFailed(member.Identity, problem), _setting.Time);

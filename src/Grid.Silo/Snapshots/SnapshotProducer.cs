@@ -14,13 +14,13 @@ using Grid.Storage;
 namespace Grid.Silo.Snapshots;
 
 /// <summary>
-/// Runs a step that reads the primary's copy on the primary's turn, under the copy's lock. The step must not call the state machine.
+/// Runs a step that reads a copy under the copy's lock. The step must not call the state machine.
 /// </summary>
 internal delegate Task<bool> OnTurn(Func<bool> step);
 
 /// <summary>
-/// Produces a snapshot's payload. Short scan slices run on the primary's turns, while the previous slice is checksummed and compressed
-/// outside them.
+/// Produces a snapshot's payload. Short scan slices run under the copy's lock, and each is checksummed and compressed after the lock is
+/// released.
 /// </summary>
 /// <remarks>Reads ahead by at most one slice and one chunk.</remarks>
 internal sealed class SnapshotProducer : IDisposable
@@ -34,33 +34,37 @@ internal sealed class SnapshotProducer : IDisposable
     private readonly SnapshotPlan _plan;
     private readonly int _shard;
     private readonly OnTurn _onTurn;
+    private readonly CompressionTuner? _tuner;
     private readonly SnapshotPayloadEncoder _encoder;
     private readonly SnapshotWriter _writer;
     private readonly SliceSink _sink;
-    private PooledBuffer _scanned = PooledBuffer.Rent(SliceBytes);
-    private PooledBuffer _encoded = PooledBuffer.Rent(SliceBytes);
+    private readonly PooledBuffer _slice = PooledBuffer.Rent(SliceBytes);
 
     /// <param name="plan">The snapshot plan.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="chunkBytes">The maximum chunk size, including the headroom.</param>
     /// <param name="onTurn">Runs the scan slices.</param>
     /// <param name="headRoom">The bytes reserved at the start of each chunk.</param>
-    public SnapshotProducer(SnapshotPlan plan, int shard, int chunkBytes, OnTurn onTurn, int headRoom = LinkItem.HeadLength)
+    /// <param name="tuner">Decides for each slice whether to compress it, or null to compress all of them.</param>
+    public SnapshotProducer(
+        SnapshotPlan plan, int shard, int chunkBytes, OnTurn onTurn, int headRoom = LinkItem.HeadLength, CompressionTuner? tuner = null)
     {
         _plan = plan;
         _shard = shard;
         _onTurn = onTurn;
-        _encoder = new SnapshotPayloadEncoder(
-            !plan.Announcement.Compressed ? SnapshotCodec.None : plan.Announcement.Codec == VcsCodec.Zstd ? SnapshotCodec.Zstd : SnapshotCodec.Lz4, plan.Checksums, chunkBytes - headRoom, headRoom);
-        _writer = new SnapshotWriter(_scanned);
+        _tuner = tuner;
+        SnapshotCodec codec = !plan.Announcement.Compressed ? SnapshotCodec.None
+            : plan.Announcement.Codec == VcsCodec.Zstd ? SnapshotCodec.Zstd
+            : SnapshotCodec.Lz4;
+
+        // On a fast link most blocks are stored, so a content checksum would only repeat theirs.
+        _encoder = new SnapshotPayloadEncoder(codec, plan.Checksums, chunkBytes - headRoom, headRoom, contentChecksum: tuner is null);
+        _writer = new SnapshotWriter(_slice);
         _sink = new SliceSink(_writer);
     }
 
-    /// <summary>The effort for LZ4 blocks, unless <see cref="Tuner"/> decides to store them.</summary>
+    /// <summary>The effort for LZ4 blocks, unless the tuner decides to store them.</summary>
     public Lz4Effort Effort { get; init; }
-
-    /// <summary>Decides for each slice whether to compress it, or null to compress all of them.</summary>
-    public CompressionTuner? Tuner { get; init; }
 
     /// <summary>The number of entries so far.</summary>
     public long Entries => _writer.Entries;
@@ -76,27 +80,15 @@ internal sealed class SnapshotProducer : IDisposable
     {
         Begin();
         Func<bool> slice = () => ScanSlice(cancellation);
-        Task<bool> scanning = _onTurn(slice);
-        try
+        for (bool more = true; more; cancellation.ThrowIfCancellationRequested())
         {
-            for (bool more = true; more; cancellation.ThrowIfCancellationRequested())
-            {
-                more = await scanning;
-                (_scanned, _encoded) = (_encoded, _scanned);
-                if (more)
-                    scanning = _onTurn(slice);
-                Encode(_encoded.Span);
-                _encoded.Truncate(0);
-                if (!more)
-                    _encoder.Finish();
-                while (_encoder.TryTakeChunk(out PooledBuffer? chunk))
-                    yield return chunk;
-            }
-        }
-        finally
-        {
-            // Wait for a pending slice, so that the scan is not freed before it runs.
-            await ((Task)scanning).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            more = await _onTurn(slice);
+            Encode(_slice.Span);
+            _slice.Truncate(0);
+            if (!more)
+                _encoder.Finish();
+            while (_encoder.TryTakeChunk(out PooledBuffer? chunk))
+                yield return chunk;
         }
     }
 
@@ -104,16 +96,15 @@ internal sealed class SnapshotProducer : IDisposable
     public void Dispose()
     {
         _encoder.Dispose();
-        _scanned.Release();
-        _encoded.Release();
+        _slice.Release();
     }
 
     private void Encode(ReadOnlySpan<byte> slice)
     {
         (long began, long before) = (Stopwatch.GetTimestamp(), WireBytes);
-        _encoder.Effort = Tuner is null || Tuner.ShouldCompress() ? Effort : Lz4Effort.None;
+        _encoder.Effort = _tuner is null || _tuner.ShouldCompress() ? Effort : Lz4Effort.None;
         _encoder.Write(slice);
-        Tuner?.OnEncoded(slice.Length, WireBytes - before, Stopwatch.GetElapsedTime(began));
+        _tuner?.OnEncoded(slice.Length, WireBytes - before, Stopwatch.GetElapsedTime(began));
     }
 
     private void Begin()
@@ -131,17 +122,16 @@ internal sealed class SnapshotProducer : IDisposable
     }
 
     /// <summary>
-    /// Scans one slice on the primary's turn. A canceled slice does not run, because the term may be over and the store disposed.
+    /// Scans one slice under the copy's lock. A canceled slice does not run, because the term may be over and the store disposed.
     /// </summary>
     private bool ScanSlice(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         long end = Stopwatch.GetTimestamp() + SliceTicks;
         bool more = true;
-        _writer.Redirect(_scanned);
-        while (more && _scanned.Length < SliceBytes)
+        while (more && _slice.Length < SliceBytes)
         {
-            more = _plan.Scan.Next(_sink, StepEntries, SliceBytes - _scanned.Length);
+            more = _plan.Scan.Next(_sink, StepEntries, SliceBytes - _slice.Length);
             if (Stopwatch.GetTimestamp() >= end)
                 break;
         }
@@ -155,6 +145,7 @@ internal sealed class SnapshotProducer : IDisposable
     {
         public void OnKeyspace(int id, string name) => writer.BeginKeyspace(id, name);
 
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public void OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs, ulong version) =>
             writer.WriteEntry(key, value, expiryUnixMs, version);
 

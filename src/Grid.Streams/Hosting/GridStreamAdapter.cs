@@ -23,6 +23,7 @@ internal sealed partial class GridStreamAdapter :
         GridStreamOptions options,
         TimeProvider time,
         IGridStreamFaults? faults,
+        IDirectRoutes? directRoutes,
         ILogger<GridStreamAdapter> logger)
     {
         Name = name;
@@ -31,7 +32,7 @@ internal sealed partial class GridStreamAdapter :
         Balancer = new LaneBalancer(logger);
         _streams = new StreamTable(
             name,
-            new StreamSetting(options, time, _instruments, faults, OnFailed),
+            new StreamSetting(options, time, _instruments, faults, OnFailed) { DirectRoutes = directRoutes },
             Balancer.OnLanesAdded);
         _streams.AddLanesAhead();
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Formats.Buffers;
 using Grid.Streams.Items;
 using Grid.Streams.Queues;
 using Orleans.Streams;
@@ -6,8 +7,8 @@ using Orleans.Streams;
 namespace Grid.Streams.Lanes;
 
 /// <summary>
-/// The streams that this silo produces, each on its own lane. Lanes are added a few at a time and reused. They are never removed, because
-/// Orleans keeps their agents.
+/// The streams that this silo produces, each on its own lane or direct route. Lanes are added a few at a time and reused. They are never
+/// removed, because Orleans keeps their agents.
 /// </summary>
 /// <remarks>Thread-safe. Lookups are lock-free; creating and removing streams takes a lock.</remarks>
 internal sealed class StreamTable(string name, StreamSetting setting, Action onLanesAdded) : IStreamQueueMapper
@@ -34,7 +35,10 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
             if (stream is not StreamQueue<T> queue)
                 return Refuse(items, new InvalidOperationException($"Stream {id} carries items of a type other than {typeof(T)}."));
             if (queue.Enqueue(items) is { } room)
+            {
+                (stream.WakeSignal as DirectLane)?.Send(stream);
                 return room;
+            }
 
             // The stream was just closed as idle. Remove it and retry.
             RemoveClosed(stream);
@@ -70,7 +74,7 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
 
     /// <inheritdoc/>
     public QueueId GetQueueForStream(StreamId streamId) =>
-        Find(streamId)?.WakeSignal is Lane lane
+        Find(streamId) is { } stream && LaneOf(stream) is { } lane
             ? lane.Id
             : throw new InvalidOperationException($"Stream {streamId} is not produced by this silo now.");
 
@@ -137,17 +141,48 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
                 return other;
             if (_streams.Count >= setting.Options.StreamsMax && !MakeRoom())
                 return null;
-            AddLanesAhead();
-            Lane lane = _free.Pop();
-            stream = new StreamQueue<T>(id, setting, lane);
-            lane.Assign(stream);
-            if (_isStopped || lane.IsStopped)
+            if (typeof(T) == typeof(PooledBuffer) && setting.DirectRoutes?.Find(id) is { } route)
+            {
+                stream = new StreamQueue<T>(id, setting, new DirectLane(route, AssignLane));
+            }
+            else
+            {
+                Lane lane = TakeLane();
+                Assign(lane, stream = new StreamQueue<T>(id, setting, lane));
+            }
+
+            if (_isStopped)
                 stream.Fail(GridStreamFailureReason.Stopped);
             _streams[id] = stream;
         }
 
         Added?.Invoke();
         return stream;
+    }
+
+    private static Lane? LaneOf(StreamQueue stream) => stream.WakeSignal is DirectLane direct ? direct.Fallback : (Lane)stream.WakeSignal;
+
+    private static void Assign(Lane lane, StreamQueue stream)
+    {
+        lane.Assign(stream);
+        if (lane.IsStopped)
+            stream.Fail(GridStreamFailureReason.Stopped);
+    }
+
+    private Lane AssignLane(StreamQueue stream)
+    {
+        Lane lane = TakeLane();
+        Assign(lane, stream);
+        return lane;
+    }
+
+    private Lane TakeLane()
+    {
+        lock (_lock)
+        {
+            AddLanesAhead();
+            return _free.Pop();
+        }
     }
 
     /// <summary>Removes an idle stream with an unreported failure, so that such streams cannot fill the table.</summary>
@@ -166,9 +201,8 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
 
     private void RemoveClosed(StreamQueue stream)
     {
-        if (!_streams.TryRemove(KeyValuePair.Create(stream.Id, stream)))
+        if (!_streams.TryRemove(KeyValuePair.Create(stream.Id, stream)) || LaneOf(stream) is not { } lane)
             return;
-        var lane = (Lane)stream.WakeSignal;
         lane.Assign(null);
         lock (_lock)
         {

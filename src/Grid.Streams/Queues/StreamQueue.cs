@@ -16,7 +16,7 @@ namespace Grid.Streams.Queues;
 /// </para>
 /// <para>Thread-safe. Each stream has one lock, and no code waits while holding it.</para>
 /// </remarks>
-internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSignal wakeSignal)
+internal abstract partial class StreamQueue(StreamId id, StreamSetting setting, IAgentSignal wakeSignal)
 {
     private readonly List<StreamCursor> _cursors = [];
     private long _base;
@@ -247,7 +247,7 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
                 HeldBytes,
                 Count,
                 _room is not null,
-                _cursors.Exists(static c => c.InFlight is not null),
+                _cursors.Exists(static c => c.InFlight is not null || c.Position > c.Held),
                 _deliveredItems,
                 _deliveredBytes,
                 _droppedItems,
@@ -275,16 +275,19 @@ internal abstract class StreamQueue(StreamId id, StreamSetting setting, IAgentSi
         _usedAt = now;
         if (countBefore == 0)
             _progressAt = now;
-        if (!_isRung && (_cursors.Count == 0 || _cursors.Exists(static c => c.IsIdle)))
-        {
-            _isRung = true;
-            wakeSignal.Ring();
-        }
-
+        RingWhenIdle();
         if (HeldBytes < setting.Options.BytesPerStreamMax)
             return Task.CompletedTask;
         _room ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         return _room.Task;
+    }
+
+    private void RingWhenIdle()
+    {
+        if (_isRung || (_cursors.Count > 0 && !_cursors.Exists(static c => c.IsIdle)))
+            return;
+        _isRung = true;
+        wakeSignal.Ring();
     }
 
     private static StreamBatch? EndFlight(StreamCursor cursor)

@@ -7,7 +7,11 @@ internal sealed record StreamSetting(
     TimeProvider Time,
     StreamInstruments Instruments,
     IGridStreamFaults? Faults,
-    Action<StreamId, GridStreamFailureReason> OnFailed);
+    Action<StreamId, GridStreamFailureReason> OnFailed)
+{
+    /// <summary>The routes that replace pulling agents, or null if there are none.</summary>
+    public IDirectRoutes? DirectRoutes { get; init; }
+}
 
 /// <summary>Signals a stream's pulling agent. It is called under the stream's lock and must not block.</summary>
 internal interface IAgentSignal

@@ -46,7 +46,11 @@ internal sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvide
         Handshake response = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         if (response.IsRejected)
             throw new IOException($"The silo at {context.RemoteEndPoint} rejected the connection: {response.Text}");
-        RequestConnection connection = new(context.Transport, work, time) { AcceptsQueries = response.Offers(Handshake.Queries) };
+        RequestConnection connection = new(context.Transport, work, time)
+        {
+            AcceptsQueries = response.Offers(Handshake.Queries),
+            AcceptsSnapshots = response.Offers(Handshake.Snapshots),
+        };
         (context as SocketConnection)?.ReadInline();
         connection.Start();
         _opened.TrySetResult(connection);

@@ -20,6 +20,9 @@ internal readonly record struct Handshake(byte Version, bool IsRejected, string 
     /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Query"/>.</summary>
     public const string Queries = "queries";
 
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.SnapshotItem"/>.</summary>
+    public const string Snapshots = "snapshots";
+
     private const int Magic = 0x4249_5247;
     private const int MagicBytes = 4;
     private const int HeaderBytes = MagicBytes + 4;

@@ -46,6 +46,9 @@ internal sealed class RequestConnection : IRequestChannel
     /// <summary>Gets whether the silo accepts <see cref="FrameKind.Query"/>. One of version 0.2.0 would close the connection.</summary>
     public bool AcceptsQueries { get; init; }
 
+    /// <summary>Gets whether the silo accepts <see cref="FrameKind.SnapshotItem"/>. One of version 0.2.0 would close the connection.</summary>
+    public bool AcceptsSnapshots { get; init; }
+
     /// <summary>Gets whether the connection has ended. A connection to a silo that is stopping is neither open nor closed.</summary>
     public bool IsClosed => _requests.IsClosed;
 
@@ -73,13 +76,13 @@ internal sealed class RequestConnection : IRequestChannel
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
         TrySend(FrameKind.Batch, request, receiver, inline);
 
-    /// <summary>Sends a request of any kind, as <see cref="IRequestChannel.TrySend"/> does.</summary>
+    /// <summary>Sends a request of any kind, as <see cref="IRequestChannel.TrySend"/> does. Its payload starts with the prefix.</summary>
     /// <remarks>Like an Orleans call, sending releases a buffer that was received or handed over.</remarks>
-    public bool TrySend(FrameKind kind, PooledBuffer request, IReplyReceiver receiver, bool inline)
+    public bool TrySend(FrameKind kind, PooledBuffer request, IReplyReceiver receiver, bool inline, ReadOnlySpan<byte> prefix = default)
     {
-        if (_isLeaving || request.Length > Frame.MaxRequestBytes || !_requests.TryAdd(receiver, out int id))
+        if (_isLeaving || prefix.Length + request.Length > Frame.MaxRequestBytes || !_requests.TryAdd(receiver, out int id))
             return false;
-        bool flush = _writer.Append(kind, id, request);
+        bool flush = _writer.Append(kind, id, request, prefix);
         request.ReleaseReceived();
         if (flush && inline)
             _writer.Flush();

@@ -35,6 +35,9 @@ internal enum FrameKind : byte
 
     /// <summary>A request with a query for several shards. The silo answers it immediately, if its handshake offered to.</summary>
     Query = 10,
+
+    /// <summary>A request from another silo with an item of a snapshot stream, if the handshake offered to accept them.</summary>
+    SnapshotItem = 11,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -56,6 +59,12 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
 
     public ReadOnlySpan<byte> Payload { get; } = payload;
 
+    /// <summary>Gets the buffer that holds exactly the payload, if the reader had to assemble it.</summary>
+    public PooledBuffer? Assembled { get; init; }
+
+    /// <summary>Returns the payload in a buffer that outlives the frame. Release it with <see cref="PooledBuffer.ReleaseReceived"/>.</summary>
+    public PooledBuffer Keep() => Assembled?.Retain() ?? Copy(Payload);
+
     /// <summary>Writes a header to the first <see cref="HeaderBytes"/> bytes of <paramref name="destination"/>.</summary>
     public static void WriteHeader(Span<byte> destination, FrameKind kind, int id, int payloadBytes)
     {
@@ -71,7 +80,7 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Query)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.SnapshotItem)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Grid.Formats.Buffers;
 
 namespace Grid.Transport.Frames;
 
@@ -9,7 +10,7 @@ internal ref struct FrameReader(ReadOnlySequence<byte> input, int maxPayloadByte
 {
     /// <summary>The unread part of the current segment.</summary>
     private ReadOnlySpan<byte> _segment = input.FirstSpan;
-    private byte[]? _copy;
+    private PooledBuffer? _copy;
 
     /// <summary>Gets the number of bytes in the frames read so far.</summary>
     public long Consumed { get; private set; }
@@ -37,8 +38,7 @@ internal ref struct FrameReader(ReadOnlySequence<byte> input, int maxPayloadByte
 
     public void Dispose()
     {
-        if (_copy is not null)
-            ArrayPool<byte>.Shared.Return(_copy);
+        _copy?.Release();
         _copy = null;
     }
 
@@ -55,9 +55,9 @@ internal ref struct FrameReader(ReadOnlySequence<byte> input, int maxPayloadByte
             return false;
 
         Dispose();
-        _copy = ArrayPool<byte>.Shared.Rent(length);
-        input.Slice(Consumed + Frame.HeaderBytes, length).CopyTo(_copy);
-        frame = new Frame(kind, id, _copy.AsSpan(0, length));
+        _copy = PooledBuffer.RentReceived(length);
+        input.Slice(Consumed + Frame.HeaderBytes, length).CopyTo(_copy.WritableSpan);
+        frame = new Frame(kind, id, _copy.Span) { Assembled = _copy };
         Consumed += Frame.HeaderBytes + length;
         _segment = input.Slice(Consumed).FirstSpan;
         return true;

@@ -47,16 +47,20 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     }
 
     /// <summary>Appends a frame. The caller keeps its reference to the payload; the writer takes its own if it needs one.</summary>
+    /// <param name="kind">The frame's kind.</param>
+    /// <param name="id">The request ID.</param>
+    /// <param name="payload">The payload.</param>
+    /// <param name="prefix">Bytes that precede <paramref name="payload"/> as part of the frame's payload.</param>
     /// <returns>True if the caller must arrange a flush.</returns>
-    public bool Append(FrameKind kind, int id, PooledBuffer payload)
+    public bool Append(FrameKind kind, int id, PooledBuffer payload, ReadOnlySpan<byte> prefix = default)
     {
-        if (payload.Length <= MaxCopiedBytes)
+        if (payload.Length <= MaxCopiedBytes && prefix.IsEmpty)
             return Append(kind, id, payload.Span);
         lock (_lock)
         {
             if (_hasFailed)
                 return false;
-            AppendHeader(kind, id, payload.Length, []);
+            AppendHeader(kind, id, prefix.Length + payload.Length, prefix);
             _waiting.Add(payload.Retain());
             _open = null;
             return TakeFlush();

@@ -181,12 +181,12 @@ public sealed class SyncFailureTests(FourSilos four) : IClassFixture<FourSilos>
         {
             await Task.WhenAll(cluster.ReplicasOf(0).Select(silo => cluster.DropReplicaAsync(0, silo)));
             await cluster.UntilInWindowAsync(shard: 0, replicas: 3);
+            await Until.TrueAsync("writes are acknowledged while the replicas wait", () => writers.Acknowledged > before);
         }
 
         await Until.TrueAsync(() => cluster.Counters.Syncs("full", "completed") >= completed + 3, () => $"not all have come\n{cluster.Counters}");
         await cluster.UntilHealthyAsync(copies: 4);
         Assert.Equal((rounds + 1, completed + 3), (cluster.Counters.Rounds, cluster.Counters.Syncs("full", "completed")));
-        Assert.True(writers.Acknowledged > before, "No write was acknowledged meanwhile.");
         await writers.StopAndFindAllAsync();
         await cluster.UntilDigestsAreEqualAsync(copies: 4);
     }

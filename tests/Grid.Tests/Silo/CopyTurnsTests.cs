@@ -21,17 +21,34 @@ public sealed class CopyTurnsTests
         CopyTurns steps = new(place.Copy, turns);
         ShardSnapshot scan = before.Store.BeginSnapshot(EntryVersion.Pack(1, 1));
         bool underLock = false;
-        Task<bool> locked = steps.RunAsync(() => underLock = before.Gate.IsHeldByCurrentThread);
-        Task<bool> slice = steps.RunAsync(() => scan.Next(new NoSink(), 1, 1));
+        Task<bool> locked, slice;
 
-        // A load installs another copy and disposes of the old one before the steps run.
+        // The steps find the lock taken. A load installs another copy and disposes of the old one before they run.
         lock (before.Gate)
+        {
+            locked = steps.RunAsync(() => underLock = before.Gate.IsHeldByCurrentThread);
+            slice = steps.RunAsync(() => scan.Next(new NoSink(), 1, 1));
+            Assert.False(underLock);
             place.Install(after);
+        }
+
         turns.RunAll();
 
         Assert.True(await locked);
         Assert.True(underLock);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => slice);
+    }
+
+    [Fact]
+    public async Task A_step_needs_no_turn_while_the_lock_is_free()
+    {
+        using ShardCopy copy = new(0, new CopyName("a", Guid.NewGuid()), new PagePool());
+
+        Task<bool> step = new CopyTurns(copy, new LaterTurns()).RunAsync(() => copy.Gate.IsHeldByCurrentThread);
+
+        Assert.True(step.IsCompleted);
+        Assert.False(copy.Gate.IsHeldByCurrentThread);
+        Assert.True(await step);
     }
 
     /// <summary>A scheduler that holds turns until the test runs them.</summary>

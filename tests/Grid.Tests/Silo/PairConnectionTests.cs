@@ -11,8 +11,10 @@ using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
 using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
+using Grid.Silo.Shards;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
+using Grid.Streams.Queues;
 using Grid.Tests.Streams;
 using Grid.Transport;
 using Grid.Transport.Connections;
@@ -131,6 +133,44 @@ public sealed class PairConnectionTests : IDisposable
         answer.SetResult(new PairAnswer([], []));
     }
 
+    [Fact]
+    public async Task Snapshot_items_reach_their_replica_on_a_connection_of_their_own()
+    {
+        SnapshotReceiver replica = new();
+        _host.GetOrCreate(7).Commands = replica;
+        await _connections.ForSnapshots(Other)!.Attempt;
+        DirectRoute route = SnapshotRoute(shard: 7);
+
+        Assert.DoesNotContain(false, await Task.WhenAll(route(Item(1, 300_000)), route(Item(2, 10))).WaitAsync(Limit, Ending));
+        Assert.Equal([(1, 300_000), (2, 10)], replica.Items);
+        Assert.Null(_connections.Find(Other));
+        Assert.False(await SnapshotRoute(shard: 8)(Item(3, 10)));
+
+        // Nothing may overtake an item that does not fit in a frame.
+        Assert.DoesNotContain(true, await Task.WhenAll(route(Item(4, Frame.MaxRequestBytes)), route(Item(5, 10))).WaitAsync(Limit, Ending));
+        Assert.Equal(2, replica.Items.Count);
+    }
+
+    [Fact]
+    public async Task Snapshot_items_are_not_sent_to_a_silo_that_does_not_offer_to_accept_them()
+    {
+        Task<long>? received = null;
+        _peers.Port = context => received = ReceiveAsync(context);
+        await _connections.ForSnapshots(Other)!.Attempt;
+
+        Assert.False(await SnapshotRoute(shard: 7)(Item(1, 10)).WaitAsync(Limit, Ending));
+
+        _peers.Cut();
+        Assert.Equal(0, await received!);
+
+        static async Task<long> ReceiveAsync(ConnectionContext context)
+        {
+            await Handshake.ReadAsync(context.Transport.Input, Ending);
+            await context.Transport.Output.WriteAsync(Handshake.Response(null).ToBytes(), Ending);
+            return (await context.Transport.Input.ReadAsync(Ending)).Buffer.Length;
+        }
+    }
+
     [Theory]
     [InlineData(Handshake.CurrentVersion + 1, 2, 1)]
     [InlineData(1, 2, 1)]
@@ -222,6 +262,11 @@ public sealed class PairConnectionTests : IDisposable
             Assert.Throws<MalformedException>(() => PairFrames.ReadItems(bytes.AsSpan(0, length)));
     }
 
+    private static PooledBuffer Item(byte value, int length) => QueueBench.Item(value, length);
+
+    private DirectRoute SnapshotRoute(int shard) => new SnapshotRoutes(_connections, CommandSubscribersTests.Create(new()))
+        .Find(StreamId.Create(GridConstants.SnapshotStreams, SiloBoundKey.ForReplica(shard, Other)))!;
+
     private async Task ConnectAsync()
     {
         await _connections.Want(Other).WaitAsync(Limit, Ending);
@@ -239,5 +284,19 @@ public sealed class PairConnectionTests : IDisposable
         ReplyTask reply = new();
         Assert.True(_connections.Find(Other)!.TrySend(0, Frame.Copy([7]), reply, inline: true));
         return reply.Task;
+    }
+
+    private sealed class SnapshotReceiver : ICommandReceiver
+    {
+        public List<(int First, int Length)> Items { get; } = [];
+
+        public bool TryTake(HostedCopy hosted, BatchBundle items, int from, int to, out AcknowledgeCall? acknowledgement) =>
+            throw new NotSupportedException();
+
+        public Task<bool> TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start)
+        {
+            Items.Add((buffer.Span[start], buffer.Length - start));
+            return Task.FromResult(true);
+        }
     }
 }

@@ -6,7 +6,14 @@ namespace Grid.Harness.Bench.Sync;
 /// <param name="During">The write latency during the sync.</param>
 /// <param name="Primary">The primary silo's resource use and traffic, or null for redis-server.</param>
 /// <param name="Replica">The replica silo's resource use, or null for redis-server.</param>
-internal sealed record SyncRound(double Seconds, ForegroundLatency Before, ForegroundLatency During, SyncSiloReport? Primary, SyncSiloReport? Replica);
+internal sealed record SyncRound(double Seconds, ForegroundLatency Before, ForegroundLatency During, SyncSiloReport? Primary, SyncSiloReport? Replica)
+{
+    /// <summary>The <see cref="System.Diagnostics.Stopwatch"/> timestamp at which the sync began, for matching it with a profile.</summary>
+    public long BeganAt { get; init; }
+
+    /// <summary>For a new silo, the time from the start of its process until it joined. Otherwise, 0.</summary>
+    public double StartupSeconds { get; init; }
+}
 
 /// <summary>The results of a run. This is also the JSON output.</summary>
 /// <param name="Data">The name of the data set.</param>

@@ -13,11 +13,13 @@ internal sealed class SyncBenchRound(
 {
     private ForegroundLatency? _before;
     private long _began;
+    private TimeSpan _startup;
 
     /// <summary>Starts the replica silos. Timing starts when the primary silo sees one as a member.</summary>
     public async Task StartReplicasAsync(Func<Task> start, CancellationToken cancellation)
     {
         await MeasureBeforeAsync(cancellation);
+        long launched = Stopwatch.GetTimestamp();
         Task starting = start();
 
         // Exclude the process startup from the measurement.
@@ -28,6 +30,7 @@ internal sealed class SyncBenchRound(
         foreground.Take();
         await starting;
         _began = report.JoinedAt > 0 ? report.JoinedAt : noticed;
+        _startup = Stopwatch.GetElapsedTime(launched, _began);
     }
 
     /// <summary>Drops all replicas at once. Timing starts just before the first request.</summary>
@@ -42,7 +45,7 @@ internal sealed class SyncBenchRound(
         await AskAsync(primary, SyncBenchSilo.BeginRequest, cancellation);
         await AskAsync(replica, SyncBenchSilo.BeginRequest, cancellation);
         foreground.Take();
-        _began = Stopwatch.GetTimestamp();
+        (_began, _startup) = (Stopwatch.GetTimestamp(), TimeSpan.Zero);
         string?[] problems = await Task.WhenAll(replicas.Select(dropped => cluster.Operator.DropReplicaAsync(dropped.Shard, dropped.Silo)));
         if (problems.FirstOrDefault(static problem => problem is not null) is { } problem)
             throw new CommandException(ExitCode.Failed, $"failed to drop a replica: {problem}.");
@@ -61,7 +64,9 @@ internal sealed class SyncBenchRound(
 
         double seconds = Stopwatch.GetElapsedTime(_began).TotalSeconds;
         ForegroundLatency during = foreground.Take();
-        SyncRound round = new(seconds, _before!, during, await AskAsync(primary, SyncBenchSilo.ReportRequest, cancellation), await AskAsync(replica, SyncBenchSilo.ReportRequest, cancellation));
+        SyncSiloReport sent = await AskAsync(primary, SyncBenchSilo.ReportRequest, cancellation);
+        SyncSiloReport loaded = await AskAsync(replica, SyncBenchSilo.ReportRequest, cancellation);
+        SyncRound round = new(seconds, _before!, during, sent, loaded) { BeganAt = _began, StartupSeconds = _startup.TotalSeconds };
         progress($"grid: synced in {round.Seconds:0.00} s; write p99 {round.Before.P99Ms:0.00} ms before, {round.During.P99Ms:0.00} ms during, max {round.During.MaxMs:0.0} ms");
         return round;
     }

@@ -22,6 +22,7 @@ internal static class SyncBenchTable
         table.AddRow("  all later rounds", "", string.Join(' ', report.Grid.Select(static round => Text(round.Seconds, "0.00"))), "");
         if (report.Redis is not null)
             table.AddRow("  grid / redis-server", Text(report.JoinedRatio, "0.00"), Text(report.Ratio, "0.00"), "");
+        table.AddRow("  from process start", Text(report.Joined.StartupSeconds + report.Joined.Seconds, "0.00"), "", "");
         Row("  MB of data per second", "N0", round => dataBytes / 1e6 / round.Seconds);
         Row("snapshot size, MB", "N0", static round => round.Primary?.RawBytes / 1e6);
         Row("  on the wire, MB", "N0", static round => round.Primary?.WireBytes / 1e6);

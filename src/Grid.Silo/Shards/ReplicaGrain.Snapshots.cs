@@ -1,0 +1,99 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Links;
+using Grid.Replication.Copies;
+using Grid.Replication.Links;
+using Grid.Replication.Replica;
+using Grid.Replication.Time;
+using Grid.Silo.Contracts;
+using Grid.Silo.Copies;
+using Grid.Silo.Disks;
+using Grid.Silo.Snapshots;
+
+namespace Grid.Silo.Grains;
+
+/// <content>
+/// Receives the snapshot stream. One low-priority background thread verifies and loads a chunk, so that the bytes stay in one CPU's cache.
+/// The announcement and the end marker are handled on the grain's turns.
+/// </content>
+internal sealed partial class ReplicaGrain
+{
+    private readonly Lock _itemOrder = new();
+    private Task<bool> _lastItem = Task.FromResult(true);
+
+    /// <summary>Set under the copy's lock, and cleared on a turn after its load has ended.</summary>
+    private volatile ReceivedBase? _base;
+
+    /// <inheritdoc/>
+    Task<bool> ICommandReceiver.TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start) =>
+        _hosted == hosted ? QueueSnapshotItem(buffer, start) : Task.FromResult(false);
+
+    /// <summary>Handles snapshot stream items one at a time, in the order of the calls. Callable from any thread.</summary>
+    /// <returns>Whether this grain had a replica for the item.</returns>
+    private Task<bool> QueueSnapshotItem(PooledBuffer buffer, int start)
+    {
+        const TaskContinuationOptions Options = TaskContinuationOptions.DenyChildAttach;
+        TieringPause.OfProcess.Extend();
+        lock (_itemOrder)
+        {
+            return _lastItem = buffer.Span[start..] is [_, (byte)LinkItemKind.SnapshotChunk, ..]
+                ? _lastItem.ContinueWith(_ => LoadChunkAsync(buffer, start), CancellationToken.None, Options, background).Unwrap()
+                : _lastItem.ContinueWith(_ => TakeOnTurn(buffer, start), CancellationToken.None, Options, _turns);
+        }
+    }
+
+    private bool TakeOnTurn(PooledBuffer buffer, int start)
+    {
+        bool hasReplica = _replica is not null;
+        Run((replica, now) => replica.OnSnapshot(buffer.Span[start..], now));
+        return hasReplica;
+    }
+
+    private async Task<bool> LoadChunkAsync(PooledBuffer buffer, int start)
+    {
+        if (_hosted is not { } hosted)
+            return false;
+
+        // A load allocates continuously, and preparing large pages in advance is cheapest.
+        pages.Prepare();
+        (SnapshotPiece? piece, ReceivedBase? checkpoint) = (null, null);
+        bool hasReplica = RunOffTurn(hosted, (replica, now) =>
+        {
+            piece = replica.BeginSnapshotItem(buffer.Span[start..], now);
+            checkpoint = piece is null ? null : BaseFor(piece.Of);
+        });
+        if (piece is null)
+            return hasReplica;
+
+        // Always dispose the piece, even if the replica was replaced or removed, because it keeps all loaded data alive.
+        using (piece)
+        {
+            Task written = checkpoint?.AppendAsync(buffer, start + LinkItem.HeadLength) ?? Task.CompletedTask;
+            piece.Load(buffer.Span[start..]);
+            await written;
+            RunOffTurn(hosted, (replica, now) => replica.EndPiece(piece, now));
+        }
+
+        return true;
+    }
+
+    /// <summary>Delivers one event on the calling thread, and returns whether this grain still owns the copy.</summary>
+    private bool RunOffTurn(HostedCopy hosted, Action<ShardReplica, Instant> step)
+    {
+        (bool ownsCopy, Acknowledgement? acknowledgement) = Step(hosted, step, static (replica, step, now) => step(replica, now));
+        if (acknowledgement is { } pending)
+            acknowledgements.Send(AcknowledgeCall.From(pending));
+        return ownsCopy;
+    }
+
+    /// <summary>Returns the writer that saves the incoming snapshot as the new copy's checkpoint.</summary>
+    /// <remarks>Heartbeats, which are empty pieces, may arrive before the first data.</remarks>
+    private ReceivedBase? BaseFor(SnapshotLoad load) => load.WireBytes == 0 ? _base ??= bases.Receive(load.Target, load.Announcement) : _base;
+
+    /// <summary>Completes the checkpoint if the load became the silo's copy, and discards it otherwise.</summary>
+    private void EndBase(ReceivedBase received)
+    {
+        _base = null;
+        bool isLoaded = _hosted?.Copy is { State: CopyState.Complete } copy && copy == received.Copy;
+        _ = received.EndAsync(isLoaded);
+    }
+}

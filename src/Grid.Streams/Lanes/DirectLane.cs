@@ -1,0 +1,82 @@
+using Grid.Formats.Buffers;
+using Grid.Streams.Items;
+using Grid.Streams.Queues;
+
+namespace Grid.Streams.Lanes;
+
+/// <summary>
+/// Delivers one stream's items over a <see cref="DirectRoute"/> in place of a pulling agent. The producer's thread sends each item at once,
+/// while it is in that CPU's cache. If the route fails, an agent takes over the stream and repeats the unacknowledged items.
+/// </summary>
+/// <remarks>Thread-safe. Its lock orders the sends, and is taken before the stream's lock.</remarks>
+/// <param name="route">The route.</param>
+/// <param name="assignLane">Assigns a lane with an agent to the stream.</param>
+internal sealed class DirectLane(DirectRoute route, Func<StreamQueue, Lane> assignLane) : IAgentSignal
+{
+    private readonly Lock _lock = new();
+    private volatile StreamCursor? _cursor;
+    private volatile Lane? _fallback;
+    private Task _acknowledging = Task.CompletedTask;
+
+    /// <summary>The lane that has taken over the stream, or null while the route works.</summary>
+    public Lane? Fallback => _fallback;
+
+    /// <inheritdoc/>
+    public void Ring() => _fallback?.Ring();
+
+    /// <inheritdoc/>
+    public void Nudge()
+    {
+        _cursor?.Dispose();
+        _cursor = null;
+        _fallback?.Nudge();
+    }
+
+    /// <summary>Sends the items that have not been sent yet. Call this after adding items, outside the stream's lock.</summary>
+    public void Send(StreamQueue stream)
+    {
+        lock (_lock)
+        {
+            if (_fallback is not null)
+                return;
+            StreamCursor cursor = _cursor ??= stream.Open();
+            stream.OnWakeSignal();
+            while (stream.TryTakeAhead(cursor, out StreamBatch? batch, out long end))
+            {
+                List<Task<bool>> sent = [];
+                foreach (PooledBuffer item in batch is PooledBatch pooled ? pooled.Items : [])
+                    sent.Add(route(item));
+                _acknowledging = AcknowledgeAsync(_acknowledging, stream, cursor, new Delivery(batch, sent, end));
+            }
+        }
+    }
+
+    private async Task AcknowledgeAsync(Task previous, StreamQueue stream, StreamCursor cursor, Delivery delivery)
+    {
+        bool isDelivered = true;
+        foreach (Task<bool> item in delivery.Items)
+            isDelivered &= await item.ConfigureAwait(false);
+        delivery.Batch?.End(isDelivered);
+        await previous.ConfigureAwait(false);
+        if (isDelivered)
+            stream.Acknowledge(cursor, delivery.End);
+        else
+            FallBack(stream);
+    }
+
+    private void FallBack(StreamQueue stream)
+    {
+        lock (_lock)
+        {
+            if (_fallback is not null)
+                return;
+
+            // An agent fails a stream that has items but no cursor, unless it is signaled.
+            StreamCursor cursor = _cursor ?? stream.Open();
+            _fallback = assignLane(stream);
+            stream.HandToAgent(cursor);
+        }
+    }
+
+    private readonly record struct Delivery(StreamBatch? Batch, List<Task<bool>> Items, long End);
+}
