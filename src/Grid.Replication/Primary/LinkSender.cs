@@ -9,6 +9,8 @@ namespace Grid.Replication.Primary;
 /// <summary>Sends mutations, heartbeats and control items on the command streams.</summary>
 internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingReplies replies)
 {
+    private const int MaxResolutionMs = 50;
+
     public void SendMutations(PrimaryLink link, Instant now)
     {
         if (!link.Streams)
@@ -35,7 +37,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
             bool silent = now.MonotonicMs - link.SentAtMs >= term.Options.HeartbeatMs - term.Options.EarlyMs;
             if (silent || (link.Streams && link.CommittedSent < term.Committed) || IsToBeAskedToPersist(link))
             {
-                long leasedAtMs = term.HoldsLease(now) ? link.AskedAtMs : 0;
+                long leasedAtMs = term.HoldsLease(now) && !MayLackCommits(now) ? link.AskedAtMs : 0;
                 Send(link, LinkItemKind.Heartbeat, term.LogEnd, leasedAtMs, (long)PrimaryLink.Offered(term.Options), [], now);
             }
         }
@@ -57,6 +59,9 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
         link.CommittedSent = term.Committed;
         term.Output.Send(link.Silo, link.Attach, item);
     }
+
+    /// <summary>Returns whether a transaction may have committed a while ago without being applied here, so that replicas are stale.</summary>
+    private bool MayLackCommits(Instant now) => term.Locks.HasLocksFromBefore(now.MonotonicMs - MaxResolutionMs);
 
     /// <summary>Returns whether the link's send window has space for an item with this many mutation bytes.</summary>
     private bool HasCapacityFor(PrimaryLink link, int bytes) => link.Unsent.HasCapacityFor(LinkItem.HeadLength + bytes, term.Options);

@@ -214,7 +214,7 @@ internal sealed class Coordinator(
         }
 
         if (hasChanges)
-            Locks.Pin(call, transaction);
+            Commands.Pin(call);
         call.Batch.ReplyBytes += evaluation.Reply.Length - (call.Outcome.Reply?.Length ?? 0);
         long result = CommandExecutor.ResultOf(transaction, call.Keyspace, KeyHash.Compute(call.Key), evaluation.Reply);
         ulong version = transaction.Entries is [var first, ..] ? first.Version : 0;

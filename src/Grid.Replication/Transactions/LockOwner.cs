@@ -26,6 +26,9 @@ internal class LockOwner(TransactionId id, long startedMs, long sinceMs)
     /// <summary>Whether <see cref="LockTable.ClaimForScan"/> has run.</summary>
     public bool HasScanClaims { get; set; }
 
+    /// <summary>The growth that is reserved while the owner is pinned, or null.</summary>
+    public ReservedGrowth? ReservedGrowth { get; set; }
+
     public int WaitingClaims { get; set; }
 
     /// <summary>The start of the owner's list of claims.</summary>

@@ -69,6 +69,9 @@ internal sealed class LockTable(int shard, long epoch)
     public bool Needs(string keyspace) =>
         _pinned.Any(owner => keyspace == StagingKeyspace.Name || FindClaim(owner, claim => claim.Key.Keyspace == keyspace) is not null);
 
+    /// <summary>Returns whether a transaction that reached the shard before a time on the monotonic clock still holds locks.</summary>
+    public bool HasLocksFromBefore(long timeMs) => _pinned.Count > 0 && _pinned.Any(owner => owner.SinceMs < timeMs);
+
     /// <summary>Returns a pinned owner for which <paramref name="owner"/> waits, or null.</summary>
     public LockOwner? FindBlocker(LockOwner owner)
     {
@@ -312,6 +315,8 @@ internal sealed class LockTable(int shard, long epoch)
             return false;
         owner.IsPinned = false;
         _pinned.Remove(owner);
+        owner.ReservedGrowth?.End();
+        owner.ReservedGrowth = null;
         for (KeyClaim? claim = owner.Claims; claim is not null; claim = claim.NextOfOwner)
         {
             if (claim.IsWritten)

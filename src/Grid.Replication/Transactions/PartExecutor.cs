@@ -98,8 +98,13 @@ internal sealed class PartExecutor(
             if (run.IsRefused(offset))
                 return Reject(owner, run);
             owner.Version = EntryVersion.Pack(term.Epoch, offset);
-            term.Locks.Pin(owner, transaction);
+            commands.Pin(owner);
             return true;
+        }
+        catch (CommandException error)
+        {
+            run.AnswerCommand(Encoding.UTF8.GetBytes($"-{error.Message}\r\n"), version: 0);
+            return Reject(owner, run);
         }
         finally
         {
@@ -135,27 +140,22 @@ internal sealed class PartExecutor(
 
     private bool TryLoad(Participation owner, in BatchRun run, Transaction transaction, ReadOnlySpan<byte> part, PartCheck check)
     {
+        Entry? conflict;
         try
         {
-            bool isLoaded = PartLoader.TryLoad(transaction, part, check, out Entry? conflict);
-            transaction.EndEvaluation();
-            if (isLoaded)
+            if (PartLoader.TryLoad(transaction, part, check, out conflict))
                 return true;
-            if (conflict is not null)
-                return Conflict(owner, conflict, run.Now);
-            Answer(owner, TransactionMessageKind.Misrouted);
-            return false;
         }
         catch (OutOfMemoryException)
         {
             run.AnswerNoMemory();
-        }
-        catch (CommandException error)
-        {
-            run.AnswerCommand(Encoding.UTF8.GetBytes($"-{error.Message}\r\n"), version: 0);
+            return Reject(owner, run);
         }
 
-        return Reject(owner, run);
+        if (conflict is not null)
+            return Conflict(owner, conflict, run.Now);
+        Answer(owner, TransactionMessageKind.Misrouted);
+        return false;
     }
 
     private bool TryObserve(ref BatchRun run, Transaction transaction)

@@ -31,6 +31,9 @@ internal readonly ref struct RecordedCall
 /// <remarks>Each method returns the mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>. No limit rejects a step.</remarks>
 internal sealed class TransactionLog(PrimaryTerm term, KeyspaceTable keyspaces, EntryWriter entries, MemoryLimits limits)
 {
+    /// <summary>The limit on a call's changes, with a margin for its keys that leaves the record below the limit on a value.</summary>
+    private const int MaxPreparedBytes = Transaction.MaxWrittenBytes + (512 << 10);
+
     private readonly ReusableBuffer _changes = new();
     private readonly ReusableBuffer _record = new();
     private readonly ReusableBuffer _reads = new();
@@ -39,6 +42,7 @@ internal sealed class TransactionLog(PrimaryTerm term, KeyspaceTable keyspaces, 
     private PrimaryKeyspace Staging => keyspaces.Find(StagingKeyspace.Name)!;
 
     /// <summary>Logs a prepare record that also names the keys that <paramref name="transaction"/> only reads.</summary>
+    /// <exception cref="CommandException">The record would be too large for an entry.</exception>
     public long Prepare(TransactionId id, in PrepareRecord record, Transaction transaction)
     {
         foreach (Entry entry in transaction.Entries)
@@ -49,8 +53,12 @@ internal sealed class TransactionLog(PrimaryTerm term, KeyspaceTable keyspaces, 
             _reads.Buffer.WriteBytes(entry.Key);
         }
 
-        (record with { Reads = _reads.Buffer.Span }).Write(_record.Buffer);
+        bool fits = (long)_reads.Buffer.Length + record.Changes.Length <= MaxPreparedBytes;
+        if (fits)
+            (record with { Reads = _reads.Buffer.Span }).Write(_record.Buffer);
         _reads.Clear();
+        if (!fits)
+            throw CommandException.Limit($"a call on several shards can have at most {MaxPreparedBytes >> 20} MiB of keys and changes in each; split it");
         AddChange(KeyChangeKind.Set, TransactionRecordKind.Prepare, id);
         return Append(default);
     }

@@ -127,6 +127,13 @@ internal sealed class CommandExecutor(
         return true;
     }
 
+    /// <summary>Locks the keys of the part that <see cref="TryEncodePart"/> has admitted, and reserves its growth.</summary>
+    public void Pin(LockOwner owner)
+    {
+        term.Locks.Pin(owner, Context.Transaction);
+        owner.ReservedGrowth = ReservedGrowth.Create(limits, _written, Context.Transaction, _now);
+    }
+
     public void End(Instant now)
     {
         Context.Transaction.End();

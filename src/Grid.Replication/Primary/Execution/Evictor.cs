@@ -39,7 +39,7 @@ internal sealed class Evictor(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
         bool isEmpty = keyspace.Data.Entries == 0;
         if (published.Policy != EvictionPolicy.None && (published.Nominee is null ? keyspace.MayHaveNominee && !isEmpty : isEmpty))
             Nominate(keyspace, now);
-        else if (keyspace.IsLimited && Amount.Of(keyspace.Data) != published.Used)
+        else if (keyspace.IsLimited && keyspace.Used != published.Used)
             Publish(keyspace, published.Nominee);
     }
 

@@ -52,8 +52,14 @@ internal sealed class PrimaryKeyspace(Keyspace data, byte[] name)
     /// <summary>The offsets of uncommitted deletes, by key hash. A hash collision only delays a reply.</summary>
     public Dictionary<ulong, long> Tombstones { get; } = [];
 
+    /// <summary>The growth that pinned transactions have been promised.</summary>
+    public Amount Reserved { get; set; }
+
+    /// <summary>What counts toward the limit.</summary>
+    public Amount Used => Amount.Of(Data) + Reserved;
+
     /// <summary>Returns the current usage, for the ledger.</summary>
-    public KeyspaceUsage UsageWith(VictimRank? nominee) => new(Data.Name, Bounds!.Eviction, Amount.Of(Data), nominee, Data.Uses?.Writes ?? 0);
+    public KeyspaceUsage UsageWith(VictimRank? nominee) => new(Data.Name, Bounds!.Eviction, Used, nominee, Data.Uses?.Writes ?? 0);
 
     /// <summary>Records that the ledger has counted a write in advance.</summary>
     public void NoteReserved(Amount growth) => Published = Published!.Value with { Used = Published.Value.Used + growth };
