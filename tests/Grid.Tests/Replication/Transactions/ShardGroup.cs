@@ -27,6 +27,7 @@ internal sealed class ShardGroup : IShardMessenger
     private readonly PrimaryRig[] _rigs = new PrimaryRig[ShardCount];
     private readonly PrimaryOptions _options;
     private long _operations;
+    private long _batches;
 
     public ShardGroup(PrimaryOptions? options = null)
     {
@@ -66,7 +67,7 @@ internal sealed class ShardGroup : IShardMessenger
         int shard, Op[] operations, ulong client, long firstOperation, bool repeats = false, WriteDurability durability = WriteDurability.Replicated)
     {
         PooledBuffer request = Requests.Build(operations, durability, client, shard: shard, firstOperation: firstOperation, repeats: repeats);
-        RequestHeader.PatchOrder(request, 0, 0, 0, int.MaxValue);
+        RequestHeader.PatchOrder(request, ++_batches, this[shard].Core.Epoch, acknowledgedBelow: _batches, int.MaxValue);
         return this[shard].Execute(request);
     }
 
