@@ -67,6 +67,9 @@ internal static class ResultErrors
                 $"{operation.Kind} on {where} did not reach the shard before a later operation of this client on the same key took effect; " +
                 "nothing was changed. Retry the operation.")
             { Shard = shard, Keyspace = operation.Keyspace },
+            OperationStatus.Overloaded when result.IsHeldUp => new GridOverloadedException(
+                $"{operation.Kind} on {where} could not complete{unchanged}: {Encoding.UTF8.GetString(result.Value)}.")
+            { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Overloaded when result.HasValue && operation.IsWrite => new GridOverloadedException(
                 $"There is no capacity for {operation.Kind} on {where}, and nothing was changed: {Encoding.UTF8.GetString(result.Value)}.")
             { Shard = shard, Keyspace = operation.Keyspace },

@@ -114,9 +114,15 @@ public ref struct OperationResult
 
     /// <summary>
     /// A counter's new value, or the number of entries that a clear removed. With <see cref="OperationStatus.Overloaded"/>, the limit on
-    /// keyspaces per shard, if that was the cause.
+    /// keyspaces per shard, if that was the cause, and see <see cref="IsHeldUp"/>.
     /// </summary>
     public long Number { get; set; }
+
+    /// <summary>
+    /// Whether the operation was rejected because of a lock or another shard, and not for a lack of memory. It then has a reason as its
+    /// value, and the number 1.
+    /// </summary>
+    internal readonly bool IsHeldUp => Status == OperationStatus.Overloaded && HasValue && Number == 1;
 
     /// <summary>The maximum size of a result, excluding its value.</summary>
     public const int OverheadMax = 2 + BufferFields.VarIntBytesMax + 24;

@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Grid.Silo;
 using Xunit;
@@ -8,6 +9,8 @@ namespace Grid.Tests.Resp;
 public sealed class RespOrderTests : IDisposable
 {
     private readonly RespRig _rig = new();
+
+    public RespOrderTests() => _rig.Format.Adopt(FormatLevels.Extended);
 
     public void Dispose() => _rig.Dispose();
 
@@ -71,11 +74,10 @@ public sealed class RespOrderTests : IDisposable
         (RespRig.Client publisher, RespRig.Client subscriber) = (_rig.Connect(), _rig.Connect());
         subscriber.Call("SUBSCRIBE news");
         publisher.Send("GET c", "MSET a 1 b 2", "PUBLISH news done", "GET d");
-        _rig.Run("MSET a");
         Assert.Equal("", subscriber.Read());
-        Assert.Equal(["GET c", "MSET b"], _rig.InFlight);
+        Assert.Equal(["GET c", "MSET a"], _rig.InFlight);
 
-        _rig.Run("MSET b");
+        _rig.Run("MSET a");
         Assert.Equal("*3 $7 message $4 news $4 done", subscriber.Read());
         Assert.Equal(["GET c", "GET d"], _rig.InFlight);
     }

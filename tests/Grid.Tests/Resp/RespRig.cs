@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
+using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
@@ -19,6 +20,7 @@ using Grid.Silo.Security;
 using Grid.Silo.Topics;
 using Grid.Tests.Client;
 using Grid.Tests.Engine;
+using Grid.Tests.Engine.Shards;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
@@ -26,13 +28,15 @@ namespace Grid.Tests.Resp;
 
 /// <summary>
 /// A RESP port without sockets, on four shards of the real engine. A key's first letter selects its shard: a and e share one, and so do
-/// b and f. Calls stay in flight until the test runs them. Text is Latin-1.
+/// b and f. Calls stay in flight until the test runs them. An older silo keeps the format level at 2 until a test adopts another. Text is
+/// Latin-1.
 /// </summary>
 internal sealed class RespRig : IRespData, IDirectReader, IDisposable
 {
     private const int ShardCount = 4;
 
-    private readonly CommandRig[] _shards = [.. Enumerable.Range(0, ShardCount).Select(static _ => new CommandRig())];
+    private readonly ShardedRig _cluster;
+    private readonly CommandRig[] _shards;
     private readonly List<(ShardCall Call, byte[] Command, ulong Principal)> _inFlight = [];
     private readonly Callers _callers = new();
     private readonly TopicHub _topics;
@@ -43,7 +47,9 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
         ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions());
         Format.Adopt(FormatLevels.Commands);
         SiloCommands commands = new([new RespServices.ScriptProvider(scripts)], _callers, audit, Format);
-        Array.ForEach(_shards, shard => shard.Host = commands.Host);
+        CommandHost shardHost = commands.Host with { RequestFormatLevel = static _ => "silo old is too old" };
+        _cluster = new ShardedRig(static (_, key) => key[0] % ShardCount, shardHost, ShardCount);
+        _shards = _cluster.Shards;
         _topics = new TopicHub(network: null, Time);
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
         RespHost host = new(settings, Format, _callers, audit, _topics, Time);
@@ -98,7 +104,7 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
         _inFlight.RemoveAt(index);
         CommandRig shard = _shards[call.Shard];
         (shard.Keyspace, shard.Principal, shard.IsResp3) = (call.Keyspace, principal, call.IsResp3);
-        call.Complete(reply is null ? shard.Run(command) : Encoding.Latin1.GetBytes(reply));
+        call.Complete(reply is null ? _cluster.Run(shard, command) : Encoding.Latin1.GetBytes(reply));
     }
 
     public void RunAll()
@@ -156,7 +162,7 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     {
         Server.Dispose();
         _topics.Dispose();
-        Array.ForEach(_shards, static shard => shard.Dispose());
+        _cluster.Dispose();
     }
 
     private static string Summary(byte[] command)

@@ -130,7 +130,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
 
     /// <summary>Rejects an operation without effect, for a reason that may pass.</summary>
     public readonly void AnswerOverloaded(string reason) =>
-        new OperationResult { Status = OperationStatus.Overloaded, HasValue = true, Value = Encoding.UTF8.GetBytes(reason) }.Write(Reply);
+        new OperationResult { Status = OperationStatus.Overloaded, Number = 1, HasValue = true, Value = Encoding.UTF8.GetBytes(reason) }.Write(Reply);
 
     public readonly void AnswerNoMemory() => new OperationResult
     {

@@ -27,7 +27,7 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
         GridException? error = ResultErrors.Of(this, shard, result);
         ReportOver(error);
         if (error is not null)
-            CompleteWithError(result.Status == OperationStatus.Overloaded ? $"OOM {error.Message}" : RespErrors.Describe(error)!);
+            CompleteWithError(result is { Status: OperationStatus.Overloaded, IsHeldUp: false } ? $"OOM {error.Message}" : RespErrors.Describe(error)!);
         else if (Kind == OperationKind.Get)
             CompleteWithValue(result);
         else

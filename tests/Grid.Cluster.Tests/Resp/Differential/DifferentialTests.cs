@@ -12,7 +12,7 @@ using Xunit;
 namespace Grid.Cluster.Tests.Resp.Differential;
 
 /// <summary>Sends the same generated commands, including invalid ones, to the RESP port and a real server, and compares the results.</summary>
-/// <remarks>The silo has one shard, so any keys can be combined. To compare with Valkey, set GRID_REDIS_SERVER to its path.</remarks>
+/// <remarks>The keys are spread over the shards of one silo. To compare with Valkey, set GRID_REDIS_SERVER to its path.</remarks>
 public sealed class DifferentialTests
 {
     private const int Rounds = 8;
@@ -29,7 +29,7 @@ public sealed class DifferentialTests
         using TemporaryDirectory home = new();
         await using RedisServer redis = await RedisServer.StartAsync(home.Sub("redis"));
         int port = Ports.Free(1)[0];
-        IHost silo = await EmbeddedHost.StartSiloAsync($"Grid:RespPort={port}", "Grid:ShardCount=1");
+        IHost silo = await EmbeddedHost.StartSiloAsync($"Grid:RespPort={port}", "Grid:ShardCount=4");
         try
         {
             // The connections block, so they get a thread of their own instead of one that the silo needs.

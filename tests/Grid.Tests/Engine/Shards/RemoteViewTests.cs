@@ -27,15 +27,15 @@ public sealed class RemoteViewTests : IDisposable
     [Theory]
     [InlineData("MSET 0a 1 1a 2 2a 3", 0)]
     [InlineData("MGET 0a 1a 2a 2b", 1)]
-    [InlineData("LMOVE 1list 2list RIGHT LEFT", 1)]
-    [InlineData("ZPOPMIN 1zset", 2)]
+    [InlineData("LMOVE 1list 2list RIGHT LEFT", 2)]
+    [InlineData("ZPOPMIN 1zset", 1)]
     [InlineData("ZADD 1zset 5 new 7 m99", 3)]
     [InlineData("SMISMEMBER 1set m5 m17000 none", 2)]
     [InlineData("SPOP 1set", 2)]
     [InlineData("SRANDMEMBER 1set 20", 2)]
     [InlineData("LRANGE 1list 20000 20100", 2)]
     [InlineData("DEL 1list 1set 1zset 1text", 1)]
-    [InlineData("RENAME 1list 1other", 1)]
+    [InlineData("RENAME 1list 1other", 2)]
     public void A_command_fetches_only_a_small_part_of_large_values(string command, int rounds)
     {
         string[] members = [.. Enumerable.Range(0, LargeCount).Select(static i => $"m{i}")];
@@ -182,10 +182,20 @@ public sealed class RemoteViewTests : IDisposable
         PooledBuffer reply = PooledBuffer.Rent(64);
         KeyFetches.Serve(participant, request, reply);
         participant.End();
-        Console.WriteLine(Convert.ToHexString(request) + " " + Convert.ToHexString(reply.Span));
+        Assert.Equal(
+            "010764656661756C7402316100000000000000000000000005316E6F6E6500000000000000000000000002316201000000000000000000000002316D" +
+            "0000000000000000000000",
+            Convert.ToHexString(request));
+        Assert.Equal(
+            "0103010000000000000000001000017801FDFFFFFFFF0F00000401000000000000000200180100030001790004010000000000000002001801000300017A00",
+            Convert.ToHexString(reply.Span));
         reply.Release();
         Batch("MGET 1a 1none", "LPUSH 1b w", "RENAME 1m 1n", "SET 1c v");
-        Console.WriteLine(Convert.ToHexString(_rig.Parts.Single().Bytes));
+        Assert.Equal(
+            "02060764656661756C74023161010100000000000000000005316E6F6E6502FDFFFFFFFF0F000000000231620101000000000000000104020000030000" +
+            "00000000000501000001770002316D0101000000000000000100FF0100E8FFFFFFFFFFFFFF000002316E02FCFFFFFFFF0F00000100020100180000000000" +
+            "0000000002316300010100000010000000000000000176030400",
+            Convert.ToHexString(_rig.Parts.Single().Bytes));
     }
 
     private static string Encode(string command) => Encoding.Latin1.GetString(CommandRig.Encode(command.Split(' ')));

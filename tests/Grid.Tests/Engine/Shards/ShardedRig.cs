@@ -6,19 +6,20 @@ using Xunit;
 
 namespace Grid.Tests.Engine.Shards;
 
-/// <summary>Runs commands over several stores as a coordinator does, but without locks. Shard 0 is the home of every call.</summary>
+/// <summary>Runs commands over several stores as a coordinator does, but without locks.</summary>
 internal sealed class ShardedRig : IDisposable
 {
     private const int MaxRounds = 100;
 
     private readonly Func<string, string, int> _shardOf;
 
-    /// <param name="shardOf">Returns the shard, from 0 to 2, of a keyspace and a key.</param>
+    /// <param name="shardOf">Returns the shard of a keyspace and a key.</param>
     /// <param name="host">The host of all shards.</param>
-    public ShardedRig(Func<string, string, int> shardOf, CommandHost? host = null)
+    /// <param name="shards">The number of shards.</param>
+    public ShardedRig(Func<string, string, int> shardOf, CommandHost? host = null, int shards = 3)
     {
         _shardOf = shardOf;
-        Shards = [.. Enumerable.Range(0, 3).Select(own => new CommandRig
+        Shards = [.. Enumerable.Range(0, shards).Select(own => new CommandRig
         {
             Host = host ?? CommandHost.Default,
             OtherShardOf = (keyspace, key) => shardOf(keyspace, Encoding.Latin1.GetString(key)) is var shard && shard != own ? shard : -1,
@@ -44,22 +45,24 @@ internal sealed class ShardedRig : IDisposable
 
     public CommandRig OwnerOf(string key, string keyspace = "default") => Shards[_shardOf(keyspace, key)];
 
-    public string Run(params ReadOnlySpan<string> arguments)
+    /// <summary>Runs a command with shard 0 as its home, and returns its reply in RESP.</summary>
+    public string Run(params ReadOnlySpan<string> arguments) => Encoding.Latin1.GetString(Run(Shards[0], CommandRig.Encode(arguments)));
+
+    public byte[] Run(CommandRig shard, byte[] command)
     {
-        byte[] command = CommandRig.Encode(arguments);
         (Rounds, FetchedBytes, Conflicts, Parts) = (0, 0, 0, []);
         for (RemoteView? view = null; ; Fetch(view))
         {
-            Transaction home = Shards[0].Begin();
+            Transaction home = shard.Begin();
             try
             {
                 home.Remote = view;
-                byte[] reply = Shards[0].Evaluate(command);
+                byte[] reply = shard.Evaluate(command);
                 view = home.Remote;
                 if (view is null || (view.IsComplete && TryCommitParts(home, view)))
                 {
-                    Shards[0].Commit();
-                    return Encoding.Latin1.GetString(reply);
+                    shard.Commit();
+                    return reply;
                 }
             }
             finally
