@@ -14,7 +14,9 @@ namespace Grid.Silo.Pairs;
 /// Accepts replication connections on the silo port, with the same encryption and silo certificate as Orleans connections. Recognizes them
 /// by their first bytes and passes all other connections to Orleans. Clients cannot use this port.
 /// </summary>
-internal sealed partial class PairListener(PairReceiver replicas, SiloFront front, SiloTransport transport, PairConnections connections, SiloMembership membership, ILogger<PairListener> logger)
+internal sealed partial class PairListener(
+    PairReceiver replicas, SiloFront front, SiloTransport transport, ShardMessenger messenger, PairConnections connections,
+    SiloMembership membership, ILogger<PairListener> logger)
 {
     /// <summary>The handshake timeout.</summary>
     internal TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
@@ -64,7 +66,7 @@ internal sealed partial class PairListener(PairReceiver replicas, SiloFront fron
 
         (context as SocketConnection)?.ReadInline();
         using (connections.Note(from, context))
-            await new ServedSilo(from, context, replicas, front, transport, logger).RunAsync().ConfigureAwait(false);
+            await new ServedSilo(from, context, replicas, front, transport, messenger, logger).RunAsync().ConfigureAwait(false);
     }
 
     private string? WhyRejected(byte version, string to, string from)

@@ -8,15 +8,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Pairs;
 
-/// <summary>Another silo's connection to this one. It carries items for replicas, and batches that the other silo forwards.</summary>
+/// <summary>Another silo's connection to this one. It carries items for replicas, forwarded batches and transactions' messages.</summary>
 /// <param name="silo">The other silo.</param>
 /// <param name="context">The connection.</param>
 /// <param name="replicas">Applies the items.</param>
 /// <param name="front">Executes the batches.</param>
 /// <param name="transport">Reaches shards that have moved away.</param>
+/// <param name="messenger">Delivers the messages.</param>
 /// <param name="logger">Logs internal errors.</param>
 internal sealed partial class ServedSilo(
-    string silo, ConnectionContext context, PairReceiver replicas, SiloFront front, SiloTransport transport, ILogger logger)
+    string silo, ConnectionContext context, PairReceiver replicas, SiloFront front, SiloTransport transport, ShardMessenger messenger,
+    ILogger logger)
     : ServedBatches(context, ThreadPoolWorkQueue.Instance, front.Batches, transport.Plain)
 {
     protected override void Handle(in Frame request)
@@ -25,6 +27,8 @@ internal sealed partial class ServedSilo(
             _ = ReplicateAsync(request.Id, PairFrames.ReadItems(request.Payload));
         else if (request.Kind == FrameKind.SnapshotItem)
             _ = TakeSnapshotItemAsync(request.Id, PairFrames.ReadShard(request.Payload), request.Keep());
+        else if (request.Kind == FrameKind.ShardMessage)
+            messenger.Deliver(request.Id, request.Payload);
         else
             base.Handle(request);
     }

@@ -7,4 +7,7 @@ internal interface ISiloConnections
 {
     /// <summary>Returns the connection to a silo, or null if there is none.</summary>
     RequestConnection? Find(string silo);
+
+    /// <summary>Starts connecting to a silo that is known to accept connections. The task completes after the first attempt.</summary>
+    Task Want(string silo);
 }

@@ -4,6 +4,8 @@ using Grid.Replication.Transactions;
 using Grid.Silo.Contracts;
 using Grid.Silo.Primaries;
 using Grid.Transport;
+using Grid.Transport.Connections;
+using Grid.Transport.Frames;
 
 namespace Grid.Silo.Requests;
 
@@ -14,7 +16,7 @@ namespace Grid.Silo.Requests;
 /// Thread-safe. The messages of one read leave together when its <see cref="FlushScope"/> ends, without a thread switch. A message that
 /// cannot be delivered is dropped, because the protocol repeats it.
 /// </remarks>
-internal sealed class ShardMessenger(LocalShards shards, IGrainFactory grains)
+internal sealed class ShardMessenger(LocalShards shards, PrimaryMap primaries, ISiloConnections connections, IGrainFactory grains)
     : IShardMessenger, IFlushable, IThreadPoolWorkItem
 {
     /// <summary>The size of the queued messages, and of those in grain calls, from which further ones are dropped.</summary>
@@ -33,6 +35,8 @@ internal sealed class ShardMessenger(LocalShards shards, IGrainFactory grains)
 
     public void Send(int shard, ReadOnlySpan<byte> message)
     {
+        if (shards.Find(shard) is null && Connection(shard)?.TryPost(FrameKind.ShardMessage, shard, message) is true)
+            return;
         lock (_lock)
         {
             if ((_local ??= PooledBuffer.Rent(1024)).Length > MaxWaitingBytes)
@@ -75,6 +79,8 @@ internal sealed class ShardMessenger(LocalShards shards, IGrainFactory grains)
 
     void IThreadPoolWorkItem.Execute() => Flush();
 
+    private RequestConnection? Connection(int shard) => primaries.SiloOf(shard) is { } silo ? connections.Find(silo) : null;
+
     private PooledBuffer? Take()
     {
         lock (_lock)
@@ -91,6 +97,9 @@ internal sealed class ShardMessenger(LocalShards shards, IGrainFactory grains)
         Interlocked.Add(ref _callBytes, bytes);
         try
         {
+            // Replication opens connections only between the silos that share a shard.
+            if (primaries.SiloOf(shard) is { } silo && shards.Find(shard) is null)
+                _ = connections.Want(silo);
             await grains.GetGrain<IShardReplicationGrain>(shard).ReceiveAsync(message).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)

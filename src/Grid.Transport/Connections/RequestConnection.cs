@@ -91,6 +91,17 @@ internal sealed class RequestConnection : IRequestChannel
         return true;
     }
 
+    /// <summary>Sends a copy of a message that has no reply. It never writes on the calling thread, so it may be called under a lock.</summary>
+    /// <returns>False if the message is too large, or the connection is not open or not keeping up.</returns>
+    public bool TryPost(FrameKind kind, int id, ReadOnlySpan<byte> message)
+    {
+        if (!IsOpen || message.Length > Frame.MaxRequestBytes || _writer.WaitingBytes > ServedConnection.MaxWaitingBytes)
+            return false;
+        if (_writer.Append(kind, id, message) && !FlushScope.TryDefer(_writer))
+            _work.QueueSending(_writer);
+        return true;
+    }
+
     /// <summary>Closes the connection and fails the requests in flight with <paramref name="reason"/>.</summary>
     public void Close(Exception reason)
     {

@@ -38,6 +38,9 @@ internal enum FrameKind : byte
 
     /// <summary>A request from another silo with an item of a snapshot stream, if the handshake offered to accept them.</summary>
     SnapshotItem = 11,
+
+    /// <summary>A transaction's message from another silo, at format level 3. The id is the receiving shard, and there is no reply.</summary>
+    ShardMessage = 12,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -80,7 +83,7 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.SnapshotItem)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.ShardMessage)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }
