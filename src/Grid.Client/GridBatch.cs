@@ -13,7 +13,12 @@ namespace Grid.Client;
 /// </remarks>
 public sealed class GridBatch
 {
-    private readonly BatchRecorder _recorder = new();
+    /// <summary>Initializes a new instance of the <see cref="GridBatch"/> class.</summary>
+    public GridBatch() => Recorder = new();
+
+    internal GridBatch(BatchRecorder recorder) => Recorder = recorder;
+
+    internal BatchRecorder Recorder { get; }
 
     /// <summary>Requires an entry to have a version.</summary>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
@@ -83,7 +88,7 @@ public sealed class GridBatch
         else if (write.TimeToLiveMs != 0)
             command.Add(write.Flags == OperationFlags.ExpiresAt ? "PXAT"u8 : "PX"u8).Add(write.TimeToLiveMs);
         if (set.When != SetWhen.Always)
-            _recorder.Require(channel.Origin, bytes, write.Condition, write.Version);
+            Recorder.Require(channel.Origin, bytes, write.Condition, write.Version);
         _ = channel.Record(CommandEffect.Write, bytes, command, Replies.Ok, null);
     }
 
@@ -156,22 +161,22 @@ public sealed class GridBatch
     /// <exception cref="GridIndeterminateException">All of the batch or none of it may have been applied.</exception>
     /// <exception cref="InvalidOperationException">The batch is empty or has already been executed.</exception>
     public ValueTask<GridBatchResult> ExecuteAsync(CallOptions options = default, CancellationToken cancellationToken = default) =>
-        _recorder.ExecuteAsync(options, cancellationToken);
+        Recorder.ExecuteAsync(options, cancellationToken);
 
-    private static WriteCondition ConditionFor(ulong version) => version == 0 ? WriteCondition.IfAbsent : WriteCondition.IfVersion;
+    internal static WriteCondition ConditionFor(ulong version) => version == 0 ? WriteCondition.IfAbsent : WriteCondition.IfVersion;
 
-    private static ClusterChannel OriginOf(GridCollection collection)
+    internal static ClusterChannel OriginOf(GridCollection collection)
     {
         ArgumentNullException.ThrowIfNull(collection);
         return collection.Channel as ClusterChannel
-            ?? throw new ArgumentException("The collection belongs to a procedure or a batch, which is already atomic.", nameof(collection));
+            ?? throw new ArgumentException("The collection belongs to a procedure, a batch or a transaction, which is already atomic.", nameof(collection));
     }
 
     private TTask Record<TCollection, TTask>(TCollection collection, Func<TCollection, TTask> operation)
         where TCollection : GridCollection
         where TTask : Task
     {
-        BatchChannel channel = _recorder.Open(OriginOf(collection));
+        BatchChannel channel = Recorder.Open(OriginOf(collection));
         try
         {
             TTask task = operation((TCollection)collection.On(channel));
@@ -199,14 +204,14 @@ public sealed class GridBatch
         ArgumentNullException.ThrowIfNull(keyspace);
         ClusterChannel origin = ClusterChannel.Of(keyspace.Bytes);
         bytes = CommandBuilder.SerializeKey(origin.FormOf<TKey>(), key);
-        return _recorder.Open(origin);
+        return Recorder.Open(origin);
     }
 
     private void Require<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, WriteCondition condition, ulong version)
-        where TKey : notnull => _recorder.Require(Open(keyspace, key, out byte[] bytes).Origin, bytes, condition, version);
+        where TKey : notnull => Recorder.Require(Open(keyspace, key, out byte[] bytes).Origin, bytes, condition, version);
 
     private void Require(GridCollection collection, WriteCondition condition, ulong version) =>
-        _recorder.Require(OriginOf(collection), collection.Key.Bytes, condition, version);
+        Recorder.Require(OriginOf(collection), collection.Key.Bytes, condition, version);
 }
 
 /// <summary>The outcome of a <see cref="GridBatch"/>.</summary>

@@ -144,7 +144,7 @@ public sealed class GridList<T> : GridCollection
     }
 
     /// <summary>Moves an element to another list in one step.</summary>
-    /// <param name="destination">The list to add to, which can be this list. It must be in the same keyspace and shard.</param>
+    /// <param name="destination">The list to add to, which can be this list. It can be in any keyspace.</param>
     /// <param name="from">The end of this list to remove from.</param>
     /// <param name="to">The end of the destination to add to.</param>
     /// <param name="options">The options for this call.</param>
@@ -159,7 +159,7 @@ public sealed class GridList<T> : GridCollection
         Take(MoveCommand(destination, from, to), ValueReplies<T>.Optional, _elements, options, cancellationToken);
 
     /// <summary>Moves an element to another list in one step, and waits for one if this list is empty.</summary>
-    /// <param name="destination">The list to add to, which can be this list. It must be in the same keyspace and shard.</param>
+    /// <param name="destination">The list to add to, which can be this list. It can be in any keyspace.</param>
     /// <param name="timeout">The maximum time to wait, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
     /// <param name="from">The end of this list to remove from.</param>
     /// <param name="to">The end of the destination to add to.</param>

@@ -19,7 +19,7 @@ public enum SetCombination
 /// <summary>A set of unique members under one key.</summary>
 /// <remarks>
 /// See <see cref="GridCollection"/> for the guarantees. Members are compared by their serialized bytes. Sets that an operation uses together
-/// must be in one keyspace and shard, or it throws <see cref="GridCrossShardException"/>.
+/// can have any keys in any keyspaces.
 /// </remarks>
 /// <typeparam name="T">The type of the members, each at most 1 MiB when serialized.</typeparam>
 public sealed class GridSet<T> : GridCollection

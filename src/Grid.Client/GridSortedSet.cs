@@ -7,7 +7,7 @@ namespace Grid.Client;
 /// <summary>A set of unique members under one key, ordered by score and then by their serialized bytes.</summary>
 /// <remarks>
 /// See <see cref="GridCollection"/> for the guarantees. Ranks start at 0, and negative ranks count from the end. A NaN score throws
-/// <see cref="ArgumentException"/>. Sets that an operation uses together must be in one keyspace and shard. Once a pop has been sent,
+/// <see cref="ArgumentException"/>. Sets that an operation uses together can be in any keyspaces. Once a pop has been sent,
 /// cancellation has no effect, so it cannot lose a member.
 /// </remarks>
 /// <typeparam name="T">The type of the members, each at most 1 MiB when serialized.</typeparam>

@@ -39,6 +39,43 @@ public interface IGrid
     /// <exception cref="ArgumentException">The name or an option is invalid.</exception>
     ITopic<T> GetTopic<T>(string name, TopicOptions? options = null) => throw new NotSupportedException();
 
+    /// <summary>Runs a delegate as a strictly serializable transaction over any keys, and runs it again after a conflict.</summary>
+    /// <remarks>
+    /// The writes take effect together, once, after the delegate has completed. If it throws, nothing is written. An attempt can read values
+    /// that never existed together, but the result or exception of such an attempt is discarded.
+    /// </remarks>
+    /// <typeparam name="TResult">The type of the delegate's result.</typeparam>
+    /// <param name="body">
+    /// Reads and writes through its argument. It can run several times, so it must have no other side effects.
+    /// </param>
+    /// <param name="options">The durability and the limits on retries, or null for the defaults.</param>
+    /// <param name="cancellationToken">A token to cancel the transaction. It has no effect once the commit has been sent.</param>
+    /// <returns>The result of the attempt that committed.</returns>
+    /// <exception cref="GridConflictException">Every attempt had a conflict. Nothing was written.</exception>
+    /// <exception cref="GridIndeterminateException">All of the writes or none of them may have been applied.</exception>
+    ValueTask<TResult> RunTransactionAsync<TResult>(
+        Func<IGridTransaction, Task<TResult>> body, GridTransactionOptions? options = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
+    /// <summary>Runs a delegate without a result as a transaction. See <see cref="RunTransactionAsync{TResult}"/>.</summary>
+    /// <param name="body">Reads and writes through its argument. It can run several times, so it must have no other side effects.</param>
+    /// <param name="options">The durability and the limits on retries, or null for the defaults.</param>
+    /// <param name="cancellationToken">A token to cancel the transaction. It has no effect once the commit has been sent.</param>
+    /// <exception cref="GridConflictException">Every attempt had a conflict. Nothing was written.</exception>
+    /// <exception cref="GridIndeterminateException">All of the writes or none of them may have been applied.</exception>
+    ValueTask RunTransactionAsync(
+        Func<IGridTransaction, Task> body, GridTransactionOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return new(RunTransactionAsync(RunAsync, options, cancellationToken).AsTask());
+
+        async Task<bool> RunAsync(IGridTransaction transaction)
+        {
+            await body(transaction);
+            return true;
+        }
+    }
+
     /// <summary>
     /// Gets the effective settings of a keyspace: those stored in the cluster, or else those in the silos' configuration.
     /// </summary>

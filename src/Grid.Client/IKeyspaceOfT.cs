@@ -126,7 +126,7 @@ public interface IKeyspace<TKey, TValue>
     /// <exception cref="GridCounterException">The value is not an integer, or the result would overflow 64 bits.</exception>
     ValueTask<long> IncrementAsync(TKey key, long delta = 1, TimeSpan? timeToLive = null, CallOptions options = default, CancellationToken cancellationToken = default);
 
-    /// <summary>Reads multiple values. The call is not atomic: each key is read separately.</summary>
+    /// <summary>Reads multiple values, each separately. See <see cref="GetManyAtomicAsync"/> for a consistent result.</summary>
     /// <param name="keys">The keys, at most 1,000,000.</param>
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
@@ -136,6 +136,16 @@ public interface IKeyspace<TKey, TValue>
     /// </returns>
     /// <exception cref="GridManyException">The operation failed for some keys. The exception lists them.</exception>
     ValueTask<GridValue<TValue>[]> GetManyAsync(ReadOnlySpan<TKey> keys, CallOptions options = default, CancellationToken cancellationToken = default);
+
+    /// <summary>Reads multiple values as they were at one moment. To read several keyspaces that way, use a <see cref="GridBatch"/>.</summary>
+    /// <param name="keys">The keys.</param>
+    /// <param name="options">The options for this call. It always reads from the primaries.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>The results in the order of the keys.</returns>
+    /// <exception cref="GridCommandException">The call exceeded a limit.</exception>
+    ValueTask<GridValue<TValue>[]> GetManyAtomicAsync(
+        ReadOnlySpan<TKey> keys, CallOptions options = default, CancellationToken cancellationToken = default) =>
+        Commands.KeyCommands.GetManyAtomicAsync<TKey, TValue>(Commands.ClusterChannel.Of(Bytes), keys, options, cancellationToken);
 
     /// <summary>Writes multiple entries. The call is not atomic: each key is written separately.</summary>
     /// <param name="entries">The keys and values, at most 1,000,000 pairs.</param>

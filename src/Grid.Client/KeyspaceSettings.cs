@@ -77,7 +77,7 @@ public sealed record KeyspaceSettings
     public TimeSpan? IdleTime { get; init; }
 
     /// <summary>
-    /// True to keep the whole keyspace in one shard, so that any of its keys can be combined atomically; false to spread its keys over all
+    /// True to keep the whole keyspace in one shard, which makes transactions on its keys faster; false to spread its keys over all
     /// shards, which is the default; or null to leave this unchanged. It can be changed only while the keyspace has no entries. Settings
     /// that are read from the cluster have true or null.
     /// </summary>

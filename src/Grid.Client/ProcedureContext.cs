@@ -3,12 +3,12 @@ using Grid.Client.Keyspaces;
 
 namespace Grid.Client;
 
-/// <summary>A procedure's access to one keyspace on its shard.</summary>
+/// <summary>A procedure's access to one keyspace.</summary>
 /// <remarks>
 /// Every operation completes synchronously and sees the call's earlier writes. The context and its collections throw
 /// <see cref="InvalidOperationException"/> on another thread or after the procedure has returned. Collections ignore
-/// <see cref="CallOptions"/>, and cannot wait. A key of another shard or an exceeded limit fails the call, even if the procedure catches the
-/// exception.
+/// <see cref="CallOptions"/>, and cannot wait. An exceeded limit fails the call, even if the procedure catches the exception. A key
+/// that has yet to be fetched from another shard throws too, and the procedure then runs again.
 /// </remarks>
 public sealed class ProcedureContext
 {
@@ -21,7 +21,7 @@ public sealed class ProcedureContext
     /// <summary>Gets the name of the keyspace.</summary>
     public string KeyspaceName => Channel.Keyspace;
 
-    /// <summary>Gets the key with which the caller selected the shard.</summary>
+    /// <summary>Gets the key that the caller passed, or the first key of the procedure's reference.</summary>
     public GridKey Key { get; }
 
     /// <summary>Gets the time on the primary's clock. It is constant during a call.</summary>

@@ -46,7 +46,7 @@ public sealed record KeyspaceLimits
     public long IdleMs { get; set; }
 
     /// <summary>
-    /// Whether the silo makes the keyspace a single-shard keyspace when it starts, so that any of its keys can be combined atomically. The
+    /// Whether the silo makes the keyspace a single-shard keyspace when it starts, which makes transactions on its keys faster. The
     /// keyspace must be empty then. The cluster stores the result, so removing this setting does not revert it.
     /// </summary>
     [Setting]

@@ -88,6 +88,16 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     public ITopic<T> GetTopic<T>(string name, TopicOptions? options = null) => _client.GetTopic<T>(name, options);
 
     /// <inheritdoc/>
+    public ValueTask<TResult> RunTransactionAsync<TResult>(
+        Func<IGridTransaction, Task<TResult>> body, GridTransactionOptions? options = null, CancellationToken cancellationToken = default) =>
+        _client.RunTransactionAsync(body, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask RunTransactionAsync(
+        Func<IGridTransaction, Task> body, GridTransactionOptions? options = null, CancellationToken cancellationToken = default) =>
+        ((IGrid)_client).RunTransactionAsync(body, options, cancellationToken);
+
+    /// <inheritdoc/>
     public ValueTask<KeyspaceSettings> GetKeyspaceSettingsAsync(string name, CancellationToken cancellationToken = default) =>
         _client.GetKeyspaceSettingsAsync(name, cancellationToken);
 

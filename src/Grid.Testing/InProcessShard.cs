@@ -8,6 +8,7 @@ using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 using Grid.Silo;
 using Grid.Silo.Time;
 using Grid.Storage;
@@ -27,7 +28,8 @@ internal sealed class InProcessShard : IPrimaryOutput, IDisposable
     private int _heldRequests;
 
     public InProcessShard(
-        int shard, PagePool pages, PrimaryOptions options, GridSettings settings, CommandHost commands, CapacityLedger ledger, Action wake, Instant now)
+        int shard, PagePool pages, PrimaryOptions options, GridSettings settings, CommandHost commands, CapacityLedger ledger, Action wake,
+        IShardMessenger others, Instant now)
     {
         Guid lineage = Guid.NewGuid();
         _copy = new ShardCopy(shard, new CopyName(Silo, Guid.NewGuid()), pages) { State = CopyState.Complete, Lineage = lineage };
@@ -35,6 +37,7 @@ internal sealed class InProcessShard : IPrimaryOutput, IDisposable
         _primary = new ShardPrimary(_copy, _copy.TakeOwnership(), record, options, SiloEntropy.Instance, this) { CommandHost = commands };
         _primary.ServeOnlyOwnKeys(settings.Current.ShardCount, ShardHash.Shard, () => settings.Current.Routing);
         _primary.ShareLimits(ledger, wake);
+        _primary.ConnectShards(others);
         _primary.Start([Silo], now);
         CompleteEffects(now);
     }
@@ -54,6 +57,14 @@ internal sealed class InProcessShard : IPrimaryOutput, IDisposable
         // A keyspace's idle time starts with its first tick, which must precede the next jump of the clock.
         Tick(now);
         return reply.Task;
+    }
+
+    /// <summary>Handles a transaction's message from another shard.</summary>
+    public void Receive(byte[] message, Instant now)
+    {
+        Tick(now);
+        _primary.OnMessage(message, now);
+        Tick(now);
     }
 
     public void BuildIndexes(IReadOnlyDictionary<string, IndexDefinition[]> definitions)

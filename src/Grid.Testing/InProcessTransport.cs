@@ -8,6 +8,7 @@ using Grid.Formats.Queries;
 using Grid.Replication.Capacity;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 using Grid.Silo;
 using Grid.Storage;
 
@@ -18,7 +19,7 @@ namespace Grid.Testing;
 /// A shard catches up with the clock before each request, so results never depend on a timer. A timer runs only while a shard holds a
 /// request, such as the long poll of a watch.
 /// </remarks>
-internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, IDisposable
+internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, IShardMessenger, IDisposable
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(50);
 
@@ -28,6 +29,9 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
 
     /// <summary>The shards that the ledger has asked to evict, or to retry their writes.</summary>
     private readonly Queue<int> _woken = new();
+
+    /// <summary>The messages of transactions. They are delivered after the step that sent them, before the lock is released.</summary>
+    private readonly Queue<(int Shard, byte[] Bytes)> _messages = new();
     private readonly GridSettings _settings;
     private readonly CommandHost _commands;
     private readonly EngineClock _clock;
@@ -83,12 +87,14 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
             InProcessShard target = _shards[shard] ??= CreateShard(shard, now);
             Task<PooledBuffer> reply = target.ExecuteAsync(request, now);
             request.ReleaseReceived();
-            TickWoken(now);
+            RunPending(now);
             if (!reply.IsCompleted && !_isTicking)
                 SetTicking(true);
             return new ValueTask<PooledBuffer>(reply);
         }
     }
+
+    void IShardMessenger.Send(int shard, ReadOnlySpan<byte> message) => _messages.Enqueue((shard, message.ToArray()));
 
     public void Dispose()
     {
@@ -117,7 +123,7 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
             _pages.Memory.BytesMax = options.MemoryBytesMax;
             foreach (InProcessShard? shard in _shards)
                 shard?.Reconfigure(_options, now);
-            TickWoken(now);
+            RunPending(now);
         }
     }
 
@@ -133,20 +139,26 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
     }
 
     private InProcessShard CreateShard(int shard, Instant now) =>
-        new(shard, _pages, _options, _settings, _commands, _ledger, wake: () => _woken.Enqueue(shard), now);
+        new(shard, _pages, _options, _settings, _commands, _ledger, wake: () => _woken.Enqueue(shard), others: this, now);
 
     private void TickAll(Instant now)
     {
         _allTickedAtMs = now.UnixMs;
         foreach (InProcessShard? shard in _shards)
             shard?.Tick(now);
-        TickWoken(now);
+        RunPending(now);
     }
 
-    private void TickWoken(Instant now)
+    /// <summary>Runs the steps that shards have caused in other shards.</summary>
+    private void RunPending(Instant now)
     {
-        while (_woken.TryDequeue(out int shard))
-            _shards[shard]!.Tick(now);
+        while (_woken.Count > 0 || _messages.Count > 0)
+        {
+            if (_woken.TryDequeue(out int shard))
+                _shards[shard]!.Tick(now);
+            else if (_messages.TryDequeue(out (int Shard, byte[] Bytes) message))
+                (_shards[message.Shard] ??= CreateShard(message.Shard, now)).Receive(message.Bytes, now);
+        }
     }
 
     private void SetTicking(bool isTicking)

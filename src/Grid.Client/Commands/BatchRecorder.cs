@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Grid.Client.Operations;
+using Grid.Client.Pipelines;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
@@ -8,6 +9,8 @@ namespace Grid.Client.Commands;
 /// <summary>An encoded command of a batch, and the receiver of its reply.</summary>
 internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effect, byte[] Key, byte[] Encoded, Action<ReadOnlySpan<byte>> Complete)
 {
+    public static readonly Action<ReadOnlySpan<byte>> IgnoreReply = static _ => { };
+
     /// <inheritdoc cref="CommandBuilder.FormatLevel"/>
     public int FormatLevel { get; init; }
 
@@ -28,7 +31,8 @@ internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effe
 }
 
 /// <summary>Collects the conditions and commands of a batch, and sends them as one GRID.BATCH command. Not thread-safe.</summary>
-internal sealed class BatchRecorder
+/// <param name="client">The client of all keyspaces, or null for that of the first one.</param>
+internal sealed class BatchRecorder(OperationDispatcher? client = null)
 {
     private static readonly ReplyParser<GridBatchResult> Outcome = new(static (ref reply, state) =>
     {
@@ -40,7 +44,7 @@ internal sealed class BatchRecorder
     });
 
     private readonly List<(ClusterChannel Origin, byte[] Key, WriteCondition Kind, ulong Version)> _conditions = [];
-    private ClusterChannel? _first;
+    private OperationDispatcher? _client = client;
     private bool _isExecuted;
 
     public List<RecordedCommand> Commands { get; } = [];
@@ -58,7 +62,20 @@ internal sealed class BatchRecorder
         _conditions.Add((origin, key, kind, version));
     }
 
-    public ValueTask<GridBatchResult> ExecuteAsync(CallOptions options, CancellationToken token)
+    /// <exception cref="ArgumentException">The keyspace comes from another client.</exception>
+    public void CheckClient(ClusterChannel origin)
+    {
+        if ((_client ??= origin.Calls.Dispatcher) != origin.Calls.Dispatcher)
+            throw new ArgumentException("All keyspaces of a batch or a transaction must come from the same client.", nameof(origin));
+    }
+
+    public ValueTask<GridBatchResult> ExecuteAsync(CallOptions options, CancellationToken token) =>
+        ExecuteAsync(options, static origin => origin, token);
+
+    /// <param name="options">The options of the call.</param>
+    /// <param name="channelFor">Returns the channel that sends the batch, given that of its first key.</param>
+    /// <param name="token">Cancels the call.</param>
+    public ValueTask<GridBatchResult> ExecuteAsync(CallOptions options, Func<ClusterChannel, CommandChannel> channelFor, CancellationToken token)
     {
         ThrowIfExecuted();
         (ClusterChannel route, byte[] key) = Commands.Count > 0 ? (Commands[0].Origin, Commands[0].Key)
@@ -77,7 +94,7 @@ internal sealed class BatchRecorder
 
         foreach ((ClusterChannel origin, byte[] other, _, _) in _conditions)
             batch.Uses(new CallKey(origin.Keyspace, other, IsWritten: false), route.Keyspace, key);
-        return route.SendAsync(effect, key, batch, Outcome, this, options, token);
+        return channelFor(route).SendAsync(effect, key, batch, Outcome, this, options, token);
     }
 
     private CommandBuilder Encode()
@@ -104,8 +121,7 @@ internal sealed class BatchRecorder
     private void Admit(ClusterChannel origin)
     {
         ThrowIfExecuted();
-        if ((_first ??= origin).Calls.Dispatcher != origin.Calls.Dispatcher)
-            throw new ArgumentException("All keyspaces of a batch must come from the same client.", nameof(origin));
+        CheckClient(origin);
     }
 
     private void ThrowIfExecuted()

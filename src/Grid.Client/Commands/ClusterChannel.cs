@@ -20,6 +20,10 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
         return (ClusterChannel)(own.Channel ??= new ClusterChannel(own.Calls, own.Serializer));
     }
 
+    /// <summary>Returns this channel, or one with the client's defaults if the keyspace is another.</summary>
+    public ClusterChannel For(string keyspace) =>
+        keyspace == Keyspace ? this : new(new KeyspaceCalls(calls.Dispatcher, calls.Feeds, keyspace, options: null), Serializer);
+
     public override ValueTask<GridValue<T>> WaitAsync<T>(
         KeyWait wait, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, CallOptions options, CancellationToken token)
     {

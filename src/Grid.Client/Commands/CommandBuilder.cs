@@ -105,6 +105,16 @@ internal sealed class CommandBuilder : IDisposable
         return this;
     }
 
+    /// <summary>Makes the command the last argument of another, which needs format level 3.</summary>
+    public CommandBuilder NestIn(ReadOnlySpan<byte> name, long argument)
+    {
+        _serialized.Buffer.Write(Written);
+        _command.Clear();
+        Add(name).Add(argument).Add(_serialized.Buffer.Span);
+        _serialized.Clear();
+        return NeedsFormatLevel(FormatLevels.Extended);
+    }
+
     public CommandBuilder Add(string argument)
     {
         new CommandWriter(_command.Buffer).Add(argument);

@@ -12,7 +12,7 @@ internal enum CommandEffect
     Take,
 }
 
-/// <summary>Runs the commands of the typed API on one keyspace: at the cluster, in a batch or in a procedure.</summary>
+/// <summary>Runs the commands of the typed API on one keyspace: at the cluster, or in a batch, a transaction or a procedure.</summary>
 internal abstract class CommandChannel(string keyspace, IGridSerializer serializer)
 {
     public string Keyspace => keyspace;
@@ -35,7 +35,7 @@ internal abstract class CommandChannel(string keyspace, IGridSerializer serializ
     /// <param name="token">Cancels the wait.</param>
     public virtual ValueTask<GridValue<T>> WaitAsync<T>(
         KeyWait wait, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, CallOptions options, CancellationToken token) =>
-        throw new InvalidOperationException("An operation in a batch or a procedure cannot wait. Use the method that does not wait.");
+        throw new InvalidOperationException("An operation in a batch, a transaction or a procedure cannot wait. Use the method that does not wait.");
 
     /// <summary>Runs a command and disposes of its builder.</summary>
     /// <param name="effect">The command's effect.</param>

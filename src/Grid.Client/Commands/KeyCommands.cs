@@ -1,4 +1,5 @@
 using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
 
 namespace Grid.Client.Commands;
 
@@ -26,4 +27,23 @@ internal static class KeyCommands
 
     public static ValueTask<GridValue<T>> GetAsync<T>(this CommandChannel channel, byte[] key) => channel.SendAsync(
         CommandEffect.Read, key, CommandBuilder.Start("GET"u8).Add(key), ValueReplies<T>.Optional, channel.FormOf<T>(), default, default);
+
+    /// <summary>Sends a batch of gets. Unlike MGET, it reports a key of another type.</summary>
+    public static ValueTask<GridValue<TValue>[]> GetManyAtomicAsync<TKey, TValue>(
+        CommandChannel channel, ReadOnlySpan<TKey> keys, in CallOptions options, CancellationToken token)
+    {
+        Checks.ManyKeys(keys.Length, nameof(keys));
+        if (keys.IsEmpty)
+            return new([]);
+        CommandBuilder batch = CommandBuilder.Start("GRID.BATCH"u8).Add("ATOMIC"u8).Add(0);
+        byte[]? first = null;
+        foreach (TKey typed in keys)
+        {
+            byte[] key = CommandBuilder.SerializeKey(channel.FormOf<TKey>(), typed);
+            using CommandBuilder get = CommandBuilder.Start("GET"u8).Add(key);
+            batch.Add(channel.Keyspace).Add(get.Written).Uses(new CallKey(channel.Keyspace, key, IsWritten: false), channel.Keyspace, first ??= key);
+        }
+
+        return channel.SendAsync(CommandEffect.Read, first, batch, ValueReplies<TValue>.ManyOptional, channel.FormOf<TValue>(), options, token);
+    }
 }

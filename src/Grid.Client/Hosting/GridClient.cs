@@ -3,6 +3,7 @@ using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
 using Grid.Client.Topics;
+using Grid.Client.Transactions;
 
 namespace Grid.Client.Hosting;
 
@@ -10,6 +11,7 @@ namespace Grid.Client.Hosting;
 internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer serializer, IDisposable? transport = null, IKeyspaceSettingsStore? keyspaces = null) : IGrid, IAsyncDisposable
 {
     private readonly ChangeFeeds _feeds = new(dispatcher);
+    private readonly TransactionRunner _transactions = new(dispatcher, serializer);
 
     /// <summary>The bus for topics, which this client disposes of.</summary>
     public ITopicBus? Topics { private get; init; }
@@ -29,6 +31,10 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     public ITopic<T> GetTopic<T>(string name, TopicOptions? options = null) =>
         new Topic<T>(Topics ?? throw new NotSupportedException("This client does not support topics."), name, serializer, options);
 
+    public ValueTask<TResult> RunTransactionAsync<TResult>(
+        Func<IGridTransaction, Task<TResult>> body, GridTransactionOptions? options, CancellationToken cancellationToken) =>
+        _transactions.RunAsync(body, options, cancellationToken);
+
     public ValueTask<KeyspaceSettings> GetKeyspaceSettingsAsync(string name, CancellationToken cancellationToken)
     {
         Checks.KeyspaceName(name);
@@ -46,6 +52,7 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     public async ValueTask DisposeAsync()
     {
         await dispatcher.DisposeAsync().ConfigureAwait(false);
+        await _transactions.DisposeAsync().ConfigureAwait(false);
         _feeds.Close();
         transport?.Dispose();
         Topics?.Dispose();

@@ -69,7 +69,7 @@ internal static class ResultErrors
             { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Overloaded when result.IsHeldUp => new GridOverloadedException(
                 $"{operation.Kind} on {where} could not complete{unchanged}: {Encoding.UTF8.GetString(result.Value)}.")
-            { Shard = shard, Keyspace = operation.Keyspace },
+            { Shard = shard, Keyspace = operation.Keyspace, IsCongestion = true },
             OperationStatus.Overloaded when result.HasValue && operation.IsWrite => new GridOverloadedException(
                 $"There is no capacity for {operation.Kind} on {where}, and nothing was changed: {Encoding.UTF8.GetString(result.Value)}.")
             { Shard = shard, Keyspace = operation.Keyspace },

@@ -15,6 +15,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 {
     private readonly TickTimer _timer;
     private readonly Random _random;
+    private readonly IClusterInfoSource _source;
     private volatile bool _isClosed;
 
     public OperationDispatcher(
@@ -27,7 +28,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         ILocalCopies? localCopies = null,
         ClientMeter? meter = null)
     {
-        (Options, Router, LocalCopies, _random) = (options, router, localCopies, random);
+        (Options, Router, LocalCopies, _random, _source) = (options, router, localCopies, random, source);
         Settings = PipelineSettings.From(options);
         Clock = new MonotonicClock(time);
         Calls = new ClientCalls(work, meter ?? ClientMeter.Off);
@@ -107,6 +108,9 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 
     /// <inheritdoc cref="FormatLevelGate.HasSilosBelowAsync"/>
     public ValueTask<bool> HasSilosBelowAsync(int level, CancellationToken token) => FormatLevel.HasSilosBelowAsync(level, token);
+
+    /// <summary>Creates a second client on the same connections, whose operations are not ordered with those of this one.</summary>
+    public OperationDispatcher CreateSession() => new(Options, Router, _source, Clock.Time, Work, new Random((int)(NextJitter() * int.MaxValue)));
 
     /// <summary>Returns a random number from 0 to 1.</summary>
     public double NextJitter()

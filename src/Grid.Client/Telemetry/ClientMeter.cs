@@ -21,6 +21,7 @@ internal sealed class ClientMeter
     private readonly Histogram<int>? _batches;
     private readonly Counter<long>? _retries;
     private readonly Counter<long>? _indeterminate;
+    private readonly Counter<long>? _conflicts;
     private readonly bool _namesBatches;
     private volatile bool _hasReportedRetries;
 
@@ -42,6 +43,8 @@ internal sealed class ClientMeter
         _batches = _meter?.CreateHistogram("grid.client.batch.size", "{operation}", "Number of operations in each batch sent.", tags: null, GridBuckets.Counts);
         _retries = _meter?.CreateCounter<long>("grid.client.retries", "{batch}", "Batches resent after a rejection or a missing reply.");
         _indeterminate = _meter?.CreateCounter<long>("grid.client.indeterminate", "{operation}", "Calls that completed with an unknown outcome.");
+        _conflicts = _meter?.CreateCounter<long>(
+            "grid.client.transaction.conflicts", "{attempt}", "Attempts of interactive transactions that read an entry that then changed.");
     }
 
     /// <summary>Registers the observable counters for outstanding operations.</summary>
@@ -101,6 +104,20 @@ internal sealed class ClientMeter
         _duration!.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tags);
     }
 
+    /// <summary>Records a completed interactive transaction, with all its attempts.</summary>
+    public void OnTransactionOver(long began, Exception? error)
+    {
+        if (began == 0)
+            return;
+        TagList tags = [new(GridAttributes.DbSystem, GridAttributes.DbSystemGrid), new(GridAttributes.DbOperation, GridAttributes.Transaction)];
+        if (error is not null)
+            tags.Add(GridAttributes.ErrorType, ErrorTypeOf(error));
+        _duration!.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tags);
+    }
+
+    /// <summary>Records an attempt of an interactive transaction that has lost a conflict in a keyspace.</summary>
+    public void OnTransactionConflict(string keyspace) => _conflicts?.Add(1, GridAttributes.Tag(GridAttributes.DbCollection, NameOf(keyspace)));
+
     /// <summary>Returns the <c>error.type</c> value for an exception.</summary>
     public static string ErrorTypeOf(Exception error) => error switch
     {
@@ -110,6 +127,7 @@ internal sealed class ClientMeter
         GridOverloadedException => "overloaded",
         GridNotEnoughReplicasException => "not_enough_replicas",
         GridNotPersistedException => "not_persisted",
+        GridConflictException => "conflict",
         GridCounterException => "counter",
         GridSerializationException => "serialization",
         GridManyException => "many",

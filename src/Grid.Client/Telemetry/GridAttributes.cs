@@ -24,6 +24,7 @@ internal static class GridAttributes
     public const string Limit = "grid.limit";
     public const string Provider = "grid.stream.provider";
     public const string Operations = "grid.batch.operations";
+    public const string TransactionAttempts = "grid.transaction.attempts";
     public const string Snapshot = "grid.snapshot.id";
 
     /// <summary>The OpenTelemetry attribute for the class of an error.</summary>
@@ -37,6 +38,9 @@ internal static class GridAttributes
 
     /// <summary>The value of <see cref="DbSystem"/>.</summary>
     public const string DbSystemGrid = "grid";
+
+    /// <summary>The operation name of an interactive transaction.</summary>
+    public const string Transaction = "transaction";
 
     private static readonly string[] Kinds =
         ["other", "get", "peek", "set", "delete", "expire", "increment", "clear", "scan", "statistics", "changes", "read_command", "write_command"];

@@ -4,7 +4,7 @@ using Grid.Formats.Operations;
 namespace Grid.Client.Telemetry;
 
 /// <summary>
-/// Creates Grid's spans. None becomes the current activity, because a batch serves many callers and a turn serves many batches.
+/// Creates Grid's spans. Only that of a transaction becomes the current activity, because a batch serves many callers and a turn many batches.
 /// </summary>
 /// <remarks>When nothing is sampled, a call costs only a check for listeners and a check of the caller's activity.</remarks>
 internal static class GridSpans
@@ -34,6 +34,16 @@ internal static class GridSpans
         span.Start();
         Activity.Current = caller;
         return span;
+    }
+
+    /// <summary>Starts the span of an interactive transaction, and makes it the parent of the calls of the current async method.</summary>
+    public static Activity? StartTransaction()
+    {
+        if (!Source.HasListeners() || Activity.Current is { Recorded: false })
+            return null;
+        return Source.StartActivity(GridAttributes.Transaction, ActivityKind.Client)
+            ?.SetTag(GridAttributes.DbSystem, GridAttributes.DbSystemGrid)
+            .SetTag(GridAttributes.DbOperation, GridAttributes.Transaction);
     }
 
     /// <summary>Starts a span with an explicit parent.</summary>

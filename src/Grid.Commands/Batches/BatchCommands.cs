@@ -23,6 +23,7 @@ internal static class BatchCommands
         new("GRID.MULTI", -3, KeyAccess.None, Multi) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
         new("GRID.TRY", -4, KeyAccess.None, Try) { Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
         AcrossCommand.Spec,
+        .. PriorityCommands.All,
     ];
 
     private static void WriteVersion(RespWriter reply, ulong version)

@@ -236,6 +236,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         Entries.Clear();
         Scratch.Trim();
         _moves.Clear();
+        (Reservation, PriorityMs) = (null, null);
         _moves.Capacity = Math.Min(_moves.Capacity, MaxPooledEntries);
         (_index, WrittenBytes, _createdBytes, HasScanned, _hasImported) = (null, 0, 0, false, false);
     }

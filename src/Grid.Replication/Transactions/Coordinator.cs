@@ -36,6 +36,7 @@ internal sealed class Coordinator(
         WriteDurability durability = batch.Durability == WriteDurability.Primary ? WriteDurability.Replicated : batch.Durability;
         BatchRun run = new(PooledBuffer.Rent(OperationResult.OverheadMax), batch.Header with { Durability = durability }, term.Copy.Name.Silo, batch.Now);
         (TransactionId id, long startedMs) = Locks.NextOwner(batch.Now);
+        startedMs = evaluation.Transaction.PriorityMs ?? startedMs;
         CrossShardCall call = new(id, startedMs, run, operation, keyspace) { Batch = batch.Open ??= new OpenBatch() };
         call.Batch.Add(call, batch.Reply.Length);
         calls.Add(call);

@@ -51,7 +51,7 @@ internal sealed class LockGate(LockTable locks)
         (ulong hash, bool mayWrite) = (KeyHash.Compute(operation.Key), operation.Kind == OperationKind.WriteCommand);
         if (!transaction.HasScanned && locks.IsFree(keyspace, hash, mayWrite) && AreFree(transaction))
             return true;
-        LockOwner waiter = WaiterOf(ref run);
+        LockOwner waiter = run.Waiter ??= CreateWaiter(run.Now, transaction.PriorityMs);
         locks.Claim(waiter, keyspace, operation.Key, hash, mayWrite, run.Now);
         locks.Claim(waiter, transaction, isExclusive: false, run.Now);
         if (transaction.HasScanned)
@@ -82,12 +82,12 @@ internal sealed class LockGate(LockTable locks)
         return true;
     }
 
-    private LockOwner WaiterOf(ref BatchRun run) => run.Waiter ??= CreateWaiter(run.Now);
+    private LockOwner WaiterOf(ref BatchRun run) => run.Waiter ??= CreateWaiter(run.Now, priorityMs: null);
 
-    private LockOwner CreateWaiter(Instant now)
+    private LockOwner CreateWaiter(Instant now, long? priorityMs)
     {
         (TransactionId id, long startedMs) = locks.NextOwner(now);
-        return new LockOwner(id, startedMs, now.MonotonicMs);
+        return new LockOwner(id, priorityMs ?? startedMs, now.MonotonicMs);
     }
 
     /// <summary>Behind a lock that is already overdue, an operation fails at once, so that the client's other keys stay available.</summary>

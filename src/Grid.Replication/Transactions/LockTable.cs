@@ -100,6 +100,9 @@ internal sealed class LockTable(int shard, long epoch)
             Conflicts.Add(keyspace, key, now.MonotonicMs);
     }
 
+    /// <summary>Queues an owner for a key that it does not wait for, so that younger writers wait behind it.</summary>
+    public void ClaimToRead(LockOwner owner, string keyspace, ulong hash) => Claim(owner, new LockKey(keyspace, hash), isExclusive: false);
+
     /// <summary>Claims the keys that a call has opened: exclusively those that it changes, or all of them.</summary>
     public void Claim(LockOwner owner, Transaction transaction, bool isExclusive, Instant now)
     {

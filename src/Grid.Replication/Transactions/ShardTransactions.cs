@@ -49,7 +49,7 @@ internal sealed class ShardTransactions
     public TransactionCounts Counts => Coordinator.Counts;
 
     /// <summary>Whether no transaction needs a tick.</summary>
-    public bool IsIdle => Calls.IsEmpty && _participant.IsEmpty && _decisions.IsEmpty;
+    public bool IsIdle => Calls.IsEmpty && _participant.IsEmpty && _decisions.IsEmpty && _executor.Commands.Reserved.IsEmpty;
 
     /// <summary>Whether <see cref="Continue"/> has work.</summary>
     public bool CanContinue => _term.Locks.HasGranted || Calls.WakesBatches;
@@ -103,6 +103,7 @@ internal sealed class ShardTransactions
         Coordinator.Tick(now);
         _participant.Tick(now);
         _decisions.Tick(now);
+        _executor.Commands.Reserved.Tick(now);
     }
 
     /// <summary>Continues the transactions and the batches that have obtained their keys.</summary>

@@ -16,13 +16,14 @@ using Xunit;
 namespace Grid.Cluster.Tests.Client;
 
 /// <summary>
-/// Increments counters and uses queues while silos are killed and replies are lost. Each acknowledged increment must count once, each
-/// element must be popped once, and no outcome may be indeterminate.
+/// Uses counters, transactions and queues while silos are killed and replies are lost. Each acknowledged increment and transfer must count
+/// once, each element must be popped once, and no outcome may be indeterminate.
 /// </summary>
 public sealed class ExactlyOnceTests(ITestOutputHelper output)
 {
     private const int Shards = 8;
     private const int Counters = 16;
+    private const int Accounts = 4;
     private const int AtATime = 4;
     private const int Kills = 2;
     private const int OneAnswerLostIn = 20;
@@ -50,6 +51,9 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         Assert.Empty(await ConsumeAsync(queues[0]));
         Task<int[]>[] consumers = [.. queues.Select(ConsumeAsync)];
         Task<int>[] producers = [.. queues.Select(queue => ProduceAsync(queue, stop.Token))];
+        IKeyspace<int, long> accounts = grid.GetKeyspace<int, long>("accounts", new() { Timeout = Until.Limit });
+        await TransferAsync(grid, accounts, from: 0);
+        Task<int>[] payers = [.. Enumerable.Range(0, Accounts).Select(from => KeepTransferringAsync(grid, accounts, from, stop.Token))];
         for (int kill = 0; kill < Kills; kill++)
         {
             int[] before = [.. answers.Select(answered => answered.Count)];
@@ -66,6 +70,11 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         await Task.WhenAll(callers);
         for (int shard = 0; shard < Shards; shard++)
             Assert.Equal(Enumerable.Range(0, await producers[shard]), await consumers[shard]);
+        int[] paid = await Task.WhenAll(payers);
+        paid[0]++;
+        Assert.Equal(
+            Enumerable.Range(0, Accounts).Select(account => (long)paid[(account + Accounts - 1) % Accounts] - paid[account]),
+            (await UntilAcceptedAsync(() => accounts.GetManyAtomicAsync([.. Enumerable.Range(0, Accounts)]))).Select(static one => one.OrElse(0)));
         Assert.True(transport.Lost > 0, "no answer was lost");
         output.WriteLine($"{transport.Lost} answers lost; {answers.Sum(answered => answered.Count)} increments, {refused.Count} refused: {string.Join(", ", refused.Select(e => e.GetType().Name).Distinct())}");
 
@@ -99,6 +108,25 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
             await pace.WaitForNextTickAsync(CancellationToken.None);
         }
     }
+
+    /// <returns>The number of transfers.</returns>
+    private static async Task<int> KeepTransferringAsync(IGrid grid, IKeyspace<int, long> accounts, int from, CancellationToken stop)
+    {
+        using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(100));
+        int count = 0;
+        for (; !stop.IsCancellationRequested; await pace.WaitForNextTickAsync(CancellationToken.None), count++)
+            await TransferAsync(grid, accounts, from);
+        return count;
+    }
+
+    private static Task<bool> TransferAsync(IGrid grid, IKeyspace<int, long> accounts, int from) => UntilAcceptedAsync(() => grid.RunTransactionAsync(
+        async tx =>
+        {
+            tx.Set(accounts, from, (await tx.GetAsync(accounts, from)).OrElse(0) - 1);
+            tx.Increment(accounts, (from + 1) % Accounts);
+            return true;
+        },
+        new() { Timeout = 4 * Until.Limit }));
 
     private static IEnumerable<string> KeyOfEachShard() =>
         Enumerable.Range(0, 1000).Select(static number => $"{number}").DistinctBy(static key => ShardHash.Shard(new GridKey(key).Span, Shards));

@@ -38,6 +38,29 @@ public abstract class GridContract(IGrid grid)
     }
 
     [Fact]
+    public async Task Concurrent_transactions_on_hot_keys_all_commit_and_no_read_sees_half_of_one()
+    {
+        IKeyspace<int, long> accounts = grid.GetKeyspace<int, long>("hot-accounts");
+        await Task.WhenAll(Enumerable.Range(0, 200).Select(i => Task.Run(
+            async () =>
+            {
+                (int from, int to) = (i % 4, (i + 1) % 4);
+                await grid.RunTransactionAsync(
+                    async tx =>
+                    {
+                        GridValue<long>[] balances = await tx.GetManyAsync(accounts, [from, to]);
+                        tx.Set(accounts, from, balances[0].OrElse(0) - from);
+                        tx.Set(accounts, to, balances[1].OrElse(0) + from);
+                    },
+                    new() { Timeout = 4 * Until.Limit },
+                    Token);
+                Assert.Equal(0, (await accounts.GetManyAtomicAsync([0, 1, 2, 3], cancellationToken: Token)).Sum(static one => one.OrElse(0)));
+            },
+            Token)));
+        Assert.Equal([150, -50, -50, -50], (await accounts.GetManyAsync([0, 1, 2, 3], cancellationToken: Token)).Select(static one => one.Value));
+    }
+
+    [Fact]
     public async Task Concurrent_increments_each_apply_once_and_need_a_number()
     {
         IKeyspace<string, string> counters = Strings("counters");

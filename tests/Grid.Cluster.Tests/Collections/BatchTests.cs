@@ -70,13 +70,17 @@ public sealed class BatchTests : InProcessTest
     }
 
     [Fact]
-    public async Task Keys_on_two_shards_are_rejected_with_both_ways_out()
+    public async Task Keys_on_two_shards_change_together_or_not_at_all()
     {
         _batch.Set(Numbers, "{a}1", 1);
         _batch.Set(Numbers, ForeignKey, 1);
-        var error = await Assert.ThrowsAsync<GridCrossShardException>(async () => await _batch.ExecuteAsync());
-        Assert.Matches("hash tag.*one shard", error.Message);
-        Assert.Equal(0, (await Numbers.GetStatisticsAsync()).Entries);
+        Assert.True((await _batch.ExecuteAsync()).Applied);
+
+        GridBatch refused = new();
+        refused.Increment(Numbers, "{a}1");
+        refused.Set(Numbers, ForeignKey, 2, SetOptions.IfAbsent);
+        Assert.Equal(new GridBatchResult(false, 0), await refused.ExecuteAsync());
+        Assert.Equal([Found(1L), Found(1L)], await Numbers.GetManyAsync(["{a}1", ForeignKey]));
     }
 
     [Fact]

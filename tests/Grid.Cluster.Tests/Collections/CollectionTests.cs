@@ -163,7 +163,5 @@ public sealed class CollectionTests : InProcessTest
         Assert.Equal(expected.Length, await first.CombineAndStoreAsync(combination, [second], result));
         Assert.Equal(expected, await result.GetAllAsync());
         Assert.Equal((2, 1), (await first.CountIntersectionAsync([second]), await first.CountIntersectionAsync([second], limit: 1)));
-        await Assert.ThrowsAsync<GridCrossShardException>(async () => await first.CombineAsync(combination, [Keys.GetSet<int>(ForeignKey)]));
-        await Assert.ThrowsAsync<ArgumentException>(async () => await first.MoveAsync(1, Grid.GetKeyspace("other").GetSet<int>("{a}2")));
     }
 }

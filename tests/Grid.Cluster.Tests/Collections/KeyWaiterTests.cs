@@ -51,8 +51,9 @@ public sealed class KeyWaiterTests : InProcessTest
     public async Task A_request_that_fails_does_not_wait_behind_an_idle_caller()
     {
         Task idle = Wait("list", static () => default, TestContext.Current.CancellationToken);
-        await Assert.ThrowsAsync<GridCrossShardException>(() => Queue
-            .WaitAndMoveAsync(Keys.GetList<int>(ForeignKey), Timeout.InfiniteTimeSpan).AsTask().WaitAsync(Until.Limit));
+        await Keys.SetAsync("text"u8, "x"u8);
+        await Assert.ThrowsAsync<GridWrongTypeException>(() => Queue
+            .WaitAndPopAnyAsync([Keys.GetList<int>("text")], Timeout.InfiniteTimeSpan).AsTask().WaitAsync(Until.Limit));
         Assert.False(idle.IsCompleted);
     }
 

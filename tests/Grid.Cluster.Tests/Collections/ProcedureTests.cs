@@ -68,8 +68,27 @@ public sealed class ProcedureTests() : InProcessTest(static options => (options.
     }));
 
     [Fact]
-    public Task A_key_of_another_shard_fails_the_call_even_if_the_exception_is_caught() =>
-        FailsAsync<GridCrossShardException>(static context => Record.ExceptionAsync(async () => await context.IncrementAsync(ForeignKey)).AsTask());
+    public async Task A_procedure_uses_keys_of_other_shards_even_if_it_catches_all_exceptions()
+    {
+        await Grid.GetKeyspace<string, long>("keys").SetAsync(ForeignKey, 40);
+        Assert.Equal(42, await RunAsync(static async context =>
+        {
+            await Record.ExceptionAsync(async () => await context.IncrementAsync(ForeignKey));
+            return await context.IncrementAsync(ForeignKey);
+        }));
+    }
+
+    [Fact]
+    public async Task A_reference_orders_the_call_on_its_keys_and_must_name_one()
+    {
+        Grid.AddProcedure(new Inline(static context => context.IncrementAsync(ForeignKey)));
+        GridProcedureReference<int, long> reference = new("test", static count => [.. new GridKey[] { "{a}", ForeignKey }.Take(count)]);
+        IKeyspace<string, long> numbers = Grid.GetKeyspace<string, long>("keys");
+        Task<long>[] calls =
+            [.. Enumerable.Range(0, 20).Select(i => (i % 2 == 0 ? Keys.CallAsync(reference, 2) : numbers.IncrementAsync(ForeignKey)).AsTask())];
+        AssertItems(Enumerable.Range(1, 20).Select(static n => (long)n), await Task.WhenAll(calls));
+        await Assert.ThrowsAsync<ArgumentException>(async () => await Keys.CallAsync(reference, 0));
+    }
 
     [Fact]
     public async Task Operations_are_limited() => Assert.Equal("LIMIT", (await FailsAsync<GridCommandException>(static async context =>

@@ -46,6 +46,16 @@ public sealed class OrleansClientTests(OrleansClientTests.Silos silos) : IClassF
         Assert.Equal([new Item(5)], await items.Query().Where(static item => item.Price > 3).ToListAsync(Token));
         Assert.Equal("Hello, Ada", await keys.CallAsync<string, string>("greeting", "key", "Ada", cancellationToken: Token));
 
+        Assert.Equal(2, await grid.RunTransactionAsync(
+            async tx =>
+            {
+                GridValue<Item>[] both = await tx.GetManyAsync(items, ["rice", "{a}:tea"]);
+                tx.Set(items, "meal", new Item(both[0].Value!.Price + both[1].Value!.Price));
+                return await tx.Enlist(keys.GetList<string>("meals")).PushManyAsync(["rice", "tea"]);
+            },
+            cancellationToken: Token));
+        Assert.Equal(new Item(7), (await items.GetAsync("meal", cancellationToken: Token)).Value);
+
         int before = Volatile.Read(ref grainCalls);
         for (int i = 0; i < 20; i++)
             Assert.Equal(0, await log.CountAsync(cancellationToken: Token));

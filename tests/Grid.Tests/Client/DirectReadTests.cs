@@ -4,6 +4,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
+using Grid.Client.Routing;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Tests.Transport;
@@ -23,11 +24,14 @@ public sealed class DirectReadTests : IAsyncDisposable
     private readonly ScriptedSilo _silo;
     private readonly RequestConnection _connection;
     private readonly OperationDispatcher _dispatcher;
+    private readonly IGrid _grid;
     private readonly IKeyspace _keyspace;
 
     public DirectReadTests()
     {
-        _shard = new FakeShard(0, _time);
+        FakeShard[] shards = [new(0, _time), new(1, _time)];
+        _shard = shards[ShardOf("a")];
+        Array.ForEach(shards, shard => shard.OwnerOf = step => shards[ShardOf(step.Key!)]);
         (DuplexPipe clientEnd, DuplexPipe siloEnd) = DuplexPipe.CreateInMemory(ScriptedSilo.Inline);
         _silo = new ScriptedSilo(siloEnd, _work, static (_, _, _) => Assert.Fail("Batches do not use this connection."))
         {
@@ -36,10 +40,12 @@ public sealed class DirectReadTests : IAsyncDisposable
         _ = _silo.RunAsync();
         _connection = new RequestConnection(clientEnd, _work, _time);
         _connection.Start();
-        OneShard transport = new(_shard);
-        ShardRouter router = new(transport, new RouteTable { PrimaryRoutes = [new SiloRoute(() => _connection, bundles: null!)] });
+        ImmediateShards transport = new(shards);
+        SiloRoute route = new(() => _connection, bundles: null!);
+        ShardRouter router = new(transport, new RouteTable { PrimaryRoutes = [route, route] });
         _dispatcher = new OperationDispatcher(new GridClientOptions(), router, transport, _time, _work, new Random(1));
-        _keyspace = new GridClient(_dispatcher, new SimulatedCluster.FailingSerializer()).GetKeyspace("k");
+        _grid = new GridClient(_dispatcher, new SimulatedCluster.FailingSerializer());
+        _keyspace = _grid.GetKeyspace("k");
         Assert.True(Set("old").IsCompletedSuccessfully);
     }
 
@@ -73,6 +79,23 @@ public sealed class DirectReadTests : IAsyncDisposable
         Answer(null);
         Assert.Equal("old", Text(read));
         Assert.True(write.IsCompletedSuccessfully);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("old")]
+    public void A_write_through_another_shard_stays_between_an_earlier_and_a_later_read(string? answer)
+    {
+        IKeyspace<string, string> strings = _grid.GetKeyspace<string, string>("k");
+        GridBatch batch = new();
+        batch.Set(strings, Enumerable.Range(0, 100).Select(static i => $"{i}").First(static key => ShardOf(key) != ShardOf("a")), "new");
+        batch.Set(strings, "a", "new");
+        (Task<byte[]?> before, Task write, Task<byte[]?> after) = (Get(), Run(batch.ExecuteAsync().AsTask()), Get());
+        Assert.False(write.IsCompleted);
+
+        Answer(answer);
+        Assert.True(write.IsCompletedSuccessfully);
+        Assert.Equal(["old", "new"], [Text(before), Text(after)]);
     }
 
     [Fact]
@@ -137,6 +160,8 @@ public sealed class DirectReadTests : IAsyncDisposable
         Assert.IsType<GridUnavailableException>(read.Exception?.InnerException);
     }
 
+    private static int ShardOf(string key) => ShardHash.Shard(Encoding.UTF8.GetBytes(key), 2);
+
     private static string Text(Task<byte[]?> read)
     {
         Assert.True(read.IsCompletedSuccessfully, $"{read.Status} {read.Exception}");
@@ -166,14 +191,14 @@ public sealed class DirectReadTests : IAsyncDisposable
     }
 
     /// <summary>Executes batches immediately.</summary>
-    private sealed class OneShard(FakeShard target) : IShardTransport, IClusterInfoSource
+    private sealed class ImmediateShards(FakeShard[] shards) : IShardTransport, IClusterInfoSource
     {
-        public ValueTask<ClusterInfo> GetAsync() => new(new ClusterInfo(1, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake"));
+        public ValueTask<ClusterInfo> GetAsync() => new(new ClusterInfo(shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake"));
 
         public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
         {
             PooledBuffer? reply = null;
-            target.Handle(request.Span.ToArray(), 0, answer => reply = answer);
+            shards[shard].Handle(request.Span.ToArray(), 0, answer => reply = answer);
             return new(reply!.HandOver());
         }
     }

@@ -40,6 +40,8 @@ internal sealed class CommandExecutor(
     /// <summary>Takes over the calls that use keys of other shards. If it is null, they fail.</summary>
     public Coordinator? Coordinator { get; set; }
 
+    public ReservedKeys Reserved { get; } = new(term.Locks);
+
     private CommandContext Context => _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch });
 
     /// <summary>Returns what a session records for a command: the filter of its other keys, or its reply if that is short.</summary>
@@ -78,6 +80,8 @@ internal sealed class CommandExecutor(
                 run.Answer(OperationStatus.RoutingChanged);
             else if (detached is not null || transaction.Remote is not null)
                 Coordinate(ref run, call.Keyspace, operation, detached);
+            else if (transaction is { Reservation: { } reservation, Entries: [], HasScanned: false })
+                Reserve(ref run, reservation);
             else if (term.Locks.IsInUse && !gate.TryPass(ref run, call.Keyspace, operation, transaction))
                 return;
             else if (!ObserveReads(ref run, transaction))
@@ -169,6 +173,13 @@ internal sealed class CommandExecutor(
         }
 
         return filter == 0 ? null : filter;
+    }
+
+    /// <summary>The request does not pass the gate, where it would wait for the writers that its own reservation holds back.</summary>
+    private void Reserve(ref BatchRun run, KeyReservation reservation)
+    {
+        Reserved.Apply(reservation, run.Now);
+        run.AnswerCommand(_reply.Buffer.Span, version: 0);
     }
 
     private void Coordinate(ref BatchRun run, string keyspace, in Operation operation, CrossShardCall? detached)
