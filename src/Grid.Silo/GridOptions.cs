@@ -1,4 +1,5 @@
 using Grid.Formats.Vcs;
+using Grid.Replication.Delta;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
@@ -107,6 +108,13 @@ public sealed partial class GridOptions
     /// <summary>With <see cref="SyncTransport.Disk"/>: how long a snapshot file is kept for late replicas, in milliseconds.</summary>
     [Setting(Least = 0, Most = 600_000)]
     public int SavedSnapshotMs { get; set; } = 10_000;
+
+    /// <summary>
+    /// Whether a copy that returns after its backlog has passed receives only the differences, if both sides allow it. If false, it gets a
+    /// full sync.
+    /// </summary>
+    [Setting]
+    public bool DeltaSync { get; set; } = true;
 
     /// <summary>What happens to a replica's old data while it loads a snapshot.</summary>
     [Setting]
@@ -273,6 +281,7 @@ public sealed partial class GridOptions
         DualChannel = DualChannel,
         Transport = SyncTransport,
         SavedSnapshotMs = SavedSnapshotMs,
+        Delta = DeltaSync ? DeltaOptions.Default : null,
 
         // A longer window is meant to wait for silos that have not joined yet.
         ClosesCompleteWindow = SyncWindowMs <= DefaultSyncWindowMs,
@@ -297,6 +306,9 @@ public sealed partial class GridOptions
                 _ => ReplicaCapabilities.Lz4,
             },
         LoadMode = LoadMode,
+
+        // The differences are held in memory together with the old data, which Discard is meant to avoid.
+        Delta = !DeltaSync ? null : LoadMode == LoadMode.Discard ? new DeltaOptions { MaxShare = 0.125 } : DeltaOptions.Default,
         BacklogBytesMax = BacklogBytes,
         BacklogBudget = BacklogBudget,
         BacklogMsMax = BacklogMsMax,

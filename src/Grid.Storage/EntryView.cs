@@ -22,6 +22,14 @@ public readonly ref struct EntryView
         _isCollection = record.IsCollection;
     }
 
+    /// <summary>Creates the view of a record that a snapshot has preserved, whose array may have a later expiry and version.</summary>
+    internal EntryView(Record record, long expiryUnixMs, ulong version)
+        : this(record)
+    {
+        ExpiryUnixMs = expiryUnixMs;
+        Version = version;
+    }
+
     /// <summary>The type of the value.</summary>
     public EntryType Type => _isCollection ? new StoredCollection(Stored).Type : EntryType.String;
 

@@ -46,6 +46,9 @@ internal sealed class KeyspaceContents
     /// <summary>The memory of the large collections' trees.</summary>
     public long TreeBytes { get; set; }
 
+    /// <summary>The size of the keys, the values and the trees.</summary>
+    public long DataBytes => KeyBytes + ValueBytes + TreeBytes;
+
     public long MemoryBytes => Heap.PageBytes + Heap.LargeBytes + Heap.TableBytes + Index.MemoryBytes + TreeBytes;
 
     /// <summary>Gets the tree of a record that holds a large collection.</summary>

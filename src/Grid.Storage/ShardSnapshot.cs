@@ -84,6 +84,12 @@ public sealed class ShardSnapshot : IDisposable
         }
     }
 
+    internal IReadOnlyList<SnapshotPart> Parts => _parts;
+
+    internal KeptRecords Kept => _kept;
+
+    internal bool IsDisposed => _disposed;
+
     internal long KeptRecordBytes
     {
         get

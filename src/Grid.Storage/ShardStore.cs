@@ -85,6 +85,9 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>The memory budget shared by all stores in the process.</summary>
     public MemoryBudget Memory => _pool.Memory;
 
+    /// <inheritdoc cref="KeyspaceContents.DataBytes"/>
+    internal long DataBytes => _keyspaces.Sum(static keyspace => keyspace.Contents?.DataBytes ?? 0);
+
     internal StorageOptions Options { get; }
 
     /// <summary>Whether a snapshot is active. It is cached because every write checks it.</summary>
@@ -180,8 +183,7 @@ public sealed partial class ShardStore : IDisposable
         if (_disposed)
             return;
         _disposed = true;
-        foreach (ShardSnapshot snapshot in _snapshots.ToArray())
-            snapshot.Dispose();
+        EndSnapshots();
         foreach (Keyspace keyspace in _keyspaces)
             keyspace.End();
         while (_reclaimed.Count > 0)
@@ -189,6 +191,12 @@ public sealed partial class ShardStore : IDisposable
         AbandonMove();
         ReclaimNodes(int.MaxValue);
         Nodes.Trim();
+    }
+
+    internal void EndSnapshots()
+    {
+        foreach (ShardSnapshot snapshot in _snapshots.ToArray())
+            snapshot.Dispose();
     }
 
     internal void NoteVersion(ulong version) => LastVersion = Math.Max(LastVersion, version);

@@ -55,7 +55,7 @@ public sealed class MutantTests(ITestOutputHelper output)
 
     [Fact]
     public void Each_fault_profile_belongs_to_a_mutant_or_has_its_own_test() =>
-        Assert.Empty(FaultProfile.Names.Except([.. NamesOf<Mutant>(), .. NamesOf<RuntimeBug>(), FaultProfile.Placements, FaultProfile.Losses, FaultProfile.Founding, FaultProfile.Power, FaultProfile.BadDisks, FaultProfile.Quiet, FaultProfile.Pauses, FaultProfile.Callers, FaultProfile.Busy]));
+        Assert.Empty(FaultProfile.Names.Except([.. NamesOf<Mutant>(), .. NamesOf<RuntimeBug>(), FaultProfile.Placements, FaultProfile.Losses, FaultProfile.Founding, FaultProfile.Power, FaultProfile.BadDisks, FaultProfile.Quiet, FaultProfile.Pauses, FaultProfile.Callers, FaultProfile.Busy, FaultProfile.Deltas]));
 
     private static IEnumerable<string> NamesOf<T>()
         where T : struct, Enum => Enum.GetNames<T>().Where(name => name != nameof(Mutant.None));

@@ -54,6 +54,7 @@ Grid:ReplicateOverStreams: reload
 Grid:SyncTransport: reload
 Grid:SnapshotDirectory: restart
 Grid:SavedSnapshotMs: reload
+Grid:DeltaSync: reload
 Grid:LoadMode: reload
 Grid:SyncWindowMs: reload
 Grid:MaxCohort: reload

@@ -43,6 +43,14 @@ public enum LinkItemKind : byte
     /// Compressed <see cref="Mutations"/>. Body = the next bytes of the link's VCS frame, which hold exactly these mutations.
     /// </summary>
     PackedMutations = 7,
+
+    /// <summary>The questions of a replica in a delta sync, sent in a call. <c>A</c> = snapshot ID; body = the questions.</summary>
+    DeltaRequest = 16,
+
+    /// <summary>
+    /// The result of that call. <c>A</c> = snapshot ID, <c>B</c> = 1 if the body is compressed, and otherwise 0; body = the answers.
+    /// </summary>
+    DeltaResponse = 17,
 }
 
 /// <summary>The features negotiated for a link and announced in its first item. The bits are part of the wire format.</summary>
@@ -72,6 +80,9 @@ public enum LinkTraits : long
 
     /// <summary>With <see cref="OffersPacking"/>: the primary offers Zstandard.</summary>
     OffersZstd = 32,
+
+    /// <summary>No snapshot is sent. The replica asks for the differences between the snapshot and its own data.</summary>
+    Delta = 1024,
 }
 
 /// <summary>The header of every item that a primary sends to a replica. The replica validates it before reading the body.</summary>

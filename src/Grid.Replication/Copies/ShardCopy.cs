@@ -38,6 +38,7 @@ public sealed class ShardCopy : IDisposable
     private long _applied;
     private long _committedSeen;
     private long _persisted = -1;
+    private bool _ownsStore = true;
 
     /// <summary>Creates an empty copy.</summary>
     public ShardCopy(int shard, CopyName name, PagePool pages)
@@ -51,7 +52,7 @@ public sealed class ShardCopy : IDisposable
     }
 
     /// <summary>The lock that guards the copy.</summary>
-    public Lock Gate { get; } = new();
+    public Lock Gate { get; private set; } = new();
 
     /// <summary>The shard number.</summary>
     public int Shard { get; }
@@ -66,7 +67,7 @@ public sealed class ShardCopy : IDisposable
     public Guid Lineage { get; set; }
 
     /// <summary>The data, as of <see cref="Applied"/>.</summary>
-    public ShardStore Store { get; }
+    public ShardStore Store { get; private set; }
 
     /// <summary>The client sessions, as of <see cref="Applied"/>.</summary>
     public SessionTable Sessions { get; } = new();
@@ -269,10 +270,23 @@ public sealed class ShardCopy : IDisposable
         Persisted = Math.Min(Persisted, 0);
     }
 
+    /// <summary>
+    /// Takes over the store of the copy that this one is about to replace, and ends the store's snapshots. It also takes over the lock,
+    /// which an earlier owner may still use to reach the store. Call this before any other thread can find this copy.
+    /// </summary>
+    internal void TakeStoreOf(ShardCopy old)
+    {
+        Store.Dispose();
+        old.Store.EndSnapshots();
+        old._ownsStore = false;
+        (Store, Gate) = (old.Store, old.Gate);
+    }
+
     /// <summary>Frees the data and the log.</summary>
     public void Dispose()
     {
         Log.Dispose();
-        Store.Dispose();
+        if (_ownsStore)
+            Store.Dispose();
     }
 }

@@ -77,6 +77,9 @@ public sealed record AttachRequest
 
     /// <summary>The id of the snapshot that the replica last found corrupt, or 0. Its file must not be sent again.</summary>
     public long FailedSnapshot { get; init; }
+
+    /// <summary>Whether the replica prefers a delta sync to a full sync.</summary>
+    internal bool AcceptsDelta { get; init; }
 }
 
 /// <summary>A primary's response to an attach request. The sync itself follows on the command stream.</summary>

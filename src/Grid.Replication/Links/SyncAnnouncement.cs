@@ -30,12 +30,15 @@ public sealed record SyncAnnouncement(long SnapshotId, long BaseOffset, bool Com
     /// <summary>The traits of the command stream. Each link negotiates its own, so they can differ within a cohort.</summary>
     public LinkTraits CommandTraits { get; init; }
 
+    /// <summary>Whether the replica asks for the differences to its own data, instead of receiving the snapshot.</summary>
+    internal bool IsDelta { get; init; }
+
     /// <summary>Encodes the announcement as a link item.</summary>
     public PooledBuffer ToItem(long attach, long sequence, long epoch, long committed)
     {
         PooledBuffer item = PooledBuffer.Rent(LinkItem.HeadLength + 32 + (History.Count * 16));
         LinkTraits packed = Codec == VcsCodec.Zstd ? LinkTraits.PackedSnapshot | LinkTraits.ZstdSnapshot : LinkTraits.PackedSnapshot;
-        LinkTraits traits = CommandTraits | (Compressed ? packed : LinkTraits.None);
+        LinkTraits traits = CommandTraits | (Compressed ? packed : LinkTraits.None) | (IsDelta ? LinkTraits.Delta : LinkTraits.None);
         new LinkItem(LinkItemKind.FullSync, attach, sequence, epoch, committed, SnapshotId, BaseOffset, (long)traits).Write(item);
         item.WriteInt64(Length);
         Lineage.TryWriteBytes(item.GetSpan(16));
@@ -78,7 +81,8 @@ public sealed record SyncAnnouncement(long SnapshotId, long BaseOffset, bool Com
         {
             Length = length,
             Codec = traits.HasFlag(LinkTraits.ZstdSnapshot) ? VcsCodec.Zstd : VcsCodec.Lz4,
-            CommandTraits = traits & ~(LinkTraits.PackedSnapshot | LinkTraits.ZstdSnapshot),
+            IsDelta = traits.HasFlag(LinkTraits.Delta),
+            CommandTraits = traits & ~(LinkTraits.PackedSnapshot | LinkTraits.ZstdSnapshot | LinkTraits.Delta),
         };
     }
 }

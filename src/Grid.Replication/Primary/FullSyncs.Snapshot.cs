@@ -85,6 +85,12 @@ internal sealed partial class FullSyncs
     /// <summary>Handles a link that closed during a sync. Cancels an unfinished snapshot that has no members left.</summary>
     public void OnMemberLeft(PrimaryLink link)
     {
+        if (DeltaOf(link) is not null)
+        {
+            EndDelta();
+            ReleasePlaceWhenIdle();
+        }
+
         if (_snapshot is not { Saved: null } snapshot || snapshot.Id != link.SnapshotId)
             return;
         if (MembersOf(snapshot).Length > 0)
@@ -110,15 +116,23 @@ internal sealed partial class FullSyncs
     /// </summary>
     public void AbortWhenTooLarge(Instant now)
     {
-        if (_snapshot is not { Scan: { } scan } snapshot || scan.KeptBytes <= Options.SnapshotKeptBytesMax)
+        if (_snapshot is not { Scan: { } scan } snapshot || !IsTooLarge(scan.KeptBytes))
             return;
-        output.Report(
-            PrimaryEvent.SnapshotGivenUp,
-            copy.Name.Silo,
-            $"it retains {scan.KeptBytes} bytes of overwritten entries; the limit is {Options.SnapshotKeptBytesMax}");
         snapshot.Scan = null;
         foreach (PrimaryLink link in MembersOf(snapshot))
             primary.End(link, LinkEndReason.SnapshotLost, "its snapshot was aborted", now);
+    }
+
+    /// <summary>Returns whether a snapshot retains too much memory, and reports it if so.</summary>
+    private bool IsTooLarge(long keptBytes)
+    {
+        if (keptBytes <= Options.SnapshotKeptBytesMax)
+            return false;
+        output.Report(
+            PrimaryEvent.SnapshotGivenUp,
+            copy.Name.Silo,
+            $"it retains {keptBytes} bytes of overwritten entries; the limit is {Options.SnapshotKeptBytesMax}");
+        return true;
     }
 
     private void BeginSnapshot(List<PrimaryLink> cohort, string[] leftForNext, Instant now)
@@ -132,7 +146,7 @@ internal sealed partial class FullSyncs
         SnapshotMember[] members = [.. cohort.Select(MemberOf)];
         _snapshot = new OutgoingSnapshot(new SnapshotPlan(announcement, at.Epoch, sessions, scan, members, Options.Transport, Options.Checksums, reason));
         foreach (PrimaryLink link in cohort)
-            BeginSync(link, _snapshot, now);
+            BeginSync(link, announcement, _snapshot.IsOnDisk, now);
         LastWindow = Describe(_snapshot, at, why, Cohort.WithoutLz4(cohort), leftForNext, reason);
         output.Report(PrimaryEvent.WindowClosed, string.Join(", ", LastWindow.Members), LastWindow.Text);
         if (!_snapshot.IsOnDisk)
@@ -165,15 +179,15 @@ internal sealed partial class FullSyncs
     }
 
     /// <summary>Starts a link's sync, which pins the log after the snapshot's base offset.</summary>
-    private void BeginSync(PrimaryLink link, OutgoingSnapshot snapshot, Instant now)
+    private void BeginSync(PrimaryLink link, SyncAnnouncement announcement, bool isOnDisk, Instant now)
     {
         link.Phase = LinkPhase.Syncing;
         link.Copy = new CopyName(link.Silo, link.Request.NextCopyId);
-        link.SnapshotId = snapshot.Id;
-        link.NextOffset = snapshot.BaseOffset + 1;
+        link.SnapshotId = announcement.SnapshotId;
+        link.NextOffset = announcement.BaseOffset + 1;
         link.ReceivedAtMs = now.MonotonicMs;
         link.DualChannel = MemberOf(link).DualChannel;
-        link.HoldsBack = snapshot.IsOnDisk || !link.DualChannel;
+        link.HoldsBack = isOnDisk || !link.DualChannel;
         link.Agree(Options);
     }
 
@@ -200,20 +214,21 @@ internal sealed partial class FullSyncs
         _snapshot is { IsOnDisk: true } snapshot
         && (snapshot.Scan is not null || snapshot.Saved is not null)
         && !snapshot.IsSuspect
+        && !link.GetsDelta
         && snapshot.IsReadableBy(link)
         && copy.Log.FirstOffset <= snapshot.BaseOffset + 1;
 
     private void Join(PrimaryLink link, Instant now)
     {
         OutgoingSnapshot snapshot = _snapshot!;
-        BeginSync(link, snapshot, now);
+        BeginSync(link, snapshot.Plan.Announcement, snapshot.IsOnDisk, now);
         output.Report(PrimaryEvent.SnapshotJoined, link.Silo, $"snapshot at {snapshot.BaseOffset}, {(snapshot.Saved is null ? "being written" : "written")}");
         if (snapshot.Saved is not null)
             SendSaved(link, snapshot, now);
     }
 
     /// <summary>Returns whether the snapshot is still being produced or sent, so the next one must wait.</summary>
-    private bool IsBusy() => _snapshot is { } snapshot && (snapshot.Saved is null || MembersOf(snapshot).Length > 0);
+    private bool IsBusy() => _delta is not null || (_snapshot is { } snapshot && (snapshot.Saved is null || MembersOf(snapshot).Length > 0));
 
     private PrimaryLink[] MembersOf(OutgoingSnapshot snapshot) =>
         [.. links.Where(link => link.Phase == LinkPhase.Syncing && link.SnapshotId == snapshot.Id)];

@@ -22,7 +22,7 @@ internal interface IFullSyncLinks
 
 /// <summary>
 /// Schedules the full syncs of one shard. Replicas that arrive within a window share a snapshot. One snapshot runs at a time and needs one
-/// of the silo's sync permits.
+/// of the silo's sync permits. A delta sync counts as a snapshot, but does not wait for the window.
 /// </summary>
 /// <remarks>Not thread-safe. Valid only during the primary's term.</remarks>
 /// <param name="copy">The copy to snapshot.</param>
@@ -90,11 +90,12 @@ internal sealed partial class FullSyncs(ShardCopy copy, LinkTable links, IEntrop
     public void CloseWindowWhenDue(Instant now)
     {
         AbortWhenTooLarge(now);
+        EndDeltaWhenDue(now);
         if (_windowClosesAtMs == long.MaxValue || IsBusy())
             return;
         List<PrimaryLink> waiting = [.. links.Where(link => link.Phase == LinkPhase.Waiting).OrderBy(link => link.EnteredWindow)];
         bool isComplete = Options.ClosesCompleteWindow && waiting.Count == links.Count() && primary.AreAllLinked;
-        bool full = isComplete || (Options.MaxCohort > 0 && waiting.Count >= Options.MaxCohort);
+        bool full = isComplete || waiting.Exists(static link => link.GetsDelta) || (Options.MaxCohort > 0 && waiting.Count >= Options.MaxCohort);
         if (waiting.Count == 0)
             CloseWindow(long.MaxValue);
         else if ((full || now.MonotonicMs >= _windowClosesAtMs) && HasPlace())
@@ -105,6 +106,7 @@ internal sealed partial class FullSyncs(ShardCopy copy, LinkTable links, IEntrop
     public void Close()
     {
         DropSnapshot();
+        EndDelta();
         if (_place != SyncPlace.None)
             output.ReleaseSync();
     }
@@ -117,6 +119,13 @@ internal sealed partial class FullSyncs(ShardCopy copy, LinkTable links, IEntrop
 
     private void ServeWindow(List<PrimaryLink> waiting, Instant now)
     {
+        if (waiting.Find(static link => link.GetsDelta) is { } returning)
+        {
+            _windowClosesAtMs = waiting.Count > 1 ? _windowClosesAtMs : long.MaxValue;
+            BeginDelta(returning, now);
+            return;
+        }
+
         List<PrimaryLink> joining = [.. waiting.Where(CanJoin)];
         List<PrimaryLink> cohort = [.. waiting.Except(joining)];
         foreach (PrimaryLink link in joining)

@@ -223,6 +223,9 @@ public enum PrimaryEvent
 
     /// <summary>A replica finished loading and now follows the primary.</summary>
     ReplicaOnline,
+
+    /// <summary>A replica began to compare its data with a snapshot, to receive only the differences.</summary>
+    DeltaBegan,
 }
 
 /// <summary>Describes one snapshot for one cohort.</summary>

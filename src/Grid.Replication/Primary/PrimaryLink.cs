@@ -69,6 +69,11 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
 
     public long SnapshotId { get; set; }
 
+    /// <summary>For a delta sync, the last offset that the replica has applied and that is in the primary's history. Otherwise 0.</summary>
+    public long SharedOffset { get; set; }
+
+    public bool GetsDelta => SharedOffset > 0;
+
     /// <summary>The link's arrival order among those waiting for a snapshot.</summary>
     public long EnteredWindow { get; set; }
 

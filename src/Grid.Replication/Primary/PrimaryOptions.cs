@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
+using Grid.Replication.Delta;
 using Grid.Replication.Log;
 
 namespace Grid.Replication.Primary;
@@ -195,6 +196,9 @@ public sealed record PrimaryOptions
 
     /// <summary>The maximum number of waiting replies. Above it, requests are rejected.</summary>
     public int RepliesWaitingMax { get; init; } = 100_000;
+
+    /// <summary>The settings of delta syncs, or null to offer none.</summary>
+    internal DeltaOptions? Delta { get; init; }
 
     /// <summary>The number of storage maintenance steps per tick. Each takes less than a microsecond.</summary>
     public int UpkeepSteps { get; init; } = 256;

@@ -67,6 +67,10 @@ public sealed partial class ShardPrimary : IFullSyncLinks
             _fullSyncs.Suspect(snapshotId, _copy.Name.Silo, reason);
     }
 
+    /// <summary>Returns the delta sync that answers a replica's requests, or null if its link has none.</summary>
+    internal OutgoingDelta? FindDelta(string silo, long attach) =>
+        IsStillPrimary() && _links.TryFind(silo, out PrimaryLink? link) && link.Attach == attach ? _fullSyncs.DeltaOf(link) : null;
+
     bool IFullSyncLinks.AreAllLinked => _targets.AreAllLinked(_inSync.Alive, Record, _term.Options.Replicas);
 
     void IFullSyncLinks.End(PrimaryLink link, LinkEndReason why, string details, Instant now) => EndLink(link, why, details, now);

@@ -46,7 +46,7 @@ public sealed partial class ShardPrimary
         if (problem is null)
             Continue(link, common, now);
         else
-            BeginFullSync(link, problem, now);
+            BeginFullSync(link, common, problem, now);
 
         // The silo's previous copy is gone, so remove it now instead of blocking commits until it times out.
         if (Record.Members.Any(member => member.Silo == link.Silo && member != link.Request.Copy))
@@ -96,7 +96,8 @@ public sealed partial class ShardPrimary
             return $"it has applied {request.Applied}, but shares the log only up to {common}";
         if (!_copy.Log.Reaches(common + 1))
         {
-            _output.CountBacklogMiss();
+            if (!OffersDelta(request))
+                _output.CountBacklogMiss();
             return $"the backlog begins at {_copy.Log.FirstOffset}, after {common}";
         }
 
@@ -116,8 +117,12 @@ public sealed partial class ShardPrimary
         AskGrants([link.Copy], now);
     }
 
-    private void BeginFullSync(PrimaryLink link, string problem, Instant now)
+    private bool OffersDelta(AttachRequest request) => request.AcceptsDelta && _term.Options.Delta is not null;
+
+    /// <summary>Replaces the replica's copy, by a delta sync if it shares the history up to <paramref name="common"/>, which is then not 0.</summary>
+    private void BeginFullSync(PrimaryLink link, long common, string problem, Instant now)
     {
+        link.SharedOffset = OffersDelta(link.Request) ? Math.Min(common, link.Request.Applied) : 0;
         _output.Report(PrimaryEvent.FullSyncNeeded, link.Silo, problem);
         if (_inSync.IsKnown(link.Request.Copy))
         {

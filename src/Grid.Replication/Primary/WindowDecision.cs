@@ -17,6 +17,9 @@ public sealed record WindowDecision(
     /// <summary>Whether the snapshot is written to a file before it is sent.</summary>
     internal bool IsOnDisk { get; init; }
 
+    /// <summary>Whether the member receives only the differences to its own data.</summary>
+    internal bool IsDelta { get; init; }
+
     /// <summary>The members that receive the snapshot on their command stream.</summary>
     internal IReadOnlyList<string> SingleChannel { get; init; } = [];
 

@@ -30,11 +30,19 @@ public interface IReplicaOutput
     ShardCopy MakeCopy(Guid copyId);
 
     /// <summary>
-    /// Replaces the silo's copy and frees the old one. The new copy is a loaded one or, with <see cref="LoadMode.Discard"/>, a loading one
-    /// or the empty one after a failed load. The current step continues with the new copy, so the host must hold its lock from publishing
-    /// it until the step ends.
+    /// Replaces the silo's copy and frees the old one. The new copy is a loaded one or, with <see cref="LoadMode.Discard"/> and in a
+    /// delta sync, a loading one or the empty one after a failed load. The current step continues with the new copy, so the host must hold
+    /// its lock from publishing it until the step ends.
     /// </summary>
     void InstallCopy(ShardCopy next, ShardCopy old);
+
+    /// <summary>
+    /// Starts a delta sync. The host runs its steps (<c>ShardReplica.ContinueDelta</c>) between other events, and sends its requests to the
+    /// primary, with a timeout. Only a host that enables delta syncs needs to implement this method.
+    /// </summary>
+    void BeginDelta(long attach)
+    {
+    }
 
     /// <summary>Reports that the shard no longer needs this replica. The host frees the copy and deactivates the grain.</summary>
     void Dismiss();
@@ -115,6 +123,21 @@ public enum ReplicaEvent
 
     /// <summary>An uncommitted part of the log was truncated.</summary>
     TailCut,
+
+    /// <summary>The replica began to compare its data with the primary's.</summary>
+    DeltaBegan,
+
+    /// <summary>The differences were applied and verified.</summary>
+    DeltaEnded,
+
+    /// <summary>A delta sync was interrupted. The replica reattaches.</summary>
+    DeltaDropped,
+
+    /// <summary>A delta sync was ended because a full sync is the better choice. The replica requests one.</summary>
+    DeltaDeclined,
+
+    /// <summary>A delta sync found a digest that does not match, or a corrupt response. The replica requests a full sync.</summary>
+    DeltaFailed,
 }
 
 /// <summary>Extension methods for <see cref="ReplicaEvent"/>.</summary>

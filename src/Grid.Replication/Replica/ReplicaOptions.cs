@@ -1,3 +1,4 @@
+using Grid.Replication.Delta;
 using Grid.Replication.Links;
 using Grid.Replication.Log;
 
@@ -12,6 +13,9 @@ public sealed record ReplicaOptions
 
     /// <summary>Whether the old data is kept during a load.</summary>
     public LoadMode LoadMode { get; init; }
+
+    /// <summary>The settings of delta syncs, or null to accept none.</summary>
+    internal DeltaOptions? Delta { get; init; }
 
     /// <summary>The maximum age of the backlog in milliseconds, or 0 for no limit.</summary>
     public long BacklogMsMax { get; init; } = 3_600_000;

@@ -142,6 +142,8 @@ public sealed partial class ShardReplica
 
     private void BeginLoad(SyncAnnouncement announcement, Instant now)
     {
+        if (Delta is not null)
+            throw new MalformedException($"Snapshot {announcement.SnapshotId:x} was announced during a delta sync.");
         if (_load is not null)
         {
             if (_load.SnapshotId != announcement.SnapshotId)
@@ -158,6 +160,12 @@ public sealed partial class ShardReplica
         _loading.Lineage = announcement.Lineage;
         _loading.Observe(Copy.EpochSeen, Copy.RecordVersionSeen);
         _loading.BeginAt(announcement.BaseOffset, announcement.History);
+        if (announcement.IsDelta)
+        {
+            BeginDelta(announcement, now);
+            return;
+        }
+
         _load = new SnapshotLoad(_loading, announcement, _options);
         _output.Report(ReplicaEvent.LoadBegan, $"snapshot {announcement.SnapshotId:x} at {announcement.BaseOffset}, {(!announcement.Compressed ? "plaintext" : announcement.Codec == VcsCodec.Zstd ? "zstd" : "lz4")}");
         if (_options.LoadMode == LoadMode.Discard)
@@ -199,13 +207,21 @@ public sealed partial class ShardReplica
         return false;
     }
 
-    /// <summary>Installs the loaded copy and acknowledges the mutations buffered during the load.</summary>
     private void Install(Instant now)
     {
-        ShardCopy loaded = _loading!;
-        SnapshotLoad load = _load!;
+        using SnapshotLoad load = _load!;
         _loadedSnapshot = load.SnapshotId;
         _load = null;
+        FinishLoad(
+            ReplicaEvent.LoadEnded,
+            string.Create(CultureInfo.InvariantCulture, $"{load.Entries:N0} entries, {load.WireBytes:N0} bytes on the wire, {load.RawBytes:N0} raw"),
+            now);
+    }
+
+    /// <summary>Installs the loaded copy and acknowledges the mutations buffered during the load.</summary>
+    private void FinishLoad(ReplicaEvent kind, string details, Instant now)
+    {
+        ShardCopy loaded = _loading!;
         _loading = null;
         loaded.State = CopyState.Complete;
         loaded.Observe(Copy.EpochSeen, Copy.RecordVersionSeen);
@@ -214,8 +230,7 @@ public sealed partial class ShardReplica
         BeginToFollow(now);
         EndRow();
         _receivedAtMs = now.MonotonicMs;
-        _output.Report(ReplicaEvent.LoadEnded, string.Create(CultureInfo.InvariantCulture, $"{load.Entries:N0} entries, {load.WireBytes:N0} bytes on the wire, {load.RawBytes:N0} raw; {loaded.Log.EndOffset - loaded.Applied:N0} mutations buffered during the load"));
-        load.Dispose();
+        _output.Report(kind, string.Create(CultureInfo.InvariantCulture, $"{details}; {loaded.Log.EndOffset - loaded.Applied:N0} mutations buffered during the load"));
         if (_epoch != 0)
             Advance(_committed, now);
     }
@@ -238,6 +253,7 @@ public sealed partial class ShardReplica
     /// </summary>
     private void DropLoad(string reason, ReplicaEvent kind = ReplicaEvent.LoadDropped)
     {
+        DropDelta(ReplicaEvent.DeltaDropped, reason);
         if (_load is null)
             return;
         _output.Report(kind, $"{reason} (after {_load.WireBytes} bytes, {_load.Entries} entries)");
@@ -253,7 +269,11 @@ public sealed partial class ShardReplica
         }
 
         load.Dispose();
+        ReplaceWithEmpty(loading);
+    }
 
+    private void ReplaceWithEmpty(ShardCopy loading)
+    {
         ShardCopy empty = _output.MakeCopy(_entropy.NextGuid());
         empty.Observe(loading.EpochSeen, loading.RecordVersionSeen);
         PutInPlace(empty, empty.TakeOwnership());

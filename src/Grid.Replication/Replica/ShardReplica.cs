@@ -195,7 +195,7 @@ public sealed partial class ShardReplica : IDisposable
             return;
         }
 
-        if (Phase == ReplicaPhase.Loading && now.MonotonicMs - _pieceAtMs >= _options.ReplicaTimeoutMs)
+        if (_load is not null && now.MonotonicMs - _pieceAtMs >= _options.ReplicaTimeoutMs)
         {
             FailLoad(ReplicaEvent.LoadStalled, $"no piece of the snapshot arrived for {now.MonotonicMs - _pieceAtMs} ms", now);
             return;
@@ -259,6 +259,7 @@ public sealed partial class ShardReplica : IDisposable
             EpochSeen = Copy.EpochSeen,
             KeptBytesMax = _keptBytesMax,
             FailedSnapshot = _failedSnapshot,
+            AcceptsDelta = AcceptsDelta,
         });
     }
 
@@ -313,6 +314,7 @@ public sealed partial class ShardReplica : IDisposable
     {
         Phase = ReplicaPhase.Following;
         _followsSinceMs = now.MonotonicMs;
+        _deltaAttempts = 0;
     }
 
     private void RenegotiateIfNeeded(Instant now)

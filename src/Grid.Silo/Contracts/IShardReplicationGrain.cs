@@ -26,6 +26,11 @@ internal interface IShardReplicationGrain : IGrainWithIntegerKey
     [AlwaysInterleave]
     ValueTask ReceiveAsync(byte[] message);
 
+    /// <summary>Answers a request of the delta sync on a replica's link. Returns no bytes if the link has no delta sync anymore.</summary>
+    [Alias("Compare")]
+    [AlwaysInterleave]
+    ValueTask<byte[]> CompareAsync(string silo, long attach, [Immutable] byte[] request);
+
     /// <summary>Ensures that the shard has a primary. Returns null if it does, and otherwise the reason.</summary>
     [Alias("Ensure")]
     [AlwaysInterleave]
@@ -115,6 +120,9 @@ internal sealed record AttachCall
     /// <summary>The highest format level that the replica supports; 0 from version 0.1.0.</summary>
     [Id(16)] public int SupportedFormatLevel { get; init; }
 
+    /// <summary>False from versions without delta syncs.</summary>
+    [Id(17)] public bool AcceptsDelta { get; init; }
+
     public static AttachCall From(AttachRequest request, string? traceParent) => new()
     {
         SupportedFormatLevel = FormatLevels.Supported,
@@ -133,6 +141,7 @@ internal sealed record AttachCall
         EpochSeen = request.EpochSeen,
         KeptBytesMax = request.KeptBytesMax,
         FailedSnapshot = request.FailedSnapshot,
+        AcceptsDelta = request.AcceptsDelta,
     };
 
     public AttachRequest ToRequest() => new()
@@ -150,6 +159,7 @@ internal sealed record AttachCall
         EpochSeen = EpochSeen,
         KeptBytesMax = KeptBytesMax,
         FailedSnapshot = FailedSnapshot,
+        AcceptsDelta = AcceptsDelta,
     };
 }
 

@@ -25,6 +25,7 @@ internal static class ShardEvents
         {
             PrimaryEvent.PartialResync => (EventKind.SyncEnded, EventSeverity.Info, $"partial sync: {details}"),
             PrimaryEvent.WindowClosed => (EventKind.SyncBegan, EventSeverity.Info, $"full sync: {details}"),
+            PrimaryEvent.DeltaBegan => (EventKind.SyncBegan, EventSeverity.Info, $"delta sync: {details}"),
             PrimaryEvent.LinkEnded => (EventKind.LinkEnded, EventSeverity.Info, details),
             PrimaryEvent.InSyncChanged => (EventKind.InSyncChanged, isUnderReplicated ? EventSeverity.Warning : EventSeverity.Info, details),
             PrimaryEvent.SnapshotGivenUp => (EventKind.SyncFailed, EventSeverity.Warning, $"a snapshot was aborted: {details}"),
@@ -48,6 +49,10 @@ internal static class ShardEvents
         (EventKind Kind, EventSeverity Severity, string Text)? reported = what switch
         {
             ReplicaEvent.LoadEnded => (EventKind.SyncEnded, EventSeverity.Info, $"full sync done{After(loadSince)}: {details}"),
+            ReplicaEvent.DeltaEnded => (EventKind.SyncEnded, EventSeverity.Info, $"delta sync done{After(loadSince)}: {details}"),
+            ReplicaEvent.DeltaDropped => (EventKind.SyncFailed, EventSeverity.Info, $"a delta sync was interrupted{After(loadSince)}: {details}"),
+            ReplicaEvent.DeltaDeclined => (EventKind.SyncFailed, EventSeverity.Info, $"requesting a full sync instead of a delta sync: {details}"),
+            ReplicaEvent.DeltaFailed => (EventKind.Damage, EventSeverity.Error, $"a delta sync failed; requesting a full sync: {details}"),
             ReplicaEvent.LoadDropped => (EventKind.SyncFailed, EventSeverity.Info, $"a load was dropped{After(loadSince)}: {details}"),
             ReplicaEvent.LoadTruncated or ReplicaEvent.LoadStalled or ReplicaEvent.LoadOverrun => (EventKind.SyncFailed, EventSeverity.Warning, $"a load ended early{After(loadSince)}: {details}"),
             ReplicaEvent.LoadDamaged or ReplicaEvent.LoadCorrupt or ReplicaEvent.LoadIncompatible or ReplicaEvent.LoadOverLimit => (EventKind.Damage, EventSeverity.Error, $"a snapshot could not be loaded{After(loadSince)}: {details}"),

@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using Grid.Client.Telemetry;
+using Grid.Formats.Buffers;
+using Grid.Replication.Delta;
 using Grid.Replication.Primary;
 using Grid.Silo.Snapshots;
 
@@ -76,6 +78,24 @@ internal sealed class PrimarySnapshots(
     /// <summary>Sends a saved snapshot to another member.</summary>
     public void Send(SavedSnapshot saved, SnapshotMember member) => _ = SendSavedAsync(_job!, saved, _job!.Admit(member));
 
+    /// <summary>Answers a request of a delta sync. Returns no bytes if the sync has ended.</summary>
+    public async Task<byte[]> AnswerAsync(OutgoingDelta delta, byte[] request)
+    {
+        byte[] response;
+        try
+        {
+            response = await syncs.Threads.RunAsync(() => ComputeAnswerAsync(delta, request));
+        }
+        catch (ObjectDisposedException)
+        {
+            return [];
+        }
+
+        syncs.Instruments.OnDeltaBytes(request.Length + response.Length);
+        await Task.Delay(syncs.RateLimiter.Reserve(response.Length), time);
+        return response;
+    }
+
     /// <summary>Removes a member whose link has ended.</summary>
     public void Leave(string silo) => _job?.Leave(silo);
 
@@ -91,6 +111,16 @@ internal sealed class PrimarySnapshots(
 
     /// <inheritdoc/>
     public void Dispose() => _job?.Dispose();
+
+    private async Task<byte[]> ComputeAnswerAsync(OutgoingDelta delta, byte[] request)
+    {
+        using DeltaResponse response = delta.BeginResponse(request);
+        await DeltaSlices.RunAllAsync(scanTurns.RunAsync, () => DeltaSlices.Run(response.Step));
+        PooledBuffer item = delta.ToItem(response);
+        byte[] bytes = item.Span.ToArray();
+        item.Release();
+        return bytes;
+    }
 
     private async Task SendAsync(SnapshotJob job, Activity? span)
     {

@@ -28,7 +28,7 @@ internal sealed partial class ReplicaGrain
         instruments.Count(what);
         _sync?.On(what);
         LogEvent(_shard, _replica?.EpochFollowed ?? 0, what, details);
-        if (what == ReplicaEvent.LoadBegan)
+        if (what is ReplicaEvent.LoadBegan or ReplicaEvent.DeltaBegan)
             _loadSince = Stopwatch.GetTimestamp();
         events.Note(what, _shard, details, _loadSince);
     }

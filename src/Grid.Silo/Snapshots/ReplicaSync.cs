@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Grid.Client.Telemetry;
 using Grid.Replication.Replica;
+using Grid.Silo.Telemetry;
 
 namespace Grid.Silo.Snapshots;
 
@@ -29,7 +30,7 @@ internal sealed class ReplicaSync(int shard, string silo, SyncInstruments instru
             case ReplicaEvent.PartialResync:
                 End("partial", "completed");
                 break;
-            case ReplicaEvent.LoadBegan when _sync is { } sync:
+            case ReplicaEvent.LoadBegan or ReplicaEvent.DeltaBegan when _sync is { } sync:
                 _load = GridSpans.Start("grid.sync.load", ActivityKind.Internal, sync.Context, Tags());
                 break;
             case ReplicaEvent.LoadEnded:
@@ -40,6 +41,9 @@ internal sealed class ReplicaSync(int shard, string silo, SyncInstruments instru
                 break;
             case { } failed when failed.IsFailedLoad():
                 End("full", "failed");
+                break;
+            case { } when ReplicationInstruments.DeltaOutcomeOf(what) is { } outcome:
+                End("delta", outcome);
                 break;
         }
     }

@@ -12,6 +12,7 @@ internal sealed class SyncInstruments
     private readonly Counter<long> _entries;
     private readonly Counter<long> _rawBytes;
     private readonly Counter<long> _wireBytes;
+    private readonly Counter<long> _deltaBytes;
     private readonly Histogram<double> _snapshots;
     private readonly Histogram<double> _syncs;
 
@@ -22,6 +23,7 @@ internal sealed class SyncInstruments
         _entries = meter.CreateCounter<long>("grid.sync.entries", "{entry}", "Entries in completed snapshots.");
         _rawBytes = meter.CreateCounter<long>("grid.sync.raw.io", "By", "Size of completed snapshots before compression.");
         _wireBytes = meter.CreateCounter<long>("grid.sync.wire.io", "By", "Snapshot bytes passed to streams, counted per member, including aborted snapshots.");
+        _deltaBytes = meter.CreateCounter<long>("grid.sync.delta.io", "By", "Size of the requests and responses of delta syncs on the wire.");
         _snapshots = meter.CreateHistogram(
             "grid.sync.snapshot.duration", "s", "Duration of snapshots on the primary, by codec and outcome.", tags: null, GridBuckets.Changes);
         _syncs = meter.CreateHistogram(
@@ -32,6 +34,9 @@ internal sealed class SyncInstruments
 
     /// <summary>Counts an item passed to a member's stream, including its header, even if the stream rejects or discards it.</summary>
     public void OnItem(int bytes) => _wireBytes.Add(bytes);
+
+    /// <summary>Counts a request and its response in a delta sync.</summary>
+    public void OnDeltaBytes(int bytes) => _deltaBytes.Add(bytes);
 
     /// <summary>Counts a completed snapshot.</summary>
     public void OnSent(in SnapshotOutcome outcome)

@@ -56,7 +56,7 @@ internal sealed class ReplicationInstruments
     /// <summary>Initializes the failure series to 0, because an increase cannot be detected in a series that starts at 1.</summary>
     public void Begin()
     {
-        foreach (string kind in new[] { "full", "partial" })
+        foreach (string kind in new[] { "full", "partial", "delta" })
         {
             foreach (string outcome in new[] { "completed", "failed", "dropped" })
                 _syncs.Add(0, Tag(GridAttributes.SyncKind, kind), Tag(GridAttributes.SyncOutcome, outcome));
@@ -111,8 +111,20 @@ internal sealed class ReplicationInstruments
             case ReplicaEvent.TailCut:
                 _tailCuts.Add(1);
                 break;
+            case { } when DeltaOutcomeOf(what) is { } outcome:
+                Sync("delta", outcome);
+                break;
         }
     }
+
+    /// <summary>Returns the outcome of the delta sync that an event ends, or null for any other event.</summary>
+    public static string? DeltaOutcomeOf(ReplicaEvent what) => what switch
+    {
+        ReplicaEvent.DeltaEnded => "completed",
+        ReplicaEvent.DeltaFailed => "failed",
+        ReplicaEvent.DeltaDropped or ReplicaEvent.DeltaDeclined => "dropped",
+        _ => null,
+    };
 
     /// <summary>Counts a primary's event.</summary>
     public void Count(PrimaryEvent what)

@@ -71,6 +71,10 @@ internal sealed class SnapshotPart(Keyspace keyspace, KeyspaceContents? contents
         return _bits == 0 ? 0 : (ulong)(bucket + 1) << (64 - _bits);
     }
 
+    /// <summary>Returns the first nodes of the buckets that cover a hash range. A bucket that has been opened is empty.</summary>
+    public ReadOnlySpan<nint> BucketsBetween(ulong first, ulong last) =>
+        _buckets is null ? [] : _buckets.AsSpan(BucketOf(first)..(BucketOf(last) + 1));
+
     /// <summary>Removes and returns the copied record with the smallest hash.</summary>
     public nint TakeKept() => _nodes[_at++];
 

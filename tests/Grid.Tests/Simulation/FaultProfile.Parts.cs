@@ -150,6 +150,25 @@ internal static partial class FaultProfile
         Primary = ShortBacklog(plan).Primary with { Replicas = 4, Transport = SyncTransport.Diskless, MaxCohort = 0, MixedCohort = MixedCohort.And, SyncWindowMs = 200, LeaseMs = 1200 },
     };
 
+    /// <summary>Suspends silos that have a copy of every shard. A partitioned primary returns with writes that were rolled back.</summary>
+    private static SimPlan Returning(SimPlan plan) => Suspending(plan) with
+    {
+        Delta = true,
+        Commands = true,
+        Silos = 3,
+        Shards = 3,
+        Clients = 3,
+        Keys = 60,
+        ThinkMs = 20,
+        OwnKeys = 0,
+        Readers = 0,
+        ValueBytesMax = Math.Min(plan.ValueBytesMax, 2500),
+        ChaosMs = 6000,
+        MaxPauseMs = 3000,
+        DepositionMs = 40,
+        Primary = Suspending(plan).Primary with { Replicas = 2, ClientsMax = 4096, RepliesWaitingMax = 100_000 },
+    };
+
     /// <summary>Writes more than the limits allow.</summary>
     private static SimPlan Flood(SimPlan plan) => plan with
     {

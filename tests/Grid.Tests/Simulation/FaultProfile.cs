@@ -37,6 +37,9 @@ internal static partial class FaultProfile
     /// <summary>Long procedures keep shards busy while primaries change.</summary>
     public const string Busy = "Busy";
 
+    /// <summary>Copies often return after their backlog has passed, some with writes that were rolled back.</summary>
+    public const string Deltas = "Deltas";
+
     /// <summary>Limits so small that most entries are evicted soon.</summary>
     private static readonly Dictionary<string, KeyspaceBounds> SmallCaches = new()
     {
@@ -176,6 +179,8 @@ internal static partial class FaultProfile
             Primary = plan.Primary with { MinInSync = 0, ClientsMax = 4096, SessionsMax = 4096, RepliesWaitingMax = 1000 },
         }),
         (["SnapshotsWithoutReplies"], plan => Gaps(ShortBacklog(plan)) with { Commands = true }),
+        ([Deltas, "PatchesPublishedCopy", "KeepsHalfPatchedCopy", "DeltaWithoutSessions", "DeltaKeepsDeleted", "DeltaIgnoresRollback",
+            "DeltaTrustsKeys", "DeltaKeepsOldItems", "KeepsDeltaSnapshot"], Returning),
         (["SurrendersEarly", "ExecutesSealed", "ReignsAfterSurrender"], HandOvers),
         (["ShrinksWithoutMajority", "CountsSilenceWhileCutOff"], Splits),
         (["SuspendsWithoutQuorum", "SuspendsWithoutCompare", "SuspendedSilosVote", "ResumesWhilePartitioned",

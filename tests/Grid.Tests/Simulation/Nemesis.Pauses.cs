@@ -33,6 +33,16 @@ internal sealed partial class Nemesis
         }
     }
 
+    /// <summary>Partitions a primary until it has been replaced, so that the writes that it has applied meanwhile are rolled back.</summary>
+    private void DeposePrimary()
+    {
+        if (world.NowMs < _quietFromMs || !IsHealthy() || world.Store.Current(0).Primary is not { } primary)
+            return;
+        int ms = _random.Between(2 * world.Plan.SuspendMs, 3 * world.Plan.SuspendMs);
+        _quietFromMs = world.NowMs + ms + world.Plan.SuspendMs;
+        Partition([world.Find(primary.Silo)!], [.. world.Silos.Where(silo => silo.Name != primary.Silo)], ms);
+    }
+
     /// <summary>Whether all silos know each other, none is suspended, and every shard has all its copies.</summary>
     private bool IsHealthy() =>
         world.Silos.All(silo => silo is { Up: true, DeclaredDead: false } && !world.Suspensions.Current.Contains(silo.Name)

@@ -46,6 +46,7 @@ internal sealed partial class Nemesis(World world)
             new PlacementChanger(world).Begin();
         Repeat(world.Plan.PowerMs, LosePower);
         Repeat(world.Plan.SuspendMs, Interrupt);
+        Repeat(world.Plan.DepositionMs, DeposePrimary);
         if (world.Plan.LossMs > 0 || world.Plan.FlushMs > 0)
             new Operator(world).Begin();
     }

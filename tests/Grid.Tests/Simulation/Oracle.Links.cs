@@ -28,7 +28,9 @@ internal sealed partial class Oracle
     {
         NoteBudget(primary, what, silo);
         NoteCause(primary, what, silo, details);
-        FullSyncs += what == PrimaryEvent.WindowClosed ? 1 : 0;
+        FullSyncs += what is PrimaryEvent.WindowClosed or PrimaryEvent.DeltaBegan ? 1 : 0;
+        if (what == PrimaryEvent.DeltaBegan)
+            OnDeltaBegan(primary, silo);
         LinksEnded += what == PrimaryEvent.LinkEnded ? 1 : 0;
         if (what == PrimaryEvent.LinkEnded && details.StartsWith("it has not responded", StringComparison.Ordinal))
             CheckSilence(primary, silo);
@@ -75,6 +77,7 @@ internal sealed partial class Oracle
             return;
         PrimaryOptions options = primary.Options;
         NoteWaiting(primary);
+        CheckDeltaSnapshots(primary);
         long nowMs = primary.Now.MonotonicMs;
         foreach (PrimaryLink link in core.Links.Where(link => link.Phase == LinkPhase.Waiting))
         {

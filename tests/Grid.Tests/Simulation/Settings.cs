@@ -1,4 +1,5 @@
 using Grid.Formats.Vcs;
+using Grid.Replication.Delta;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
@@ -19,8 +20,20 @@ internal static class Settings
             replica = Without(replica, ReplicaCapabilities.Lz4 | ReplicaCapabilities.Zstd);
         if (random.Chance(plan.SingleChannelSilo))
             replica = Without(replica, ReplicaCapabilities.DualChannel);
+        if (plan.Delta && random.Chance(0.9))
+            (primary, replica) = (primary with { Delta = DrawDelta(random) }, replica with { Delta = DrawDelta(random) });
         return (primary, replica);
     }
+
+    /// <summary>Returns limits so small that a few entries need several ranges and messages, and short values are compared in parts.</summary>
+    private static DeltaOptions DrawDelta(SimRandom random) => new()
+    {
+        MinDataBytes = 0,
+        MaxShare = random.Chance(0.15) ? 0.5 : 1000,
+        EntriesPerRange = random.Between(1, 8),
+        MaxMessageBytes = random.Between(512, 32 << 10),
+        MaxInlineBytes = random.Chance(0.5) ? 8 : 4096,
+    };
 
     /// <summary>Changes one setting of a running silo.</summary>
     public static void Flip(World world, SimSilo silo)

@@ -34,6 +34,12 @@ internal sealed record SimPlan
     /// <summary>Whether most silos prefer Zstandard most of the time.</summary>
     public bool Zstd { get; init; }
 
+    /// <summary>Whether most silos support delta syncs.</summary>
+    public bool Delta { get; init; }
+
+    /// <summary>The approximate interval between partitions of a primary that returns afterward, or 0. It needs suspensions.</summary>
+    public int DepositionMs { get; init; }
+
     /// <summary>Whether clients also transfer money and use queues.</summary>
     public bool Commands { get; init; }
 

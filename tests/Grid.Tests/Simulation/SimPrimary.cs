@@ -63,8 +63,9 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     /// <summary>The snapshot in progress.</summary>
     public SnapshotJob? Job { get; private set; }
 
-    /// <summary>Whether a snapshot is being taken or a saved one is being sent.</summary>
-    public bool IsSyncing => Job is not null || Core.Links.Any(link => link.Phase == LinkPhase.Syncing && _files.ContainsKey(link.SnapshotId));
+    /// <summary>Whether a snapshot is being taken, a saved one is being sent, or a delta sync is running.</summary>
+    public bool IsSyncing =>
+        Job is not null || Core.Links.Any(link => link.Phase == LinkPhase.Syncing && (link.GetsDelta || _files.ContainsKey(link.SnapshotId)));
 
     public Instant Now => _world.Now(Silo);
 
@@ -117,6 +118,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         Turn(() =>
         {
             _attached[(request.Copy.Silo, request.Attach)] = request.Capabilities;
+            ExpireBacklog();
             long? expected = _oracle.WhereToContinue(this, request);
             AttachAnswer answer = Core.OnAttach(request, Now);
             if (answer == AttachAnswer.Accepted)

@@ -9,7 +9,7 @@ using Grid.Storage;
 namespace Grid.Tests.Simulation;
 
 /// <summary>The shell around a replica. It executes the replica's outputs, as the grain of a real silo does.</summary>
-internal sealed class SimReplica : IReplicaOutput
+internal sealed partial class SimReplica : IReplicaOutput
 {
     /// <summary>The delay after which an attach in flight may be followed by another one.</summary>
     private const int LateMs = 100;
@@ -185,6 +185,8 @@ internal sealed class SimReplica : IReplicaOutput
         old.Dispose();
     }
 
+    void IReplicaOutput.BeginDelta(long attach) => BeginDelta(attach);
+
     void IReplicaOutput.Dismiss()
     {
         _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "dismissed");
@@ -199,12 +201,13 @@ internal sealed class SimReplica : IReplicaOutput
 
     void IReplicaOutput.Report(ReplicaEvent what, string details)
     {
-        if (what is ReplicaEvent.PartialResync or ReplicaEvent.LoadEnded)
+        if (what is ReplicaEvent.PartialResync or ReplicaEvent.LoadEnded or ReplicaEvent.DeltaEnded)
             _attachesInRow = 0;
         if (what == ReplicaEvent.LoadEnded)
             _world.Oracles[_slot.Shard].OnLoaded(Core.Copy);
         if (what == ReplicaEvent.LoadOverrun)
             _world.Oracles[_slot.Shard].OnLoadOverrun(Silo, details);
+        _world.Oracles[_slot.Shard].OnDeltaEvent(this, what, details);
         _world.Oracles[_slot.Shard].NoteCause(Silo, what, details);
         _world.Count($"Replica{what}");
         _world.Note($"{Silo.Name} shard {_slot.Shard} replica: {what} {details}");

@@ -17,6 +17,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int PlacementSeeds = 50;
     private const int SeedsWithLosses = 20;
     private const int SeedsWithZstd = 35;
+    private const int SeedsWithDeltas = 8;
     private const int BootstrapSeeds = 8;
     private const int SeedsInQuiet = 15;
     private const int SeedsWithDisks = 20;
@@ -47,7 +48,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void Under_any_fault_no_acknowledged_write_is_lost_and_all_copies_end_equal(long from, long seeds)
     {
         string weather = Environment.GetEnvironmentVariable("GRID_WEATHER") ?? "";
-        SeedRun run = new((ulong)from, seeds, plan => FaultProfile.For(weather, plan));
+
+        // A mutant's seeds must replay as in its own test, so only random plans get delta syncs here.
+        SeedRun run = new((ulong)from, seeds, plan => FaultProfile.For(weather, plan with { Delta = weather == "" && plan.ChaosMs % 2 == 0 }));
         Pass(run);
         TestContext.Current.SendDiagnosticMessage($"Simulation, from seed {from} on: {run.Cost}");
 
@@ -78,6 +81,24 @@ public sealed class SimulationTests(ITestOutputHelper output)
         SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithZstd, static plan => plan with { Zstd = true });
         Pass(run);
         Assert.All(["SnapshotZstd", "SnapshotLz4", "SnapshotPlain"], codec => Assert.True(run.Counts.GetValueOrDefault(codec) > run.Done / 4, $"{run}"));
+    }
+
+    [Fact]
+    public void A_copy_with_rolled_back_writes_is_patched_to_the_exact_state_or_not_used()
+    {
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDeltas, plan => FaultProfile.For(FaultProfile.Deltas, plan));
+        Pass(run);
+        Assert.All(
+            ["ReplicaDeltaEnded", "DeltaOfRolledBackCopy", "ReplicaDeltaDropped"],
+            what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done / 2, $"{what}: {run}"));
+    }
+
+    [Fact]
+    public void A_copy_from_disk_with_an_uncommitted_tail_is_patched_and_no_persisted_write_is_lost()
+    {
+        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDeltas / 2, static plan => FaultProfile.For(FaultProfile.Power, plan) with { Delta = true });
+        Pass(run);
+        Assert.All(["ReplicaDeltaEnded", "DeltaOfCopyWithTail"], what => Assert.True(run.Counts.ContainsKey(what), $"{what}: {run}"));
     }
 
     [Fact]

@@ -77,7 +77,7 @@ public sealed record SyncWindowStatus
     /// <summary>The waiting silos that get the next snapshot, because of <c>Grid:MixedCohort</c> or <c>Grid:MaxCohort</c>.</summary>
     [Id(4)] public IReadOnlyList<string> LeftForNext { get; init; } = [];
 
-    /// <summary>The transport: diskless or disk. Null if the primary runs version 0.1.0.</summary>
+    /// <summary>The transport: diskless, disk, or delta for a delta sync. Null if the primary runs version 0.1.0.</summary>
     [Id(5)] public string? Transport { get; init; }
 
     /// <summary>The members that received the snapshot without the dual channel. Null if the primary runs version 0.1.0.</summary>

@@ -237,6 +237,8 @@ internal sealed class StatusView(bool all)
 
     private static string Decision(SyncWindowStatus window, Dictionary<string, string> names)
     {
+        if (window.Transport == "delta")
+            return $"only the differences (delta sync), {Codec(window)}";
         string why = window switch
         {
             { SplitFrom: { } first } => $"split into {Codec(first)} for {Names(first.Members)} and {Codec(window)} for {Names(window.Members)}",
