@@ -89,6 +89,7 @@ internal static class GridCommand
         ExportCommand.Create(),
         BackupCommand.Create(),
         RestoreCommand.Create(),
+        TransactionsCommand.Create(),
         DigestCommand.Create(),
         DoctorCommand.Create(),
         DropCommand.Create(),

@@ -71,6 +71,18 @@ internal interface IGridSiloService : IGrainService
     [Alias("GetKeyspaces")]
     ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name);
 
+    /// <summary>Returns the silo's unfinished transactions and conflicts. Only silos that support format level 3 have this method.</summary>
+    [Alias("GetTransactions")]
+    ValueTask<TransactionReport> GetTransactionsAsync(TransactionQuery query);
+
+    /// <summary>Returns the marks of the silo's primaries. Only silos that support format level 3 have this method.</summary>
+    [Alias("GetMarks")]
+    ValueTask<ShardMark[]> GetMarksAsync();
+
+    /// <summary>Pauses or resumes the transactions of the silo's primaries. Only silos that support format level 3 have this method.</summary>
+    [Alias("PauseTransactions")]
+    ValueTask PauseTransactionsAsync(bool isPaused);
+
     /// <summary>Returns diagnostics about the silo's process, machine and settings.</summary>
     [Alias("Examine")]
     ValueTask<SiloExamination> ExamineAsync();

@@ -23,12 +23,13 @@ internal sealed class BackupGrain(
     private static readonly TimeSpan RecordTimeout = TimeSpan.FromSeconds(2);
 
     private CopyBackup? _backup;
+    private Task<BranchHistory?>? _branches;
 
     /// <summary>Returns a unique key for a backup of <paramref name="shard"/> from <paramref name="silo"/>.</summary>
     public static string NewKey(int shard, string silo) => NewKey("backup", shard, silo);
 
     /// <inheritdoc/>
-    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IBackupGrain));
+    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, ContractOf(context, typeof(IBackupGrain)));
 
     /// <inheritdoc/>
     public async Task<BackupStart> BeginAsync(BackupRequest request)
@@ -40,7 +41,7 @@ internal sealed class BackupGrain(
         _backup = new CopyBackup(host, Shard, () => options.Value.SnapshotKeptBytesMax, syncs.Threads, syncs.RateLimiter, time);
         try
         {
-            BackupStart start = await _backup.BeginAsync(request, await ReadBranchesAsync(), format.Level);
+            BackupStart start = await _backup.BeginAsync(request, await (_branches ??= ReadBranchesAsync()), format.Level);
             if (start.Content == BackupContent.Unchanged)
                 DeactivateOnIdle();
             return start;
@@ -68,6 +69,13 @@ internal sealed class BackupGrain(
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => EndAsync();
+
+    /// <inheritdoc/>
+    protected override Task CheckAsync()
+    {
+        _backup?.Check();
+        return _branches ??= ReadBranchesAsync();
+    }
 
     /// <inheritdoc/>
     protected override async ValueTask EndAsync()

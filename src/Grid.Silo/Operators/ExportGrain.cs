@@ -34,7 +34,7 @@ internal sealed class ExportGrain(
     private bool _scanned;
 
     /// <inheritdoc/>
-    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IExportGrain));
+    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, ContractOf(context, typeof(IExportGrain)));
 
     /// <inheritdoc/>
     public async Task<ExportStart> BeginAsync()
@@ -46,7 +46,7 @@ internal sealed class ExportGrain(
         _reading = new CopyReading(host, Shard, () => options.Value.SnapshotKeptBytesMax);
         try
         {
-            _scan = await _reading.BeginAsync(copy => _reading.Scan(copy).OmitStaging());
+            _scan = await _reading.BeginAsync(copy => _reading.Scan(copy).OmitStaging(), RequestContext.Get(ExportPage.MinOffset) as long? ?? 0);
             return new ExportStart(Shard, host.Silo, _reading.IsPrimary, _scan.Entries);
         }
         catch
@@ -82,6 +82,13 @@ internal sealed class ExportGrain(
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => EndAsync();
+
+    /// <inheritdoc/>
+    protected override Task CheckAsync()
+    {
+        _reading?.Check();
+        return Task.CompletedTask;
+    }
 
     /// <inheritdoc/>
     protected override ValueTask EndAsync()

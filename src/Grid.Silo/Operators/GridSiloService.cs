@@ -24,6 +24,7 @@ using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Shards;
 using Grid.Silo.Telemetry;
+using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
@@ -146,6 +147,21 @@ internal sealed class GridSiloService(
 
     public ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name) =>
         OffTurn<IReadOnlyList<KeyspaceReport>>(() => KeyspaceCensus.Of(host, operations, name));
+
+    public ValueTask<TransactionReport> GetTransactionsAsync(TransactionQuery query) => OffTurn(() => TransactionCensus.Of(host, query, time.Now));
+
+    public ValueTask<ShardMark[]> GetMarksAsync() => OffTurn(() => TransactionCensus.MarksOf(host, time));
+
+    public ValueTask PauseTransactionsAsync(bool isPaused)
+    {
+        foreach (int shard in shards.Shards())
+        {
+            shards.Find(shard)?.Post(
+                static (primary, isPaused, now) => primary.Transactions.PauseUntilMs = now.MonotonicMs + (isPaused ? ShardMark.MaxPauseMs : 0), isPaused);
+        }
+
+        return ValueTask.CompletedTask;
+    }
 
     public ValueTask NoteFactsAsync(SiloFacts facts)
     {

@@ -67,7 +67,7 @@ internal sealed partial class OperatorGrain
     public async Task<LossReport> PlanLossAsync(int shard)
     {
         CheckShard(shard);
-        return Report((await polls.DecideLossAsync(shard)).Plan, shard);
+        return await WithTransactionsAsync(Report((await polls.DecideLossAsync(shard)).Plan, shard));
     }
 
     /// <inheritdoc/>
@@ -82,7 +82,7 @@ internal sealed partial class OperatorGrain
         // with the majority.
         await Task.Delay(Math.Max(settings.Current.LeaseMs, settings.Current.ReplicaTimeoutMs) + LeaseMarginMs);
         (LossPlan plan, StoredRecord stored) = await polls.DecideLossAsync(shard);
-        LossReport report = Report(plan, shard);
+        LossReport report = await WithTransactionsAsync(Report(plan, shard));
         if (plan.Obstacle is not null)
             return report;
         if (stored.ETag != before.ETag)
@@ -101,6 +101,8 @@ internal sealed partial class OperatorGrain
             plan.Best is null ? "an operator accepted its loss: it restarts empty" : $"an operator accepted its loss: it continues with the copy that ends at {plan.Best?.Position}",
             copy.Silo);
         LogLossAccepted(shard, copy, next.Lineage, stored.Record);
+        foreach (InDoubtTransaction affected in report.Transactions?.InDoubt ?? [])
+            LogLossAffects(shard, affected.Id, affected.Home, affected.Shards, affected.IsCommitted);
 
         // Report success even if the shard is unreachable right now, because a retry would report that nothing is lost.
         if (await GrainFactory.WakeAsync(shard, StepTime) is { } problem)
@@ -186,6 +188,10 @@ internal sealed partial class OperatorGrain
     [LoggerMessage(EventId = 2301, Level = LogLevel.Warning,
         Message = "Shard {Shard}: an operator accepted its loss; it continues with {Copy} in lineage {Lineage}. The previous record was {Before}")]
     private partial void LogLossAccepted(int shard, CopyName copy, Guid lineage, ShardRecord before);
+
+    [LoggerMessage(EventId = 2309, Level = LogLevel.Warning,
+        Message = "Shard {Shard}: its loss may leave transaction {Transaction} incomplete (home {Home}, shards {Shards}, committed: {IsCommitted})")]
+    private partial void LogLossAffects(int shard, string transaction, int home, IReadOnlyList<int> shards, bool isCommitted);
 
     [LoggerMessage(EventId = 2302, Level = LogLevel.Debug, Message = "Shard {Shard} is not served yet: {Problem}")]
     private partial void LogNotServedYet(int shard, string problem);

@@ -46,7 +46,7 @@ internal sealed partial class OperatorGrain(
     private static readonly TimeSpan DigestPause = TimeSpan.FromMilliseconds(300);
 
     /// <inheritdoc/>
-    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IGridOperatorGrain));
+    public Task Invoke(IIncomingGrainCallContext context) => InvokeHidingKeysAsync(context);
 
     /// <inheritdoc/>
     public async Task<ClusterStatus> GetStatusAsync()

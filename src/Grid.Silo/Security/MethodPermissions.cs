@@ -7,7 +7,8 @@ namespace Grid.Silo.Security;
 internal static class MethodPermissions
 {
     /// <summary>Returns whether a call continues an export or backup whose start is already in the audit log.</summary>
-    public static bool IsNextPiece(IIncomingGrainCallContext call) => call.MethodName is nameof(IExportGrain.NextAsync);
+    public static bool IsNextPiece(IIncomingGrainCallContext call) => call.MethodName is nameof(IExportGrain.NextAsync)
+        or nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) or nameof(IGridOperatorGrain.GetMarksAsync);
 
     /// <summary>Returns the keyspace on which a call requires its permissions, or null if it requires them on the cluster.</summary>
     public static string? KeyspaceOf(IIncomingGrainCallContext call) => call.MethodName switch
@@ -28,11 +29,14 @@ internal static class MethodPermissions
 
         nameof(IGridOperatorGrain.GetStatusAsync) or nameof(IGridOperatorGrain.GetEventsAsync) or nameof(IGridOperatorGrain.GetSamplesAsync) or nameof(IGridOperatorGrain.GetKeyspacesAsync)
             or nameof(IGridOperatorGrain.ExamineAsync) or nameof(IGridOperatorGrain.DigestAsync) or nameof(IGridOperatorGrain.PlanLossAsync) => GridPermissions.View,
+        nameof(IGridOperatorGrain.GetTransactionsAsync) => GridPermissions.View,
         nameof(IGridOperatorGrain.MoveRecordsAsync) when call.Request.GetArgument(0) is false => GridPermissions.View,
         nameof(IGridOperatorGrain.DropReplicaAsync) or nameof(IGridOperatorGrain.SetDrainingAsync) or nameof(IGridOperatorGrain.MoveShardAsync) or nameof(IGridOperatorGrain.ReleaseShardAsync)
             or nameof(IGridOperatorGrain.AcceptLossAsync) or nameof(IGridOperatorGrain.MoveRecordsAsync) => GridPermissions.Administer,
 
         nameof(IGridOperatorGrain.OpenExportAsync) or nameof(IExportGrain.BeginAsync) or nameof(IExportGrain.NextAsync) => GridPermissions.Export,
+        nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) => GridPermissions.Export,
+        nameof(IGridOperatorGrain.GetMarksAsync) or nameof(IGridOperatorGrain.PauseTransactionsAsync) => GridPermissions.Export,
         nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridPermissions.Administer,
         nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) or nameof(IIndexGrain.GetIndexesAsync) => GridPermissions.View,
         nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) or nameof(IIndexGrain.SetIndexAsync) => GridPermissions.Administer,

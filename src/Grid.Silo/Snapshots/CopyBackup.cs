@@ -47,7 +47,7 @@ internal sealed class CopyBackup(
             branches = null;
         SnapshotCodec codec = (SnapshotCodec)request.Codec;
         BackupPoint? known = request.Since is { } point && branches?.Contains(request.SinceBranch, point.Epoch) == true ? point : null;
-        Moment at = await _reading.BeginAsync(copy => Fix(copy, known, codec, isForOlderTool));
+        Moment at = await _reading.BeginAsync(copy => Fix(copy, known, codec, isForOlderTool), request.MinOffset);
         if (at.Plan is { } plan)
         {
             _producer = new SnapshotProducer(plan, shard, PieceBytes, step => Task.Run(() => _reading.Use(_ => step())), headRoom: 0);
@@ -81,6 +81,9 @@ internal sealed class CopyBackup(
             await rateLimiter.WaitAsync(bytes.Length, RatePeriod, static () => { }, _stop.Token);
         return piece;
     }
+
+    /// <inheritdoc cref="CopyReading.Check"/>
+    public void Check() => _reading.Check();
 
     /// <summary>Releases the copy.</summary>
     public async ValueTask DisposeAsync()

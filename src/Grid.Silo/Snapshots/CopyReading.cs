@@ -28,8 +28,10 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
     /// Fixes the read point. <paramref name="fix"/> runs under the lock and captures what to read, or returns null to be called again
     /// shortly. Only complete copies and committed data are read, so on a primary this waits for recent writes to commit.
     /// </summary>
+    /// <param name="fix">Captures what to read.</param>
+    /// <param name="minOffset">The offset that the copy must have applied.</param>
     /// <exception cref="InvalidOperationException">There is no complete copy, or the wait timed out.</exception>
-    public async Task<T> BeginAsync<T>(Func<ShardCopy, T?> fix)
+    public async Task<T> BeginAsync<T>(Func<ShardCopy, T?> fix, long minOffset = 0)
         where T : class
     {
         _hosted = host.Find(shard) ?? throw Gone();
@@ -38,11 +40,11 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
         while (true)
         {
             if (at.What is null)
-                at = _hosted.Use(copy => Fix(copy, fix));
+                at = _hosted.Use(copy => Fix(copy, fix, minOffset));
             if (at.What is not null && Use(copy => copy.CommittedSeen >= at.Offset))
                 return at.What;
             if (Stopwatch.GetElapsedTime(began) > CommitTime)
-                throw new InvalidOperationException($"Shard {shard} on silo {host.Silo} {(at.What is null ? "was behind an earlier read" : "had uncommitted data")} for {CommitTime.TotalSeconds} s. Try again; an in-sync replica is read instead if there is one.");
+                throw new InvalidOperationException($"Shard {shard} on silo {host.Silo} {(at.What is null ? "was behind its primary or an earlier read" : "had uncommitted data")} for {CommitTime.TotalSeconds} s. Try again; an in-sync replica is read instead if there is one.");
             await Task.Delay(CommitPause);
         }
     }
@@ -70,6 +72,10 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
         return step(current);
     });
 
+    /// <summary>Checks that a read that has started can continue.</summary>
+    /// <inheritdoc cref="Use"/>
+    public void Check() => Use(static _ => true);
+
     /// <summary>Ends the scan, if there is one.</summary>
     public void Dispose()
     {
@@ -83,14 +89,14 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
         });
     }
 
-    private (T? What, long Offset) Fix<T>(ShardCopy copy, Func<ShardCopy, T?> fix)
+    private (T? What, long Offset) Fix<T>(ShardCopy copy, Func<ShardCopy, T?> fix, long minOffset)
         where T : class
     {
         if (_hosted!.IsFreed || copy.State != CopyState.Complete)
             throw Gone();
         _copy = copy;
         IsPrimary = _hosted.Primary is { IsDown: false };
-        return (fix(copy), copy.Applied);
+        return (copy.Applied < minOffset ? null : fix(copy), copy.Applied);
     }
 
     private InvalidOperationException Gone() =>

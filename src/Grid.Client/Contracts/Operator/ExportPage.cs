@@ -20,6 +20,9 @@ public sealed record ExportPage
     /// <summary>The key in the request context with which a tool announces, when it begins an export, that it can write collections.</summary>
     internal const string AcceptsCollections = "grid-export-collections";
 
+    /// <summary>The key in the request context for the offset that an export must include.</summary>
+    internal const string MinOffset = "grid-export-min-offset";
+
     /// <summary>The keyspace of all of the page's entries.</summary>
     [Id(0)] public string Keyspace { get; init; } = "";
 

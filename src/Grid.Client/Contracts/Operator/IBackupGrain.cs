@@ -42,6 +42,9 @@ public sealed record BackupRequest
 
     /// <summary>The highest format level that the caller can read; 0 from version 0.2.0 and earlier.</summary>
     [Id(10)] internal int SupportedFormatLevel { get; init; }
+
+    /// <summary>The offset that the backup must include, or 0.</summary>
+    [Id(11)] internal long MinOffset { get; init; }
 }
 
 /// <summary>A point in a shard's history.</summary>

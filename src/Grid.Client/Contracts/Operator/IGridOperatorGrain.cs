@@ -113,6 +113,26 @@ public interface IGridOperatorGrain : IGrainWithIntegerKey
     [Alias("OpenExport")]
     [AlwaysInterleave]
     Task<IExportGrain> OpenExportAsync(int shard);
+
+    /// <summary>Returns the transactions in doubt and the keys with the most conflicts. Call this only from format level 3 on.</summary>
+    /// <param name="minAgeMs">The age below which a transaction is not listed.</param>
+    [Alias("GetTransactions")]
+    [AlwaysInterleave]
+    Task<TransactionReport> GetTransactionsAsync(int minAgeMs);
+
+    /// <summary>Returns the marks of the primaries that hold their leases, ordered by shard. Call this only from format level 3 on.</summary>
+    [Alias("GetMarks")]
+    [AlwaysInterleave]
+    [ResponseTimeout("00:00:05")]
+    Task<IReadOnlyList<ShardMark>> GetMarksAsync();
+
+    /// <summary>
+    /// Stops transactions across shards from starting for at most two seconds, or resumes them. Call this only from format level 3 on.
+    /// </summary>
+    [Alias("PauseTransactions")]
+    [AlwaysInterleave]
+    [ResponseTimeout("00:00:05")]
+    Task PauseTransactionsAsync(bool isPaused);
 }
 
 /// <summary>An export in progress, which returns the exact state of one copy at one offset in pages.</summary>

@@ -44,4 +44,7 @@ public sealed record LossReport
 
     /// <summary>The number of mutations that the copy has logged but not applied. The recovery includes them.</summary>
     [Id(9)] public long Unapplied { get; init; }
+
+    /// <summary>The unfinished transactions that involve the shard, without their keys. Null if the cluster cannot run transactions.</summary>
+    [Id(10)] public TransactionReport? Transactions { get; init; }
 }

@@ -4,6 +4,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
+using Grid.Silo.Cuts;
 using Grid.Silo.Disks;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -34,11 +35,12 @@ internal static class BackupCommand
             DefaultValueFactory = _ => Packing.Lz4,
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        CutOption perShard = new();
         ConnectOptions connect = new();
         Command backup = new("backup",
-            "Back up all data to a directory, reading from in-sync replicas where possible. Backups after the first are incremental. Each " +
-            "shard is captured at a single point in time. Use 'grid restore' to restore.")
-        { folder, keep, acceptShrink, compression, json };
+            "Back up all data to a directory, reading from in-sync replicas where possible. Backups after the first are incremental. Every " +
+            "transaction is included completely or not at all. Use 'grid restore' to restore.")
+        { folder, keep, acceptShrink, compression, perShard, json };
         connect.AddTo(backup);
         keep.Validators.Add(result =>
         {
@@ -51,7 +53,10 @@ internal static class BackupCommand
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
             using FileFolder files = Open(path);
-            ClusterSource source = new(cluster.Operator, cluster.Services.GetRequiredService<IGrainFactory>(), cluster.Services.GetRequiredService<IClusterManifestProvider>(), status);
+            ClusterSource source = new(cluster.Operator, cluster.Services.GetRequiredService<IGrainFactory>(), cluster.Services.GetRequiredService<IClusterManifestProvider>(), status)
+            {
+                Cut = perShard.SourceOf(parsed, cluster.Operator, status),
+            };
             BackupSettings settings = new()
             {
                 Cluster = cluster.Plan.ClusterId,
@@ -96,11 +101,15 @@ internal static class BackupCommand
         {
             throw new CommandException(ExitCode.Failed, $"{path} cannot be used: {unusable.Message}. {Before}", unusable);
         }
+        catch (CutException failure)
+        {
+            throw new CommandException(ExitCode.Failed, $"the backup failed: {failure.Message.TrimEnd('.')}. {Before} {CutOption.Hint}", failure);
+        }
         catch (IOException failure)
         {
             throw new CommandException(ExitCode.Failed, $"{path} cannot be written: {failure.Message.TrimEnd('.')}. {Before}", failure);
         }
-        catch (Exception failure) when (failure is InvalidOperationException or OrleansException or TimeoutException)
+        catch (Exception failure) when (CutPoint.IsTransient(failure))
         {
             throw new CommandException(ExitCode.Failed, $"the backup failed: {failure.Message.TrimEnd('.')}. {Before}", failure);
         }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Snapshots;
 using Grid.Server.Commands.Transfer;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -57,14 +58,17 @@ internal sealed record BackupReport
 }
 
 /// <summary>
-/// Runs one incremental backup, a few shards at a time. Every file, including reused ones, is verified before the manifest references it. A
-/// shard with a corrupt file is backed up in full.
+/// Runs one incremental backup of a consistent cut, a few shards at a time. Every file, including reused ones, is verified before the
+/// manifest references it. A shard with a corrupt file is backed up in full.
 /// </summary>
 internal sealed class BackupRun(BackupDirectory directory, IBackupSource source, BackupSettings settings, TimeProvider time)
 {
     private readonly double[] _done = new double[source.Shards];
     private readonly ConcurrentQueue<string> _problems = new();
     private readonly BackupFileReader _files = new(directory, static _ => { });
+
+    /// <summary>For each shard, the point from which it is backed up incrementally, and whether it has been opened before.</summary>
+    private readonly (BackupPoint? Since, bool WasOpened)[] _plans = new (BackupPoint?, bool)[source.Shards];
     private long _bytesWritten;
 
     /// <summary>Runs the backup.</summary>
@@ -73,6 +77,7 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
     /// <exception cref="BackupException">The directory cannot be used.</exception>
     /// <exception cref="IOException">A write failed. The previous backup is intact.</exception>
     /// <exception cref="InvalidOperationException">A shard cannot be read. The previous backup is intact.</exception>
+    /// <exception cref="CutException">The shards cannot be captured together. The previous backup is intact.</exception>
     public async Task<BackupReport> RunAsync(Action<double> progress, CancellationToken cancellation)
     {
         DateTimeOffset began = time.GetUtcNow();
@@ -84,21 +89,15 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
         directory.Clean(int.MaxValue);
         int number = directory.Numbers() is [int newest, ..] ? newest + 1 : 1;
 
-        (ShardBackup Shard, BackupStart Start)[] shards = new (ShardBackup, BackupStart)[source.Shards];
-        ParallelOptions options = new() { MaxDegreeOfParallelism = settings.ShardsAtATime, CancellationToken = cancellation };
-        bool whole = false;
-        try
+        await Parallel.ForAsync(0, source.Shards, Concurrency(cancellation), async (shard, token) =>
         {
-            await Parallel.ForEachAsync(Enumerable.Range(0, shards.Length), options, async (shard, token) => shards[shard] = await ShardAsync(shard, number, last?.Shards.ElementAtOrDefault(shard), progress, token));
-            whole = true;
-        }
-        finally
-        {
-            // The files written so far belong to no backup and may have filled the disk.
-            if (!whole)
-                directory.Clean(int.MaxValue);
-        }
-
+            ShardBackup? earlier = last?.Shards.ElementAtOrDefault(shard);
+            if (BackupPlan.Since(earlier) is { } since && await AreIntactAsync(earlier!.Files, token))
+                _plans[shard].Since = since;
+        });
+        CutSettings limits = new() { Attempts = settings.Attempts, RetryDelay = settings.Pause, ShardsAtATime = settings.ShardsAtATime };
+        ConsistentCut<BackupRead> cut = new(source.Cut, source.Shards, (shard, token) => OpenAsync(shard, last, token), limits, time);
+        (ShardBackup Shard, BackupStart Start)[] shards = await cut.RunAsync(() => ReadAllAsync(cut, number, last, progress, cancellation), cancellation);
         BackupManifest manifest = new()
         {
             Number = number,
@@ -148,40 +147,79 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
         }
     }
 
-    private async Task<(ShardBackup, BackupStart)> ShardAsync(int shard, int number, ShardBackup? last, Action<double> progress, CancellationToken cancellation)
+    private ParallelOptions Concurrency(CancellationToken cancellation) =>
+        new() { MaxDegreeOfParallelism = settings.ShardsAtATime, CancellationToken = cancellation };
+
+    private async Task<BackupRead> OpenAsync(int shard, BackupManifest? last, CancellationToken cancellation)
     {
-        BackupPoint? since = BackupPlan.Since(last);
-        if (since is not null && !await AreIntactAsync(last!.Files, cancellation))
-            since = null;
+        (BackupPoint? since, bool again) = _plans[shard];
+        _plans[shard].WasOpened = true;
+        BackupRequest request = new()
+        {
+            Codec = (int)settings.Codec,
+            Since = since,
+            SinceBranch = last?.Shards.ElementAtOrDefault(shard)?.Branch ?? 0,
+            SupportedFormatLevel = Formats.Operations.FormatLevels.Supported,
+        };
+        return new BackupRead(await source.OpenAsync(shard, again, cancellation), request, time)
+        {
+            // A copy that stays behind the previous backup, for example, can still provide a full one.
+            OnRefused = () => _plans[shard].Since = null,
+        };
+    }
+
+    private async Task<(ShardBackup, BackupStart)[]> ReadAllAsync(
+        ConsistentCut<BackupRead> cut, int number, BackupManifest? last, Action<double> progress, CancellationToken cancellation)
+    {
+        var shards = new (ShardBackup, BackupStart)[source.Shards];
+        _bytesWritten = 0;
+        Array.Clear(_done);
+        try
+        {
+            // Mutations come first, because the log does not keep them for long.
+            int[] order = [.. Enumerable.Range(0, shards.Length).OrderBy(shard => cut.Peek(shard)?.Start.Content)];
+            await Parallel.ForEachAsync(order, Concurrency(cancellation), async (shard, token) =>
+                shards[shard] = await ShardAsync(cut, shard, number, last?.Shards.ElementAtOrDefault(shard), progress, token));
+            await cut.ConfirmAsync(cancellation);
+            return shards;
+        }
+        catch
+        {
+            // The files written so far belong to no backup and may have filled the disk.
+            directory.Clean(int.MaxValue);
+            throw;
+        }
+    }
+
+    private async Task<(ShardBackup, BackupStart)> ShardAsync(
+        ConsistentCut<BackupRead> cut, int shard, int number, ShardBackup? last, Action<double> progress, CancellationToken cancellation)
+    {
+        Exception? earlier = null;
         for (int attempt = 1; ; attempt++)
         {
-            bool isOpen = false;
+            BackupRead? read = null;
             try
             {
-                IBackupGrain grain = await source.OpenAsync(shard, again: attempt > 1, cancellation);
-                isOpen = true;
-                BackupRequest request = new()
-                {
-                    Codec = (int)settings.Codec,
-                    Since = since,
-                    SinceBranch = last?.Branch ?? 0,
-                    SupportedFormatLevel = Formats.Operations.FormatLevels.Supported,
-                };
-                BackupStart start = await grain.BeginAsync(request).WaitAsync(cancellation);
-                DateTimeOffset at = time.GetUtcNow();
-                BackupFile? file = start.Content == BackupContent.Unchanged ? null : await WriteAsync(grain, start, number, progress, cancellation);
-                ShardBackup next = BackupPlan.Next(last, start, file, at);
+                read = await cut.TakeAsync(shard, cancellation);
+                BackupStart start = read.Start;
+                BackupFile? file = start.Content == BackupContent.Unchanged ? null : await WriteAsync(read.Grain, start, number, progress, cancellation);
+                ShardBackup next = BackupPlan.Next(last, start, file, read.At);
                 if (file is not null)
                     await new ShardBackupReader(_files).CheckNewestAsync(next, cancellation);
                 Note(shard, 1, progress);
                 return (next, start);
             }
-            catch (Exception failure) when (attempt < settings.Attempts && failure is InvalidOperationException or OrleansException or TimeoutException or BackupException)
+            catch (CutException) when (earlier is not null)
+            {
+                throw new CutException(earlier.Message, earlier);
+            }
+            catch (Exception failure) when (attempt < settings.Attempts && (failure is BackupException || CutPoint.IsTransient(failure)))
             {
                 // The copy was dropped or replaced, or its log was trimmed, so retry with a full backup. A failure to open the shard does
                 // not imply that.
-                if (isOpen)
-                    since = null;
+                if (read is not null)
+                    _plans[shard].Since = null;
+                earlier = failure;
             }
 
             await Task.Delay(settings.Pause, time, cancellation);

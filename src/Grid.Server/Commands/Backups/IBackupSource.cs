@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Grid.Silo.Cuts;
 using Grid.Silo.Operators;
 using Orleans.Metadata;
 
@@ -10,6 +11,9 @@ internal interface IBackupSource
 {
     /// <summary>The number of shards.</summary>
     int Shards { get; }
+
+    /// <summary>Makes the shards consistent with each other, or null to capture each at its own point in time.</summary>
+    ICutSource? Cut { get; }
 
     /// <summary>Opens the most suitable copy of a shard.</summary>
     /// <param name="shard">The shard.</param>
@@ -31,6 +35,8 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
     private ClusterStatus _status = known;
 
     public int Shards { get; } = known.Shards.Count;
+
+    public ICutSource? Cut { get; init; }
 
     public async Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {

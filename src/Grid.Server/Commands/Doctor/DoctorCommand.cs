@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.Status;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Server.Terminals;
@@ -103,6 +104,7 @@ internal static class DoctorCommand
             ClusterChecks.Check(status, findings);
             RecordChecks.Check(status, findings);
             DiskChecks.Check(status, findings);
+            TransactionChecks.Check(await TransactionsCommand.AskAsync(cluster.Operator, status, TransactionChecks.MinAge, cancellation), findings);
             SiloChecks.Check(silos, NameOf, findings);
             foreach (SiloExamination silo in silos.Where(static silo => silo is { Problem: null, StopGraceSeconds: > 0 }))
                 CheckDrain(silo, $"{NameOf(silo.Silo)}: ", findings);

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.CommandLine;
 using System.Globalization;
+using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Terminals;
+using Grid.Silo.Operators;
 
 namespace Grid.Server.Commands.Operations;
 
@@ -51,6 +53,7 @@ internal static class AcceptLossCommand
         LossReport plan = await grid.PlanLossAsync(shard);
         Refuse(status, plan);
         await Console.Out.WriteLineAsync(Describe(status, plan));
+        await Console.Out.WriteAsync(DescribeTransactions([plan]));
         if (!yes && !Confirms($"Accept the loss? Type the shard's number, {shard}, to continue: ", shard))
             throw new CommandException(ExitCode.No, "nothing was done.");
         LossReport done = await grid.AcceptLossAsync(shard);
@@ -69,6 +72,7 @@ internal static class AcceptLossCommand
         if (lost.Length == 0)
             throw new CommandException(ExitCode.Failed, "no loss can be accepted now; nothing was done.");
         await Console.Out.WriteLineAsync(DescribeAll(lost));
+        await Console.Out.WriteAsync(DescribeTransactions(lost));
         if (!yes && !Confirms(string.Create(CultureInfo.InvariantCulture,
             $"Accept the loss of {Shards(lost.Length)}? Type the number of shards, {lost.Length}, to continue: "), lost.Length))
             throw new CommandException(ExitCode.No, "nothing was done.");
@@ -98,6 +102,28 @@ internal static class AcceptLossCommand
                 $"total ({ShardNumbers.Text(kept.Select(static plan => plan.Shard))}). An unknown number of later writes, acknowledged or " +
                 $"not, are lost."));
         return string.Join(Environment.NewLine, lines);
+    }
+
+    /// <summary>Names the unfinished transactions that involve the lost shards. Returns nothing if the cluster cannot run transactions.</summary>
+    internal static string DescribeTransactions(IReadOnlyCollection<LossReport> lost)
+    {
+        TransactionReport[] reports = [.. lost.Select(static plan => plan.Transactions).OfType<TransactionReport>()];
+        if (reports.Length == 0)
+            return "";
+        TransactionReport all = TransactionCensus.Merge(reports);
+        StringBuilder text = new("Transactions across shards that have already finished can lose their part on a lost shard, and keep the others.");
+        text.AppendLine(all.InDoubt.Count == 0 ? " No unfinished one was found." : " These unfinished ones are affected, and release their locks:");
+        foreach (InDoubtTransaction one in all.InDoubt)
+        {
+            string outcome = one.IsCommitted
+                ? "committed; its part on a lost shard is applied only if the surviving copy has it"
+                : "no decision is known; unless a surviving copy has one, it is aborted where it is still prepared";
+            text.AppendLine(CultureInfo.InvariantCulture, $"  {one.Id} (home {one.Home}, shards {ShardNumbers.Text(one.Shards)}): {outcome}");
+        }
+
+        if (all.HasMore || reports.Any(static report => report.Silent.Count > 0))
+            text.AppendLine("The list is incomplete, because it is too long or a silo did not respond.");
+        return text.ToString();
     }
 
     private static string Shards(int count) => count == 1 ? "1 shard" : string.Create(CultureInfo.InvariantCulture, $"{count} shards");

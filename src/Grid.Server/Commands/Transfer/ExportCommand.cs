@@ -5,6 +5,7 @@ using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Terminals;
 using Grid.Silo;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 
@@ -37,11 +38,12 @@ internal static class ExportCommand
                 "is printed if the file has one.",
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        CutOption perShard = new();
         ConnectOptions connect = new();
         Command export = new("export",
-            "Export keyspaces to an RDB file, reading from in-sync replicas where possible. Each shard is captured at a single point in " +
-            "time, but that time differs between shards.")
-        { file, compression, keyspace, newListpacks, json };
+            "Export keyspaces to an RDB file, reading from in-sync replicas where possible. Every transaction is included " +
+            "completely or not at all.")
+        { file, compression, keyspace, newListpacks, perShard, json };
         connect.AddTo(export);
         export.SetAction(async (parsed, cancellation) =>
         {
@@ -59,9 +61,14 @@ internal static class ExportCommand
                     chosen.Length > 0 ? chosen : known.Keyspaces.Select(static one => one.Name),
                     await ReadRespDatabasesAsync(cluster.Operator, cancellation)),
                 await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? []);
-            RdbExport run = new(cluster.Operator, status.Shards.Count, settings, TimeProvider.System);
+            ConsistentCut<ExportRead> cut = new(
+                perShard.SourceOf(parsed, cluster.Operator, status),
+                status.Shards.Count,
+                async (shard, token) => new ExportRead(await cluster.Operator.OpenExportAsync(shard).WaitAsync(token)),
+                target.CanRestart ? new CutSettings() : new CutSettings { MaxRuns = 1 },
+                TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
-            ExportReport report = await WriteAsync(run, target, status.Shards.Count, cancellation);
+            ExportReport report = await WriteAsync(cut, settings, target, status.Shards.Count, cancellation);
             Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
             Warn(report, settings);
             return ExitCode.Done;
@@ -97,19 +104,33 @@ internal static class ExportCommand
         }
     }
 
-    private static async Task<ExportReport> WriteAsync(RdbExport run, ExportTarget target, int shards, CancellationToken cancellation)
+    private static async Task<ExportReport> WriteAsync(
+        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, int shards, CancellationToken cancellation)
     {
         try
         {
-            return await Terminal.ProgressAsync($"export {target.Name}", shards, bytes: false, progress => target.WriteAsync(stream => run.RunAsync(stream, progress, cancellation), cancellation));
+            // A pipe is opened before the cut, because that waits for its reader.
+            return await Terminal.ProgressAsync($"export {target.Name}", shards, bytes: false, progress => target.WriteAsync(
+                stream => cut.RunAsync(() => RunAsync(stream, progress), cancellation), cancellation));
         }
-        catch (Exception failure) when (failure is InvalidOperationException or NotSupportedException or OrleansException or TimeoutException)
+        catch (CutException failure)
+        {
+            throw new CommandException(ExitCode.Failed, $"the export failed and {target.AfterFailure}: {failure.Message} {CutOption.Hint}", failure);
+        }
+        catch (Exception failure) when (failure is NotSupportedException || CutPoint.IsTransient(failure))
         {
             throw new CommandException(ExitCode.Failed, $"the export failed and {target.AfterFailure}: {failure.Message}", failure);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new CommandException(ExitCode.Failed, $"{target.FullName} cannot be written: {failure.Message}", failure);
+        }
+
+        Task<ExportReport> RunAsync(Stream stream, Action<double> progress)
+        {
+            if (target.CanRestart)
+                stream.SetLength(0);
+            return new RdbExport(cut, shards, settings, TimeProvider.System).RunAsync(stream, progress, cancellation);
         }
     }
 

@@ -28,6 +28,9 @@ internal sealed class ExportTarget
     /// <summary>Whether the export goes to standard output, in which case nothing else may be written there.</summary>
     public bool IsStandardOutput => _path.Length == 0;
 
+    /// <summary>Whether a failed export can start over.</summary>
+    public bool CanRestart => _kind != FileKind.Stream;
+
     /// <summary>A description of the target's state after a failed export.</summary>
     public string AfterFailure => _kind == FileKind.Stream ? $"the data written to {Name} is incomplete" : $"{Name} is unchanged";
 

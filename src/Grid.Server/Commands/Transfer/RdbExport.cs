@@ -7,6 +7,7 @@ using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Formats.Snapshots;
 using Grid.Server.Commands.Entries;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 
@@ -61,7 +62,7 @@ internal sealed record ExportSettings(
 /// Writes all shards to one RDB file. Each shard is read page by page at a fixed offset, a few shards at a time. Pages of different shards
 /// are interleaved, each preceded by its keyspace's number and name when the keyspace changes. The pages of one collection are consecutive.
 /// </summary>
-internal sealed class RdbExport(IGridOperatorGrain grid, int shards, ExportSettings settings, TimeProvider time)
+internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, ExportSettings settings, TimeProvider time)
 {
     private const int ShardsAtATime = 2;
     private const int PagesAhead = 4;
@@ -106,23 +107,23 @@ internal sealed class RdbExport(IGridOperatorGrain grid, int shards, ExportSetti
             using SemaphoreSlim turn = new(1);
             ParallelOptions options = new() { MaxDegreeOfParallelism = ShardsAtATime, CancellationToken = cancellation };
             await Parallel.ForEachAsync(Enumerable.Range(0, shards), options, (shard, token) => new ValueTask(ReadAsync(shard, pages, turn, token)));
+            await cut.ConfirmAsync(cancellation);
             pages.Complete();
         }
         catch (Exception failure)
         {
-            pages.Complete(failure);
+            // The pages of a shard cannot be taken back, so the whole export must start over.
+            pages.Complete(CutPoint.IsTransient(failure) ? new CutException(failure.Message, failure) : failure);
             throw;
         }
     }
 
     private async Task ReadAsync(int shard, ChannelWriter<ExportPage> pages, SemaphoreSlim turn, CancellationToken cancellation)
     {
-        IExportGrain export = await grid.OpenExportAsync(shard);
-        RequestContext.Set(ExportPage.AcceptsCollections, true);
-        ExportStart start = await export.BeginAsync();
+        ExportRead read = await cut.TakeAsync(shard, cancellation);
         lock (_report)
         {
-            if (start.IsPrimary)
+            if (read.IsPrimary)
                 _report.FromPrimaries++;
             else
                 _report.FromReplicas++;
@@ -132,7 +133,7 @@ internal sealed class RdbExport(IGridOperatorGrain grid, int shards, ExportSetti
         bool hasTurn = false, isDone = false;
         while (!isDone)
         {
-            ExportPage latest = await export.NextAsync();
+            ExportPage latest = await read.Grain.NextAsync();
             fetched.Enqueue(latest);
             isDone = latest.Done;
             TimeSpan timeout = isDone || fetched.Count == MaxWaitingPages ? Timeout.InfiniteTimeSpan : KeepAliveInterval;

@@ -9,7 +9,7 @@ namespace Grid.Tests.Commands.Backups;
 internal static class BackupTesting
 {
     /// <summary>Backs up one shard at a time, because the test folders are not thread-safe.</summary>
-    public static Task<BackupReport> BackUpAsync(this MemoryCluster cluster, IDiskFolder folder, int keep = 100, BackupSettings? settings = null) =>
+    public static Task<BackupReport> BackUpAsync(this IBackupSource cluster, IDiskFolder folder, int keep = 100, BackupSettings? settings = null) =>
         new BackupRun(
             new BackupDirectory(folder),
             cluster,

@@ -77,6 +77,8 @@ public sealed partial class DoctorTests
         ("shards.unserved", Severity.Error, all => ClusterChecks.Check(Status(Shard(0) with { Primary = null, Problem = "lost" }), all)),
         ("insync.below", Severity.Warning, all => ClusterChecks.Check(Status(Shard(0) with { InSync = ["a", "b"] }), all)),
         ("insync.faulted", Severity.Error, all => ClusterChecks.Check(Status(Shard(0) with { Copies = [new CopyStatus { Shard = 0, Silo = "b", CopyId = "", State = "", Phase = "", Faulted = true, Fault = "a block's checksum differs." }] }), all)),
+        ("transactions.indoubt", Severity.Error, all => TransactionChecks.Check(new() { InDoubt = [new("1:1:1", 1, false, [2], 40_000, [])] }, all)),
+        ("transactions.conflicts", Severity.Note, all => TransactionChecks.Check(new() { Conflicts = [new(new("bank", null, null), 1, 10_000)] }, all)),
         ("insync.laggards", Severity.Warning, all => ClusterChecks.Check(Status(Shard(0) with { Laggards = ["b"] }), all)),
         ("replicas.silos", Severity.Error, all => ClusterChecks.Check(Status(Shard(0) with { InSync = ["a", "b"] }) with { Silos = [Member("a", "x"), Member("b", "y")] }, all)),
         ("replicas.silos", Severity.Note, all => ClusterChecks.Check(Status(Shard(0)) with { Silos = [Member("a", "x"), Member("b", "y"), Member("c", "z")] }, all)),

@@ -1,0 +1,53 @@
+using System.Text;
+using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
+using Grid.Silo.Contracts;
+using Grid.Silo.Operators;
+
+namespace Grid.Silo.Grains;
+
+/// <content>Reports on transactions across shards, and pauses them for a consistent cut.</content>
+internal sealed partial class OperatorGrain
+{
+    /// <summary>Whether the cluster can run transactions. If not, a silo may be too old to answer questions about them.</summary>
+    private bool HasTransactions => bootstrap.Store.Format.Level >= FormatLevels.Extended;
+
+    /// <inheritdoc/>
+    public async Task<TransactionReport> GetTransactionsAsync(int minAgeMs) =>
+        await FindTransactionsAsync(new TransactionQuery(minAgeMs)) ?? new TransactionReport();
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<ShardMark>> GetMarksAsync() =>
+    [
+        .. (await Task.WhenAll(membership.Current.Reachable.Select(silo => AskOneAsync(silo, static there => there.GetMarksAsync()))))
+            .SelectMany(static silo => silo.Answer ?? [])
+            .GroupBy(static mark => mark.Shard, static (_, marks) => marks.MaxBy(static mark => mark.Epoch)!)
+            .OrderBy(static mark => mark.Shard),
+    ];
+
+    /// <inheritdoc/>
+    public Task PauseTransactionsAsync(bool isPaused) => Task.WhenAll(membership.Current.Reachable.Select(
+        silo => silos.AnnounceAsync(silo, there => there.PauseTransactionsAsync(isPaused), AnswerTime, LogNoAnswer)));
+
+    /// <summary>Authorizes a call, and removes the keys that the caller may not read from its result.</summary>
+    private async Task InvokeHidingKeysAsync(IIncomingGrainCallContext call)
+    {
+        await gate.CheckAsync(call, typeof(IGridOperatorGrain));
+        if (call.Result is TransactionReport report && await gate.IdentifyAsync(call, typeof(IGridOperatorGrain)) is { } user)
+            call.Result = report.ShowingKeysOf(keyspace => user.On(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridPermissions.Read));
+    }
+
+    private async Task<LossReport> WithTransactionsAsync(LossReport loss)
+    {
+        TransactionReport? found = loss.Obstacle is null ? await FindTransactionsAsync(new TransactionQuery(0, loss.Shard, loss.Silo)) : null;
+        return found is null ? loss : loss with { Transactions = found.ShowingKeysOf(static _ => false) with { Conflicts = [] } };
+    }
+
+    private async Task<TransactionReport?> FindTransactionsAsync(TransactionQuery query)
+    {
+        if (!HasTransactions)
+            return null;
+        (string Silo, TransactionReport? Answer)[] answers = await AskEachAsync(silo => silo.GetTransactionsAsync(query));
+        return TransactionCensus.Merge(answers.Select(static silo => silo.Answer).OfType<TransactionReport>()) with { Silent = Silent(answers) };
+    }
+}

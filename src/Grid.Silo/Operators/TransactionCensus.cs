@@ -1,0 +1,87 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Formats.Transactions;
+using Grid.Replication.Copies;
+using Grid.Replication.Time;
+using Grid.Replication.Transactions;
+using Grid.Silo.Contracts;
+using Grid.Silo.Copies;
+using Grid.Silo.Time;
+
+namespace Grid.Silo.Operators;
+
+/// <summary>Reports the transactions of a silo's copies, and merges the reports of several silos.</summary>
+internal static class TransactionCensus
+{
+    /// <summary>Returns the marks of the silo's primaries that hold their leases. Any other primary may have been replaced.</summary>
+    public static ShardMark[] MarksOf(CopyHost host, TimeProvider time) =>
+    [
+        .. host.All.Select(hosted => hosted.Use(_ => hosted.Primary is { IsDown: false } primary && primary.HoldsLease(time.Now)
+            ? new ShardMark(hosted.Shard, primary.Epoch, primary.Transactions.Decided, primary.Transactions.InFlight, primary.LogEnd)
+            : null)).OfType<ShardMark>(),
+    ];
+
+    /// <summary>Reports the transactions of the silo's primaries.</summary>
+    /// <param name="host">The silo's copies.</param>
+    /// <param name="query">Selects the transactions.</param>
+    /// <param name="now">The current time.</param>
+    public static TransactionReport Of(CopyHost host, TransactionQuery query, Instant now) => Merge(host.All.Select(hosted => hosted.Use(copy =>
+    {
+        bool isSurvivor = (copy.Shard, host.Silo) == (query.Shard, query.Survivor) && copy.State == CopyState.Complete && !hosted.IsFreed;
+        if (hosted.Primary is not { IsDown: false } primary)
+            return new TransactionReport { InDoubt = isSurvivor ? InDoubt(copy, query, now) : [] };
+        return new TransactionReport
+        {
+            InDoubt = InDoubt(copy, query, now),
+            Conflicts =
+            [
+                .. primary.Transactions.Conflicts.Top(now.MonotonicMs)
+                    .Select(hot => new KeyConflicts(ReportedKey.Of(hot.Keyspace, hot.Key), copy.Shard, hot.Conflicts)),
+            ],
+        };
+    })));
+
+    /// <summary>Joins the parts of each transaction, and limits the lists.</summary>
+    public static TransactionReport Merge(IEnumerable<TransactionReport> reports)
+    {
+        TransactionReport[] all = [.. reports];
+        InDoubtTransaction[] inDoubt =
+        [
+            .. all.SelectMany(static report => report.InDoubt).GroupBy(static part => (part.Id, part.Home))
+                .Select(static parts => new InDoubtTransaction(
+                    parts.Key.Id,
+                    parts.Key.Home,
+                    parts.Any(static part => part.IsCommitted),
+                    [.. parts.SelectMany(static part => part.Shards).Distinct().Order()],
+                    parts.Max(static part => part.AgeMs),
+                    [.. parts.SelectMany(static part => part.Keys).Take(InDoubtTransaction.MaxKeys)]))
+                .OrderByDescending(static one => one.AgeMs).ThenBy(static one => one.Id, StringComparer.Ordinal),
+        ];
+        return new TransactionReport
+        {
+            InDoubt = [.. inDoubt.Take(TransactionReport.MaxListed)],
+            HasMore = inDoubt.Length > TransactionReport.MaxListed || all.Any(static report => report.HasMore),
+            Conflicts = [.. all.SelectMany(static report => report.Conflicts).OrderByDescending(static one => one.Conflicts).Take(TransactionReport.MaxListed)],
+        };
+    }
+
+    private static InDoubtTransaction[] InDoubt(ShardCopy copy, TransactionQuery query, Instant now)
+    {
+        TransactionRecords records = TransactionRecords.Read(copy.Store);
+        IEnumerable<InDoubtTransaction> prepared = records.Prepares.Select(prepare => Part(
+            prepare.Id,
+            isCommitted: false,
+            [copy.Shard],
+            prepare.StartedMs,
+            [.. prepare.Keys.Take(InDoubtTransaction.MaxKeys).Select(static key => ReportedKey.Of(key.Keyspace, key.Key))]));
+        IEnumerable<InDoubtTransaction> decided = records.Decisions.Select(decision => Part(
+            decision.Id, isCommitted: true, [.. decision.Record.Parts.Select(static part => part.Shard)], decision.Record.StartedMs, []));
+        return
+        [
+            .. prepared.Concat(decided)
+                .Where(one => one.AgeMs >= query.MinAgeMs && (query.Shard is not { } shard || one.Home == shard || one.Shards.Contains(shard))),
+        ];
+
+        InDoubtTransaction Part(TransactionId id, bool isCommitted, int[] shards, long startedMs, ReportedKey[] keys) =>
+            new(id.ToString(), id.Home, isCommitted, shards, Math.Max(0, now.UnixMs - startedMs), keys);
+    }
+}
