@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -17,6 +18,7 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
 {
     private const int MaxRequests = 16;
     private const int EventsMax = 512;
+    private const int MinInDoubtMs = 1000;
     private static readonly TimeSpan OverviewCacheDuration = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LostTime = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(10);
@@ -40,6 +42,8 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
         routes.MapGet("/api/events", EventsAsync);
         routes.MapGet("/api/keyspaces", (CancellationToken gone) => AnswerAsync(static grid => grid.GetKeyspacesAsync(null), AdminJson.Default.KeyspacePage, gone));
         routes.MapGet("/api/keyspaces/{name}", (string name, CancellationToken gone) => AnswerAsync(grid => grid.GetKeyspacesAsync(name), AdminJson.Default.KeyspacePage, gone));
+        routes.MapGet("/api/transactions", (CancellationToken gone) =>
+            AnswerAsync(static grid => TransactionsAsync(grid, withKeys: false), AdminJson.Default.TransactionReport, gone));
         routes.MapGet("/api/shards/{shard:int}", ShardAsync);
     }
 
@@ -73,6 +77,10 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
             _requests.Release();
         }
     }
+
+    /// <summary>Returns the transactions in doubt and the conflicts. Their keys are stored data, which viewers of the page may not see.</summary>
+    public static async Task<TransactionReport> TransactionsAsync(IGridOperatorGrain grid, bool withKeys) =>
+        (await grid.GetTransactionsAsync(MinInDoubtMs)).ShowingKeysOf(_ => withKeys);
 
     public static IResult Error(int status, string error) => Json(new ApiError(error), AdminJson.Default.ApiError, status);
 
@@ -115,6 +123,7 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
             Rebalance = status.Rebalance,
             Records = RecordsLine.Of(status),
             Lost = LostSilo.Of(await deaths, status.Silos),
+            Transactions = status.FormatLevel >= FormatLevels.Extended ? await TransactionsAsync(grid, withKeys: false) : null,
         };
         _overviewAt = time.GetTimestamp();
         return overview;

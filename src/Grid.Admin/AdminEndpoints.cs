@@ -28,7 +28,7 @@ internal static class AdminEndpoints
         AdminAssets.Map(routes);
         api.Map(routes);
         RouteGroupBuilder actions = new AdminActions(api, logger).Map(routes).AddEndpointFilter(actionFilter);
-        new DataApi(site.DataAccess, () => cluster() is null ? null : grid(), TimeProvider.System, logger).Map(actions);
+        new DataApi(site.DataAccess, () => cluster() is null ? null : grid(), TimeProvider.System, logger).Map(actions, api);
         return actions;
     }
 }

@@ -12,6 +12,7 @@ namespace Grid.Admin;
 [JsonSerializable(typeof(IReadOnlyList<SiloSamples>))]
 [JsonSerializable(typeof(EventPage))]
 [JsonSerializable(typeof(KeyspacePage))]
+[JsonSerializable(typeof(TransactionReport))]
 [JsonSerializable(typeof(DataRequest))]
 [JsonSerializable(typeof(SearchResult))]
 [JsonSerializable(typeof(ShownEntry))]

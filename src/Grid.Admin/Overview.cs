@@ -48,6 +48,9 @@ internal sealed record Overview
     /// <summary>The silos that died recently and have not returned.</summary>
     public required IReadOnlyList<LostSilo> Lost { get; init; }
 
+    /// <summary>The transactions in doubt and the conflicts, without keys. Null if the cluster cannot run transactions yet.</summary>
+    public TransactionReport? Transactions { get; init; }
+
     /// <summary>Converts a cluster status to shard views.</summary>
     public static IReadOnlyList<ShardView> ViewsOf(ClusterStatus status)
     {

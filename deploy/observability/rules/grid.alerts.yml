@@ -162,6 +162,16 @@ groups:
           description: "Within the last 10 minutes, {{ $labels.instance }} took over shards without a handover. A silo crashed, paused or became unreachable."
           runbook_url: deploy/README.md#gridfailover
 
+      - alert: GridTransactionsInDoubt
+        expr: max by (job) (grid_transactions_oldest_age_seconds) > 30
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Transactions are in doubt"
+          description: "A transaction across shards has been unfinished for over a minute, and its keys are locked. Run 'grid transactions' and 'grid status'."
+          runbook_url: deploy/README.md#gridtransactionsindoubt
+
       - alert: GridOperationsFailing
         expr: job:grid_operations_failed:ratio_rate5m > 0.01
         for: 5m

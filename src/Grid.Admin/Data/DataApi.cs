@@ -19,7 +19,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
 
     private delegate Task<T> Handler<T>(IKeyspace keyspace, DataRequest request, CancellationToken token);
 
-    public void Map(IEndpointRouteBuilder actions)
+    public void Map(IEndpointRouteBuilder actions, AdminApi api)
     {
         AdminJson json = AdminJson.Default;
         Read("search", json.SearchResult, (keyspace, request, token) => new KeySearch(keyspace, request, time, token).SearchAsync());
@@ -33,6 +33,15 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         Write("add", static editor => editor.AddAsync());
         Write("change", static editor => editor.ChangeAsync());
         Write("expire", static editor => editor.ExpireAsync());
+        actions.MapPost("/data/transactions", (Delegate)ReadTransactionsAsync);
+
+        async Task<IResult> ReadTransactionsAsync(HttpContext context)
+        {
+            if (access < AdminDataAccess.Read)
+                return Forbidden(AdminDataAccess.Read);
+            LogAccess(context.Request.Path, UserOf(context), context.Connection.RemoteIpAddress, keyspace: "*", key: "*");
+            return await api.AnswerAsync(static cluster => AdminApi.TransactionsAsync(cluster, withKeys: true), json.TransactionReport, context.RequestAborted);
+        }
 
         void Read<T>(string name, JsonTypeInfo<T> type, Handler<T> read) => Post(actions, name, AdminDataAccess.Read, type, read);
 
@@ -44,6 +53,11 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
             });
     }
 
+    private static IResult Forbidden(AdminDataAccess needed) =>
+        AdminApi.Error(StatusCodes.Status403Forbidden, $"this needs {needed} in Admin:DataAccess or GridAdminOptions.DataAccess");
+
+    private static string UserOf(HttpContext context) => context.User.Identity?.Name ?? "the admin token";
+
     private void Post<T>(IEndpointRouteBuilder actions, string name, AdminDataAccess needed, JsonTypeInfo<T> type, Handler<T> handle)
     {
         actions.MapPost($"/data/{name}", (Delegate)HandleAsync);
@@ -51,7 +65,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         async Task<IResult> HandleAsync(HttpContext context)
         {
             if (access < needed)
-                return AdminApi.Error(StatusCodes.Status403Forbidden, $"this needs {needed} in Admin:DataAccess or GridAdminOptions.DataAccess");
+                return Forbidden(needed);
             try
             {
                 return Interlocked.Increment(ref _requests) <= MaxConcurrentRequests
@@ -75,7 +89,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
                 ?? throw new FormatException("the request is empty");
             IKeyspace keyspace = started.GetKeyspace(request.Keyspace ?? "");
             string key = JsonEncodedText.Encode(ShownBytes.Of(request.Key).Text).ToString();
-            LogAccess(context.Request.Path, context.User.Identity?.Name ?? "the admin token", context.Connection.RemoteIpAddress, keyspace.Name, key);
+            LogAccess(context.Request.Path, UserOf(context), context.Connection.RemoteIpAddress, keyspace.Name, key);
             return AdminApi.Json(await handle(keyspace, request, context.RequestAborted), type);
         }
         catch (KeyNotFoundException)

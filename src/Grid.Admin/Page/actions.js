@@ -61,9 +61,15 @@ export async function askLoss(shard, redraw) {
   show({ title: `Accept the loss of shard ${shard}?`, confirm: "Accept the loss", danger: true,
     text: `The last in-sync copies were on ${plan.lostSilos.map(address).join(", ")}; none of them is available. ${plan.empty
       ? "No complete copy survived, so the shard would restart empty. All its data is lost."
-      : `The best surviving copy is on ${address(plan.silo)}: ${count(plan.entries)} entries${plan.unapplied ? ` and ${count(plan.unapplied)} unapplied mutations` : ""}, up to mutation ${count(plan.offset)} of epoch ${plan.epoch}. All later writes, acknowledged or not, are lost.`}`,
+      : `The best surviving copy is on ${address(plan.silo)}: ${count(plan.entries)} entries${plan.unapplied ? ` and ${count(plan.unapplied)} unapplied mutations` : ""}, up to mutation ${count(plan.offset)} of epoch ${plan.epoch}. All later writes, acknowledged or not, are lost.`}${affected(plan.transactions)}`,
     field: { label: `Type the shard's number, ${shard}, to continue`, type: "text", must: String(shard) },
     run: async () => { const report = await act("accept-loss", { shard }); if (report.obstacle) throw new Error(report.obstacle); } }, redraw);
+}
+
+function affected(report) {
+  if (!report) return "";
+  const named = report.inDoubt.length ? ` These unfinished ones are affected, and release their locks: ${report.inDoubt.map(one => one.id).join(", ")}${report.hasMore ? " and more" : ""}.` : "";
+  return ` Transactions across shards can lose their part on this shard, and keep the others.${named}`;
 }
 
 export function show(what, redraw) {

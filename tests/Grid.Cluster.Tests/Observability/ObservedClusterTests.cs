@@ -14,6 +14,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
     [
         "Offline shards", "Failed operations", "By outcome, excluding ok", "Local reads by outcome", "Retries and unknown outcomes", "Lag in mutations, to each silo",
         "Lag in bytes, to each silo", "Held for replicas", "Errors at replicas", "Stream throughput and queue size", "In progress", "Garbage collection", "Takeovers", "Links by phase", "Batches by outcome",
+        "Transactions by outcome", "Conflicts on keys", "Oldest unfinished transaction",
     ];
 
     public static TheoryData<string, string, string> Queries

@@ -23,7 +23,7 @@ using Xunit;
 namespace Grid.Cluster.Tests.Security;
 
 /// <summary>Tests a cluster with users, including calls that exceed their permissions.</summary>
-public sealed class UserTests : IAsyncLifetime
+public sealed partial class UserTests : IAsyncLifetime
 {
     private const int Guesses = 1000;
     private const string Keyspace = "orders";

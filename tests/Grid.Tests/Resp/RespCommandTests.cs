@@ -157,4 +157,11 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("", "127.0.0.1", "Km")]
     public void An_invalid_setting_is_reported(string databases, string address, string events) =>
         Assert.Single(RespSettingRules.Check(new GridOptions { RespDatabases = databases, RespAddress = address, RespKeyspaceEvents = events }));
+
+    [Fact]
+    public void Persisted_writes_need_a_data_directory()
+    {
+        Assert.Single(RespSettingRules.Check(new GridOptions { RespPersistedWrites = true }));
+        Assert.Empty(RespSettingRules.Check(new GridOptions { RespPersistedWrites = true, DataDirectory = "data" }));
+    }
 }

@@ -519,6 +519,35 @@ tests:
         alertname: GridFailover
         exp_alerts: []
 
+  - name: GridTransactionsInDoubt fires
+    interval: 1m
+    input_series:
+      - series: 'grid_transactions_oldest_age_seconds{job="grid", instance="a:8080"}'
+        values: '0x10'
+      - series: 'grid_transactions_oldest_age_seconds{job="grid", instance="b:8080"}'
+        values: '0 0 40+60x8'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GridTransactionsInDoubt
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid"
+            exp_annotations:
+              summary: "Transactions are in doubt"
+              description: "A transaction across shards has been unfinished for over a minute, and its keys are locked. Run 'grid transactions' and 'grid status'."
+              runbook_url: "deploy/README.md#gridtransactionsindoubt"
+
+  - name: GridTransactionsInDoubt is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_transactions_oldest_age_seconds{job="grid", instance="a:8080"}'
+        values: '0 5 12 40 0x6'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GridTransactionsInDoubt
+        exp_alerts: []
+
   - name: GridOperationsFailing fires
     interval: 1m
     input_series:

@@ -73,7 +73,7 @@ internal sealed class TransactionsBench(TransactionsOptions options, Action<stri
     }
 
     /// <exception cref="CommandException">A balance is not the result of the acknowledged transfers.</exception>
-    internal static void Verify(string name, long[] expected, long[] actual)
+    private static void Verify(string name, long[] expected, long[] actual)
     {
         if (!expected.AsSpan().SequenceEqual(actual))
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Replication.Transactions;
+using Xunit;
 
 namespace Grid.Tests.Replication.Transactions;
 

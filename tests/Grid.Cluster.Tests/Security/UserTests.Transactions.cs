@@ -1,0 +1,67 @@
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
+using Grid.Client.Security;
+using Grid.Cluster.Tests.Embedding;
+using Grid.Replication.Transactions;
+using Grid.Silo.Copies;
+using Grid.Silo.Time;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Security;
+
+/// <content>Tests transactions across shards.</content>
+public sealed partial class UserTests
+{
+    [Fact]
+    public async Task Permissions_limits_and_the_audit_log_cover_every_shard_of_a_transaction()
+    {
+        await AddAsync("boss", "*=all", "boss's");
+        await ChangeAsync(new UserRecord { Name = "teller", Password = PasswordHash.Of("teller's"), Grants = ["bank*=data", "*=view"] }, isNew: true);
+        await EmbeddedHost.GridOf(_first).ConfigureKeyspaceAsync("bank-small", new KeyspaceSettings { EntriesMax = 3 }, Token);
+        using IHost host = await StartClientAsync("Security:User=teller", "Security:UserPassword=teller's");
+        IGrid grid = EmbeddedHost.GridOf(host);
+        IKeyspace<string, long> bank = grid.GetKeyspace<string, long>("bank");
+        await SpreadAsync("bank-large");
+
+        await DeniedAsync(() => SpreadAsync("vault"));
+        await Assert.ThrowsAsync<GridOverloadedException>(() => SpreadAsync("bank-small"));
+
+        Assert.Contains(_log, static line => line.StartsWith("User 'teller' does not have permission", StringComparison.Ordinal) && line.Contains("vault", StringComparison.Ordinal));
+        Assert.Equal(1, (await bank.GetAsync("home", cancellationToken: Token)).Value);
+        foreach (string untouched in (string[])["vault", "bank-small"])
+            Assert.Equal(0, (await EmbeddedHost.GridOf(_first).GetKeyspace(untouched).GetStatisticsAsync(cancellationToken: Token)).Entries);
+
+        IGridOperatorGrain cluster = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0);
+        ReportedKey[] keys = [];
+        await Until.AnswersAsync("the conflicts are reported", async () =>
+        {
+            // A primary that is handed over forgets its conflicts.
+            foreach (HostedCopy hosted in _first.Services.GetRequiredService<CopyHost>().All)
+                hosted.Use(_ => AddConflicts(hosted.Primary?.Transactions.Conflicts));
+            await Record.ExceptionAsync(async () => keys = [.. (await cluster.GetTransactionsAsync(0)).Conflicts.Select(static one => one.Key)]);
+            return keys.Any(static key => key.Keyspace == "vault");
+        });
+        Assert.Superset(new HashSet<ReportedKey> { new("bank", "hot", null), new("vault", null, null) }, keys.ToHashSet());
+        await DeniedAsync(() => cluster.PauseTransactionsAsync(true));
+
+        bool AddConflicts(ConflictCounts? counts)
+        {
+            foreach (string keyspace in (string[])["bank", "vault"])
+                counts?.Add(keyspace, "hot"u8, _first.Services.GetRequiredService<TimeProvider>().NowMs);
+            return true;
+        }
+
+        // The home is the shard of the first key, and the other keys are on many shards.
+        async Task SpreadAsync(string keyspace)
+        {
+            GridBatch batch = new();
+            batch.Increment(bank, "home");
+            for (int key = 0; key < 40; key++)
+                batch.Increment(grid.GetKeyspace<string, long>(keyspace), $"{key}");
+            await batch.ExecuteAsync(new CallOptions { Timeout = Until.Limit }, Token);
+        }
+    }
+}
