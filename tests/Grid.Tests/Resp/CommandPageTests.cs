@@ -1,4 +1,3 @@
-using Grid.Resp.Commands;
 using Grid.Resp.Sessions;
 using Grid.Tests.Pages;
 using Grid.Tests.Replication.Rigs;
@@ -10,7 +9,7 @@ namespace Grid.Tests.Resp;
 public sealed class CommandPageTests : IDisposable
 {
     private const string Path = "src/docs/reference/redis-commands.md";
-    private const string Header = "| Command | Permissions | Keys on several shards | Differences from Redis 7.2 |";
+    private const string Header = "| Command | Permissions | Differences from Redis 7.2 |";
 
     private readonly RespRig _rig = new();
 
@@ -28,7 +27,7 @@ public sealed class CommandPageTests : IDisposable
             .ToDictionary(static cells => cells[1].Trim('`'), static cells => cells[^2]);
         string[] rows = [.. Table.All.SelectMany(static command => command.Subcommands.Prepend(command))
             .Where(static command => command is not { Spec: null, Handler: null, AsyncHandler: null, Router: null })
-            .Select(command => $"| `{command.Name}` | {PermissionsOf(command)} | {ShardsOf(command)} | {differences.GetValueOrDefault(command.Name)} |")
+            .Select(command => $"| `{command.Name}` | {PermissionsOf(command)} | {differences.GetValueOrDefault(command.Name)} |")
             .Select(static row => row.Replace("  |", " |", StringComparison.Ordinal))];
         if (Environment.GetEnvironmentVariable(Transcript.WriteVariable) is not null)
             File.WriteAllLines(file, lines = [.. lines[..first], .. rows]);
@@ -46,14 +45,4 @@ public sealed class CommandPageTests : IDisposable
 
     private static string PermissionsOf(RespCommand command) =>
         $"{command.Spec?.Access as object ?? command.Permissions}".Replace("None", "", StringComparison.Ordinal).ToLowerInvariant();
-
-    private static string ShardsOf(RespCommand command) => command switch
-    {
-        { Splitter: not null } => "split",
-        _ when command.Has(CommandTraits.AllShards) => "all shards",
-        _ when command.Router == BlockingCommands.Pop => "one at a time",
-        { Name: "EXEC" } or { Spec.KeyFinder: not null } => "error",
-        { Spec.Keys: var keys } when keys.First != keys.Last => "error",
-        _ => "",
-    };
 }
