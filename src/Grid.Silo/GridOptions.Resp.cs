@@ -20,6 +20,29 @@ public sealed partial class GridOptions : IRespSettings
     [Setting(FixedBecause = ReadAtStart)]
     public string RespAddress { get; set; } = "127.0.0.1";
 
+    /// <summary>The TCP port on which the silo answers as a node of a Redis Cluster, such as 7000. It requires RespPort. 0 = off.</summary>
+    [Setting(Least = 1, Most = 65535, OrZero = true, FixedBecause = ReadAtStart)]
+    public int RespClusterPort { get; set; }
+
+    /// <summary>The TCP port on which the silo answers as a Redis Sentinel, such as 26379. It requires RespPort. 0 = off.</summary>
+    [Setting(Least = 1, Most = 65535, OrZero = true, FixedBecause = ReadAtStart)]
+    public int RespSentinelPort { get; set; }
+
+    /// <summary>The name of the primary that Sentinel clients ask for. Use the same value on all silos.</summary>
+    [Setting(FixedBecause = ReadAtStart)]
+    public string RespSentinelName { get; set; } = "mymaster";
+
+    /// <summary>
+    /// The host name or IP address at which Sentinel and cluster clients reach this silo. Empty = RespAddress, or the silo's address if that
+    /// is 0.0.0.0.
+    /// </summary>
+    [Setting(FixedBecause = ReadAtStart)]
+    public string RespAdvertisedHost { get; set; } = "";
+
+    /// <summary>The number to add to each Redis port that this silo advertises, for ports that a container or a firewall maps.</summary>
+    [Setting(Least = -65535, Most = 65535, FixedBecause = ReadAtStart)]
+    public int RespAdvertisedPortOffset { get; set; }
+
     /// <summary>
     /// The keyspaces of Redis databases, as in 0=cache,1=sessions. Unless it is listed, database 0 is the keyspace default, and database
     /// N is dbN. There are 16 databases, or more if a higher number (up to 255) is listed. Use the same value on all silos.
@@ -52,6 +75,13 @@ public sealed partial class GridOptions : IRespSettings
     /// <summary>The address of the RESP port, or null if it is off or invalid.</summary>
     internal IPEndPoint? RespEndpoint =>
         RespPort is > 0 and <= IPEndPoint.MaxPort && IPAddress.TryParse(RespAddress, out IPAddress? address) ? new IPEndPoint(address, RespPort) : null;
+
+    /// <summary>The Redis ports that are on and valid, each with the name of its setting.</summary>
+    internal IEnumerable<(string Setting, IPEndPoint Endpoint)> RespEndpoints =>
+        new (string Name, int Port)[]
+            { (nameof(RespPort), RespPort), (nameof(RespClusterPort), RespClusterPort), (nameof(RespSentinelPort), RespSentinelPort) }
+            .Where(port => RespEndpoint is not null && port.Port is > 0 and <= IPEndPoint.MaxPort)
+            .Select(port => ($"Grid:{port.Name}", new IPEndPoint(RespEndpoint!.Address, port.Port)));
 
     /// <summary>The keyspace of each database. It is empty if <see cref="RespDatabases"/> cannot be parsed.</summary>
     internal string[] RespKeyspaces

@@ -94,6 +94,11 @@ Grid:MaxProcedureBytes: reload
 Grid:SlowProcedureMs: reload
 Grid:RespPort: restart
 Grid:RespAddress: restart
+Grid:RespClusterPort: restart
+Grid:RespSentinelPort: restart
+Grid:RespSentinelName: restart
+Grid:RespAdvertisedHost: restart
+Grid:RespAdvertisedPortOffset: restart
 Grid:RespDatabases: restart
 Grid:RespSingleShard: restart
 Grid:RespPersistedWrites: restart

@@ -81,6 +81,8 @@ admin:
 resp:
   # Opens the port for Redis clients at NAME-resp:6379.
   enabled: false
+  # Also answers as a Redis Cluster on port 7000 and as a Sentinel on port 26379. Such clients connect to the pods' addresses.
+  discovery: false
 
 metadataStore:
   # Embedded (the silos store the cluster metadata), Redis or PostgreSql.

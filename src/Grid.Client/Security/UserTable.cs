@@ -30,6 +30,9 @@ internal sealed class UserTable
     /// <summary>The number of users.</summary>
     public int Count => _users.Count;
 
+    /// <summary>The users, in no order.</summary>
+    public IEnumerable<KnownUser> All => _users.Values;
+
     /// <summary>Returns the user with the given name, or null if there is none.</summary>
     public KnownUser? Find(string name) => _users.GetValueOrDefault(name);
 
@@ -59,7 +62,7 @@ internal sealed class KnownUser
 
     public KnownUser(UserRecord record)
     {
-        (Name, Password, Principal) = (record.Name, record.Password, PrincipalOf(record.Name));
+        (Name, Password, Principal, Grants) = (record.Name, record.Password, PrincipalOf(record.Name), record.Grants);
 
         // Ignore grants from a later version that this version cannot parse.
         _grants = [.. record.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()];
@@ -71,6 +74,9 @@ internal sealed class KnownUser
 
     /// <summary>The password hash, or an empty string if the user has no password.</summary>
     public string Password { get; }
+
+    /// <summary>The grants, as they are stored.</summary>
+    public IReadOnlyList<string> Grants { get; }
 
     /// <summary>The permissions on all keyspaces and on the cluster.</summary>
     public GridPermissions Everywhere { get; }

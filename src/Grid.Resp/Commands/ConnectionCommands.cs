@@ -88,13 +88,14 @@ internal static class ConnectionCommands
 
         (state.IsResp3, state.Name) = (isResp3 ?? state.IsResp3, name ?? state.Name);
         reply = new RespWriter(reply.Buffer, state.IsResp3);
-        reply.Map(7);
+        reply.Map(state.Role == PortRole.Sentinel ? 6 : 7);
         reply.Field("server").Bulk("redis"u8);
         reply.Field("version").Bulk(RespServer.RedisVersion);
         reply.Field("proto").Integer(state.IsResp3 ? 3 : 2);
         reply.Field("id").Integer(state.Id);
-        reply.Field("mode").Bulk("standalone"u8);
-        reply.Field("role").Bulk("master"u8);
+        reply.Field("mode").Bulk(state.Role.ToMode());
+        if (state.Role != PortRole.Sentinel)
+            reply.Field("role").Bulk("master"u8);
         reply.Field("modules").Array(0);
     }
 
@@ -130,7 +131,7 @@ internal static class ConnectionCommands
     {
         ClientState state = session.State;
         state.Subscriptions?.Dispose();
-        (state.Subscriptions, state.Transaction, state.Watched) = (null, null, null);
+        (state.Subscriptions, state.Transaction, state.Watched, state.Monitor) = (null, null, null, null);
         (state.Database, state.Keyspace) = (0, session.Server.Databases[0]);
         (state.IsResp3, state.Name, state.User, state.ReplyMode) = (false, "", "", ReplyMode.On);
         reply.Status("RESET"u8);

@@ -10,10 +10,12 @@ using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
+using static System.FormattableString;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>INFO, with the fields that clients and tools read. The keyspace section is about the cluster, and the rest about this silo.</summary>
+/// <summary>INFO, with the fields that clients and tools read. Fields that Grid can't provide are left out.</summary>
+/// <remarks>Statistics are sums over all silos, except on the cluster port, whose clients add up the nodes themselves.</remarks>
 internal static class InfoCommand
 {
     private static readonly string Version =
@@ -22,16 +24,22 @@ internal static class InfoCommand
     /// <summary>Clients send INFO when they connect, so a shard without a primary must not delay it for long.</summary>
     private static readonly CallOptions Counting = new() { Timeout = TimeSpan.FromSeconds(1) };
 
-    private static readonly (string Name, Func<RespSession, (string, object)[]> Fields)[] Sections =
+    private static readonly Section[] Sections =
     [
-        ("Server", Server),
-        ("Clients", Clients),
-        ("Memory", Memory),
-        ("Persistence", static _ => [("loading", 0)]),
-        ("Stats", static session =>
-            [("total_connections_received", session.Server.Clients.Accepted), ("total_commands_processed", session.Server.Clients.Commands)]),
-        ("Replication", static _ => [("role", "master"), ("connected_slaves", 0)]),
-        ("Cluster", static _ => [("cluster_enabled", 0)]),
+        new("Server", static (session, _) => Server(session)) { IsOnSentinel = true },
+        new("Clients", static (_, sums) => Pick(sums,
+            "connected_clients", "maxclients", "blocked_clients", "pubsub_clients", "watching_clients", "total_watched_keys"))
+        { NeedsSums = true },
+        new("Memory", Memory) { NeedsSums = true },
+        new("Persistence", static (session, _) => [("loading", 0), ("aof_enabled", session.Server.Options.DataDirectory.Length > 0 ? 1 : 0)]),
+        new("Stats", Stats) { NeedsSums = true },
+        new("Replication", static (_, _) => [("role", "master"), ("connected_slaves", 0)]),
+        new("CPU", static (_, sums) => [Seconds(sums, "used_cpu_sys"), Seconds(sums, "used_cpu_user")]) { NeedsSums = true },
+        new("Commandstats", static (_, sums) => Commands(sums)) { NeedsSums = true, IsDefault = false },
+        new("Errorstats", static (_, sums) => [.. sums.WithPrefix(PortStatistics.ErrorsPrefix)
+            .Select(static error => (PortStatistics.ErrorsPrefix + error.Name, (object)Invariant($"count={error.Value}")))])
+        { NeedsSums = true },
+        new("Cluster", static (session, _) => [("cluster_enabled", session.State.Role == PortRole.Cluster ? 1 : 0)]),
     ];
 
     public static RespCommand Command => new("INFO", -1) { AsyncHandler = RunAsync };
@@ -41,12 +49,19 @@ internal static class InfoCommand
         HashSet<string> wanted = new(
             Enumerable.Range(1, request.Arguments.Count - 1).Select(index => CommandException.Quote(request.Arguments[index])),
             StringComparer.OrdinalIgnoreCase);
-        bool wantsAll = wanted.Count == 0 || wanted.Overlaps(["default", "all", "everything"]);
+        bool wantsAll = wanted.Overlaps(["all", "everything"]);
+        bool wantsDefault = wantsAll || wanted.Count == 0 || wanted.Contains("default");
+        PortRole role = session.State.Role;
+        Section[] sections = Array.FindAll(Sections, section => (section.IsOnSentinel || role != PortRole.Sentinel)
+            && (wantsAll || (wantsDefault && section.IsDefault) || wanted.Contains(section.Name)));
+        PortStatistics sums = Array.Exists(sections, static section => section.NeedsSums)
+            ? await PortStatistics.CollectAsync(session.Server, includesOthers: role == PortRole.Standalone).ConfigureAwait(false)
+            : new PortStatistics();
         StringBuilder text = new();
-        foreach ((string name, Func<RespSession, (string, object)[]> fields) in Sections.Where(section => wantsAll || wanted.Contains(section.Name)))
-            Append(text, name, fields(session));
-        if (wantsAll || wanted.Contains("Keyspace"))
-            Append(text, "Keyspace", await KeyspacesAsync(session).ConfigureAwait(false));
+        foreach (Section section in sections)
+            Append(text, section.Name, section.Fields(session, sums));
+        if (role != PortRole.Sentinel && (wantsDefault || wanted.Contains("Keyspace")))
+            Append(text, "Keyspace", session.ReportsKeys() ? await KeyspacesAsync(session).ConfigureAwait(false) : []);
         reply.Verbatim(text.ToString());
     }
 
@@ -65,49 +80,53 @@ internal static class InfoCommand
             ("redis_version", RespServer.RedisVersion),
             ("server_name", "grid"),
             ("grid_version", Version),
-            ("redis_mode", "standalone"),
+            ("redis_mode", session.State.Role.ToMode()),
             ("os", RuntimeInformation.OSDescription),
             ("arch_bits", IntPtr.Size * 8),
             ("process_id", Environment.ProcessId),
-            ("run_id", session.Server.RunId),
+            ("run_id", session.Server.Cluster.Topology.Local.Id),
             ("tcp_port", (session.Peer.LocalEndPoint as IPEndPoint)?.Port ?? 0),
+            ("server_time_usec", (long)(session.Server.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds),
             ("uptime_in_seconds", (long)uptime.TotalSeconds),
             ("uptime_in_days", uptime.Days),
         ];
     }
 
-    private static (string, object)[] Clients(RespSession session)
-    {
-        ClientState[] clients = [.. session.Server.Clients.All.Select(static client => client.State)];
-        return
-        [
-            ("connected_clients", clients.Length),
-            ("maxclients", session.Server.Options.MaxRespConnections),
-            ("blocked_clients", clients.Count(static client => client.Blocked is { IsWaiting: true })),
-            ("pubsub_clients", clients.Count(static client => client.IsSubscribed)),
-            ("watching_clients", clients.Count(static client => client.Watched is not null)),
-        ];
-    }
+    private static (string, object)[] Pick(PortStatistics sums, params string[] names) => [.. names.Select(name => (name, (object)sums[name]))];
 
-    private static (string, object)[] Memory(RespSession session)
+    private static (string, object) Seconds(PortStatistics sums, string name) => (name, Invariant($"{sums[name] / 1e6:F6}"));
+
+    private static (string, object)[] Memory(RespSession session, PortStatistics sums) =>
+    [
+        .. Size("used_memory", sums["used_memory"]),
+        .. Size("used_memory_rss", sums["used_memory_rss"]),
+        ("used_memory_dataset", sums["used_memory_dataset"]),
+        .. Size("total_system_memory", sums["total_system_memory"]),
+        .. Size("maxmemory", sums[PortStatistics.SilosWithoutLimit] > 0 ? 0 : sums["maxmemory"]),
+        ("maxmemory_policy", ConfigCommands.EvictionPolicy(session)),
+    ];
+
+    private static (string, object)[] Size(string name, long bytes) => [(name, bytes), ($"{name}_human", Invariant($"{bytes / (double)(1 << 20):F2}M"))];
+
+    private static (string, object)[] Stats(RespSession session, PortStatistics sums) =>
+    [
+        .. Pick(sums, "total_connections_received", "total_commands_processed", "total_net_input_bytes", "total_net_output_bytes",
+            "rejected_connections", "expired_keys", "evicted_keys", "keyspace_hits", "keyspace_misses", "total_error_replies", PortStatistics.Silos),
+        ("grid_silos_silent", sums.SilentSilos),
+    ];
+
+    private static (string, object)[] Commands(PortStatistics sums) => [.. sums.WithPrefix(PortStatistics.CallsPrefix).Select(calls =>
     {
-        long used = GC.GetTotalMemory(forceFullCollection: false);
-        return
-        [
-            ("used_memory", used),
-            ("used_memory_human", string.Create(CultureInfo.InvariantCulture, $"{used / (double)(1 << 20):0.00}M")),
-            ("used_memory_rss", Environment.WorkingSet),
-            ("maxmemory", session.Server.Options.MemoryBytesMax),
-            ("maxmemory_policy", ConfigCommands.EvictionPolicy(session)),
-        ];
-    }
+        long time = sums[PortStatistics.MicrosecondsPrefix + calls.Name];
+        return ($"cmdstat_{calls.Name}", (object)Invariant($"calls={calls.Value},usec={time},usec_per_call={time / (double)calls.Value:F2}"));
+    })];
 
     private static async Task<(string, object)[]> KeyspacesAsync(RespSession session)
     {
         KeyspaceCounts[] counts = await Task.WhenAll(session.Server.Databases.Select(keyspace => CountAsync(session, keyspace))).ConfigureAwait(false);
         return [.. counts.Index().Where(static database => database.Item.Entries > 0).Select(static database =>
-            (FormattableString.Invariant($"db{database.Index}"),
-            (object)FormattableString.Invariant($"keys={database.Item.Entries},expires={database.Item.WithExpiry},avg_ttl=0")))];
+            (Invariant($"db{database.Index}"),
+            (object)Invariant($"keys={database.Item.Entries},expires={database.Item.WithExpiry},avg_ttl=0")))];
     }
 
     /// <returns>No entries if the user has no permission on the keyspace or a shard is unavailable, which omits the database.</returns>
@@ -123,5 +142,14 @@ internal static class InfoCommand
         {
             return default;
         }
+    }
+
+    private sealed record Section(string Name, Func<RespSession, PortStatistics, (string, object)[]> Fields)
+    {
+        public bool NeedsSums { get; init; }
+
+        public bool IsDefault { get; init; } = true;
+
+        public bool IsOnSentinel { get; init; }
     }
 }

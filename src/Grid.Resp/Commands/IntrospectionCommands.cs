@@ -17,13 +17,8 @@ internal static class IntrospectionCommands
         new("COMMAND GETKEYS", -3) { Handler = GetKeys },
     ];
 
-    private static void List(RespSession session, CommandArguments arguments, RespWriter reply)
-    {
-        RespCommand[] commands = [.. session.Server.Commands.All.SelectMany(static command => command.Subcommands.Prepend(command))];
-        reply.Array(commands.Length);
-        foreach (RespCommand command in commands)
-            reply.Bulk(command.FullName);
-    }
+    private static void List(RespSession session, CommandArguments arguments, RespWriter reply) =>
+        reply.Strings([.. session.Server.Commands.Indexed.Select(static command => command.FullName)]);
 
     private static void Info(RespSession session, CommandArguments arguments, RespWriter reply)
     {

@@ -61,7 +61,7 @@ internal static class KeyspaceCommands
     private static async Task ScanAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         (ulong cursor, Query query) = ParseScan(request.Arguments);
-        int[] shards = session.Server.Data.ShardsOf(session.State.Keyspace);
+        int[] shards = cursor != 0 || session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [];
         (ulong shard, ulong position) = (cursor >> PositionBits, cursor << DroppedBits);
         List<byte[]> keys = [];
         while (shard < (ulong)shards.Length && keys.Count < query.Count)
@@ -104,7 +104,7 @@ internal static class KeyspaceCommands
     {
         Query query = new(KeysPerPage, request.Arguments[1].ToArray(), []);
         (int start, long count) = (reply.BeginAggregate(), 0);
-        foreach (int shard in session.Server.Data.ShardsOf(session.State.Keyspace))
+        foreach (int shard in session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [])
         {
             ulong position = 0;
             do
@@ -166,7 +166,9 @@ internal static class KeyspaceCommands
     private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         CheckCount(session, session.State.Keyspace, request.Arguments);
-        reply.Integer((await session.Server.Data.GetKeyspace(session.State.Keyspace).GetStatisticsAsync().ConfigureAwait(false)).Entries);
+        reply.Integer(session.ReportsKeys()
+            ? (await session.Server.Data.GetKeyspace(session.State.Keyspace).GetStatisticsAsync().ConfigureAwait(false)).Entries
+            : 0);
     }
 
     private sealed record Query(long Count, byte[] Pattern, byte[] Type);

@@ -14,6 +14,14 @@ internal static class ReplyFormats
         return reply;
     }
 
+    /// <summary>Writes an array of strings.</summary>
+    public static void Strings(this RespWriter reply, IReadOnlyList<string> strings)
+    {
+        reply.Array(strings.Count);
+        foreach (string text in strings)
+            reply.Bulk(text);
+    }
+
     /// <summary>Writes text that a terminal shows without quotes.</summary>
     public static void Verbatim(this RespWriter reply, string text)
     {

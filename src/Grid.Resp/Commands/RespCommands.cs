@@ -21,13 +21,19 @@ internal static class RespCommands
         .. ScriptLoading.Subcommands(scripts.CheckSyntax),
         .. ConnectionCommands.All,
         .. ClientCommands.All,
+        .. ClientListCommands.All,
         .. TransactionCommands.All,
         .. KeyspaceCommands.All,
         .. PubSubCommands.All,
         .. ServerCommands.All,
         .. ConfigCommands.All,
         .. IntrospectionCommands.All,
+        .. SlowLogCommands.All,
+        .. AclCommands.All,
+        .. ClusterCommands.All,
+        .. SentinelCommands.All,
         InfoCommand.Command,
+        MonitorCommand.Command,
     ]);
 
     private static RespCommand Expose(CommandSpec spec)

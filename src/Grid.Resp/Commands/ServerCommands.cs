@@ -1,4 +1,3 @@
-using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
@@ -7,10 +6,9 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>The commands about the server: TIME, ROLE, WAIT and SLOWLOG.</summary>
+/// <summary>The commands about the server: TIME, ROLE and WAIT.</summary>
 internal static class ServerCommands
 {
-    private const int DefaultSlowCommands = 10;
     private static readonly TimeSpan ReplicaPollPeriod = TimeSpan.FromMilliseconds(250);
 
     public static RespCommand[] All =>
@@ -18,9 +16,6 @@ internal static class ServerCommands
         new("TIME", 1) { Handler = Time },
         new("ROLE", 1) { Handler = Role },
         new("WAIT", 3) { AsyncHandler = WaitAsync, Scheduling = Scheduling.Blocking, Traits = CommandTraits.NotInTransaction },
-        new("SLOWLOG GET", -2) { Handler = ListSlowCommands, Permissions = GridPermissions.View },
-        new("SLOWLOG LEN", 2) { Handler = static (session, _, reply) => reply.Integer(session.Server.SlowLog.Entries.Length), Permissions = GridPermissions.View },
-        new("SLOWLOG RESET", 2) { Handler = ClearSlowCommands, Permissions = GridPermissions.Administer },
     ];
 
     private static void Time(RespSession session, CommandArguments arguments, RespWriter reply)
@@ -33,6 +28,14 @@ internal static class ServerCommands
 
     private static void Role(RespSession session, CommandArguments arguments, RespWriter reply)
     {
+        if (session.State.Role == PortRole.Sentinel)
+        {
+            reply.Array(2);
+            reply.Bulk("sentinel"u8);
+            reply.Strings([session.Server.Options.RespSentinelName]);
+            return;
+        }
+
         reply.Array(3);
         reply.Bulk("master"u8);
         reply.Integer(0);
@@ -61,31 +64,5 @@ internal static class ServerCommands
         reply.Integer(replicas);
 
         TimeSpan Remaining() => timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout - server.Time.GetElapsedTime(startedAt);
-    }
-
-    private static void ListSlowCommands(RespSession session, CommandArguments arguments, RespWriter reply)
-    {
-        long count = arguments.Count > 2 ? arguments.Integer(2) : DefaultSlowCommands;
-        if (count < -1)
-            throw new CommandException("ERR count should be greater than or equal to -1");
-        SlowCommand[] entries = [.. session.Server.SlowLog.Entries.Take(count is >= 0 and < SlowLog.MaxLength ? (int)count : SlowLog.MaxLength)];
-        reply.Array(entries.Length);
-        foreach (SlowCommand entry in entries)
-        {
-            reply.Array(6);
-            reply.Integer(entry.Id);
-            reply.Integer(entry.At.ToUnixTimeSeconds());
-            reply.Integer((long)entry.Duration.TotalMicroseconds);
-            reply.Array(1);
-            reply.Bulk(entry.Name);
-            reply.Bulk(entry.Address);
-            reply.Bulk(entry.Client);
-        }
-    }
-
-    private static void ClearSlowCommands(RespSession session, CommandArguments arguments, RespWriter reply)
-    {
-        session.Server.SlowLog.Clear();
-        reply.Ok();
     }
 }

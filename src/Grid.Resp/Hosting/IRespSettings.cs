@@ -10,6 +10,8 @@ internal interface IRespSettings
 
     string RespKeyspaceEvents { get; }
 
+    string RespSentinelName { get; }
+
     int MaxRespConnections { get; }
 
     int ClientRequestsMax { get; }

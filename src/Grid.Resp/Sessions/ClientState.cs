@@ -19,6 +19,15 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
     /// <summary>The user, or an empty string before a login.</summary>
     public string User { get; set; } = "";
 
+    /// <summary>The user as Redis would name it.</summary>
+    public string DisplayedUser => User.Length > 0 ? User : "default";
+
+    /// <summary>The role of the port that the client has connected to.</summary>
+    public PortRole Role { get; set; }
+
+    /// <summary>The ID of the connection's MONITOR, or null if it has none.</summary>
+    public long? Monitor { get; set; }
+
     public int Database { get; set; }
 
     /// <summary>The keyspace of <see cref="Database"/>.</summary>

@@ -6,17 +6,15 @@ namespace Grid.Resp.Sessions;
 internal sealed class RespClients
 {
     private readonly ConcurrentDictionary<long, RespSession> _sessions = new();
-    private long _lastId;
-    private long _commandsOfClosed;
+
+    /// <summary>
+    /// Each silo counts from a random point, so IDs are unique in the cluster without coordination. They stay below 2^53, because some
+    /// clients keep them in a double.
+    /// </summary>
+    private long _lastId = Random.Shared.NextInt64(1L << 52);
 
     /// <summary>A snapshot of the connections, oldest first.</summary>
     public RespSession[] All => [.. _sessions.Values.OrderBy(static session => session.State.Id)];
-
-    /// <summary>The number of connections since the start.</summary>
-    public long Accepted => Volatile.Read(ref _lastId);
-
-    /// <summary>The number of commands since the start.</summary>
-    public long Commands => Volatile.Read(ref _commandsOfClosed) + _sessions.Values.Sum(static session => session.State.Commands);
 
     public long NextId() => Interlocked.Increment(ref _lastId);
 
@@ -24,9 +22,5 @@ internal sealed class RespClients
 
     public void Add(RespSession session) => _sessions[session.State.Id] = session;
 
-    public void Remove(RespSession session)
-    {
-        if (_sessions.TryRemove(session.State.Id, out _))
-            Interlocked.Add(ref _commandsOfClosed, session.State.Commands);
-    }
+    public void Remove(RespSession session) => _sessions.TryRemove(session.State.Id, out _);
 }

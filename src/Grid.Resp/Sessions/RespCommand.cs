@@ -100,6 +100,9 @@ internal sealed record RespCommand(string Name, int Arity)
     /// <summary>The name in lowercase, as in <c>client|id</c>.</summary>
     public string FullName { get; } = Name.ToLowerInvariant().Replace(' ', '|');
 
+    /// <summary>The position in <see cref="RespCommandTable.Indexed"/>, which the table sets.</summary>
+    public int Index { get; set; }
+
     public bool Accepts(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
 
     public bool Has(CommandTraits trait) => (Traits & trait) != 0;

@@ -13,19 +13,33 @@ internal sealed class RespCommandTable
     private const int MaxQuotedLength = 128;
 
     private readonly FrozenDictionary<string, RespCommand>.AlternateLookup<ReadOnlySpan<char>> _byName;
+    private readonly FrozenDictionary<string, RespCommand> _indexed;
 
     /// <summary>Creates a table, and a parent command for each group of subcommands that has none.</summary>
-    public RespCommandTable(IEnumerable<RespCommand> commands) => _byName = commands
-        .GroupBy(static command => command.Name.Split(' ')[0])
-        .Select(static group => (group.SingleOrDefault(command => command.Name == group.Key) ?? new RespCommand(group.Key, -2)) with
-        {
-            Subcommands = [.. group.Where(command => command.Name != group.Key)],
-        })
-        .ToFrozenDictionary(static command => command.Name, StringComparer.OrdinalIgnoreCase)
-        .GetAlternateLookup<ReadOnlySpan<char>>();
+    public RespCommandTable(IEnumerable<RespCommand> commands)
+    {
+        _byName = commands
+            .GroupBy(static command => command.Name.Split(' ')[0])
+            .Select(static group => (group.SingleOrDefault(command => command.Name == group.Key) ?? new RespCommand(group.Key, -2)) with
+            {
+                Subcommands = [.. group.Where(command => command.Name != group.Key)],
+            })
+            .ToFrozenDictionary(static command => command.Name, StringComparer.OrdinalIgnoreCase)
+            .GetAlternateLookup<ReadOnlySpan<char>>();
+        Indexed = [.. All.SelectMany(static command => command.Subcommands.Prepend(command))];
+        foreach ((int index, RespCommand command) in Indexed.Index())
+            command.Index = index;
+        _indexed = Indexed.ToFrozenDictionary(static command => command.Name, StringComparer.Ordinal);
+    }
+
+    /// <summary>The commands in alphabetical order, each followed by its subcommands.</summary>
+    public IReadOnlyList<RespCommand> Indexed { get; }
 
     /// <summary>The commands in alphabetical order, without subcommands.</summary>
     public IEnumerable<RespCommand> All => _byName.Dictionary.Values.OrderBy(static command => command.Name, StringComparer.Ordinal);
+
+    /// <summary>Returns the command or subcommand with a <see cref="RespCommand.Name"/>, or null.</summary>
+    public RespCommand? FindIndexed(string name) => _indexed.GetValueOrDefault(name);
 
     /// <summary>Returns the command with a name in any case, or null.</summary>
     public RespCommand? Find(ReadOnlySpan<byte> name)

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
@@ -13,8 +12,13 @@ namespace Grid.Resp.Sessions;
 /// <summary>The state that all connections of a silo's RESP port share, and the checks that precede every command.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed partial class RespServer(
-    RespCommandTable commands, IRespData data, IDirectReader reader, IRespHost host, TimeProvider time, ILogger<RespServer> logger)
-    : IDisposable
+    RespCommandTable commands,
+    IRespData data,
+    IDirectReader reader,
+    IRespHost host,
+    IRespCluster cluster,
+    TimeProvider time,
+    ILogger<RespServer> logger) : IDisposable
 {
     /// <summary>The Redis version whose commands clients may use.</summary>
     public const string RedisVersion = "7.2.4";
@@ -34,6 +38,8 @@ internal sealed partial class RespServer(
     public IDirectReader Reader => reader;
 
     public IRespHost Host => host;
+
+    public IRespCluster Cluster => cluster;
 
     public IClusterTopics Topics => host.Topics;
 
@@ -63,8 +69,14 @@ internal sealed partial class RespServer(
 
     public long StartedAt { get; } = time.GetTimestamp();
 
-    /// <summary>Identifies this run of the silo.</summary>
-    public string RunId { get; } = RandomNumberGenerator.GetHexString(40, lowercase: true);
+    public PortCounters Counters { get; } = new(commands);
+
+    /// <summary>The silo's counters at the last CONFIG RESETSTAT, which doesn't reset them for other readers.</summary>
+    public SiloUsage UsageAtReset { get; set; }
+
+    public SharedSettings Settings { get; } = new(time);
+
+    public MonitorFeed Monitor { get; } = new(time);
 
     public bool IsAuthenticated(ClientState state) => Users is { HasUsers: false } || Users.Find(state.User) is not null;
 
@@ -114,7 +126,10 @@ internal sealed partial class RespServer(
                 session.Gets.Flush();
             state.LastCommand = command.FullName;
             state.IsMuted &= !command.Has(CommandTraits.NeverMuted);
-            Admit(state, command);
+            Admit(state, command, arguments);
+            Counters.OnCalled(command);
+            if (Monitor.IsOn)
+                Monitor.Record(session, command, arguments);
             if (failing is not null && !command.Has(CommandTraits.NotQueued))
             {
                 failing.Add(session, command, arguments, encoded);
@@ -159,7 +174,7 @@ internal sealed partial class RespServer(
             ShardCommands.Forward(session, command, arguments, encoded);
     }
 
-    private void Admit(ClientState state, RespCommand command)
+    private void Admit(ClientState state, RespCommand command, CommandArguments arguments)
     {
         if (!command.Has(CommandTraits.Anonymous) && !IsAuthenticated(state))
             throw new CommandException("NOAUTH Authentication required.");
@@ -171,6 +186,8 @@ internal sealed partial class RespServer(
 
         if (state.Transaction is not null && command.Has(CommandTraits.NotInTransaction))
             throw new CommandException($"ERR Command not allowed inside a transaction: {command.Name}");
+        if (state.Role != PortRole.Standalone)
+            PortRoles.Admit(state, cluster.Topology, command, arguments);
         Demand(state, command.Permissions, command.Name);
     }
 

@@ -159,6 +159,7 @@ internal sealed class RespSession : IDisposable
         Gets.Flush();
         _reply.Clear();
         handler(this, arguments, new RespWriter(_reply.Buffer, State.IsResp3));
+        Server.Counters.OnReply(_reply.Buffer.Span);
         if (!State.IsMuted)
             Replies.Append(_reply.Buffer.Span);
     }
@@ -206,7 +207,11 @@ internal sealed class RespSession : IDisposable
     public void OnCompleted(ShardCall call, ReadOnlySpan<byte> reply)
     {
         if (call.Result is null)
+        {
             Server.SlowLog.Observe(this, call.Command, call.StartedAt);
+            Server.Counters.OnReply(reply);
+        }
+
         lock (_lock)
         {
             _order.Remove(call);
@@ -234,6 +239,7 @@ internal sealed class RespSession : IDisposable
             reply.Error(Server.Describe(failure));
         }
 
+        Server.Counters.OnReply(reply.Buffer.Span);
         if (!slot.IsBlocking)
             Server.SlowLog.Observe(this, command.Name, startedAt);
         lock (_lock)

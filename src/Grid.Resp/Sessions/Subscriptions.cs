@@ -53,6 +53,9 @@ internal sealed class Subscriptions : IDisposable
 
     public bool IsEmpty => Array.TrueForAll(_groups, static group => group.Sources.Count == 0);
 
+    /// <summary>A Sentinel's channels carry only its own events, and aren't topics.</summary>
+    private bool IsOnSentinel => _session.State.Role == PortRole.Sentinel;
+
     public int Count(SubscriptionKind kind) => _groups[(int)kind].Sources.Count;
 
     public byte[][] Names(SubscriptionKind kind)
@@ -72,7 +75,7 @@ internal sealed class Subscriptions : IDisposable
             if (name.Length > TopicLimits.MaxNameBytes)
                 throw CommandException.Limit($"a channel name can have at most {TopicLimits.MaxNameBytes} bytes");
             Sources allowed = Permit(FilterOf(kind, name));
-            if (!allowed.HasTopic && (allowed.Databases.Length == 0 || !name.AsSpan().StartsWith("__key"u8)))
+            if (!IsOnSentinel && !allowed.HasTopic && (allowed.Databases.Length == 0 || !name.AsSpan().StartsWith("__key"u8)))
                 throw _session.Server.Deny(_session.State, "SUBSCRIBE", GridPermissions.Read, $"topic '{CommandException.Quote(name)}'");
         }
     }
@@ -109,6 +112,14 @@ internal sealed class Subscriptions : IDisposable
         Array.ForEach(sources.Databases, database => database.Unsubscribe(filter, group));
     }
 
+    /// <summary>Delivers a message of the port itself to each subscription that matches.</summary>
+    public void Notify(byte[] channel, byte[] payload)
+    {
+        Deliver(_groups[(int)SubscriptionKind.Channel], new TopicFilter(channel), channel, payload);
+        foreach (byte[] pattern in Names(SubscriptionKind.Pattern).Where(pattern => Glob.IsMatch(pattern, channel)))
+            Deliver(_groups[(int)SubscriptionKind.Pattern], new TopicFilter(pattern, IsPattern: true), channel, payload);
+    }
+
     /// <summary>Applies the soft limit. Call this after each write, and periodically while one waits.</summary>
     public void CheckOutput()
     {
@@ -132,6 +143,8 @@ internal sealed class Subscriptions : IDisposable
     /// <summary>Returns what the connection's user may receive for a filter.</summary>
     private Sources Permit(TopicFilter filter)
     {
+        if (IsOnSentinel)
+            return new Sources(HasTopic: false, []);
         UserTable users = _session.Server.Users;
         KnownUser? user = users.Find(_session.State.User);
         return new Sources(

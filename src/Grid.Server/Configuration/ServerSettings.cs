@@ -129,10 +129,11 @@ internal sealed class ServerSettings
 
         // The default HTTP port is optional, so it takes no part in the checks of the required ports.
         bool isHttpOptional = configuration.Omits(HttpPortKey);
-        int httpPort = isHttpOptional && new[] { silo.SiloPort, silo.GatewayPort, grid.RespPort }.Contains(silo.HttpPort) ? 0 : silo.HttpPort;
+        int[] usedPorts = [silo.SiloPort, silo.GatewayPort, grid.RespPort, grid.RespClusterPort, grid.RespSentinelPort];
+        int httpPort = isHttpOptional && usedPorts.Contains(silo.HttpPort) ? 0 : silo.HttpPort;
         if (isHttpOptional)
             silo.HttpPort = 0;
-        CheckPorts(errors, silo, grid.RespPort);
+        CheckPorts(errors, silo, grid);
         errors.AddRange(RespSettingRules.Check(grid));
         IPAddress? address = CheckAddress(errors, silo);
 
@@ -210,10 +211,11 @@ internal sealed class ServerSettings
         _ => PostgreSqlStore.TryParse(connection) is null ? ClusteringProvider.Redis : ClusteringProvider.PostgreSql,
     };
 
-    private static void CheckPorts(List<string> errors, SiloSettings silo, int respPort)
+    private static void CheckPorts(List<string> errors, SiloSettings silo, GridOptions grid)
     {
-        if (respPort != 0 && (respPort == silo.SiloPort || respPort == silo.GatewayPort || respPort == silo.HttpPort))
-            errors.Add($"Grid:RespPort is {respPort}, the same as another port of the silo; they must differ.");
+        errors.AddRange(grid.RespEndpoints
+            .Where(resp => resp.Endpoint.Port == silo.SiloPort || resp.Endpoint.Port == silo.GatewayPort || resp.Endpoint.Port == silo.HttpPort)
+            .Select(static resp => $"{resp.Setting} is {resp.Endpoint.Port}, the same as another port of the silo; they must differ."));
         if (silo.SiloPort == silo.GatewayPort)
             errors.Add($"Silo:SiloPort and Silo:GatewayPort are both {silo.SiloPort}; they must differ.");
         if (silo.HttpPort != 0 && (silo.HttpPort == silo.SiloPort || silo.HttpPort == silo.GatewayPort))

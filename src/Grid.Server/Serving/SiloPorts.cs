@@ -20,7 +20,8 @@ internal static class SiloPorts
             ("Silo:SiloPort", "--silo-port", new IPEndPoint(settings.Address, settings.Silo.SiloPort)),
             ("Silo:GatewayPort", "--gateway-port", new IPEndPoint(settings.Address, settings.Silo.GatewayPort)),
             .. settings.Silo.HttpPort == 0 ? [] : new[] { ("Silo:HttpPort", "--http-port", new IPEndPoint(settings.HttpAddress, settings.Silo.HttpPort)) },
-            .. settings.Grid.RespEndpoint is { } resp ? new[] { ("Grid:RespPort", "--resp-port", resp) } : [],
+            .. settings.Grid.RespEndpoints.Select(static resp =>
+                (resp.Setting, resp.Setting == "Grid:RespPort" ? "--resp-port" : $"--{resp.Setting}", resp.Endpoint)),
         ];
         (string Key, string Option, IPEndPoint Endpoint)[] taken = [.. ports.Where(static port => !IsFree(port.Key, port.Endpoint))];
         if (taken.Length == 0)

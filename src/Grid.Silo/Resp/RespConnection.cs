@@ -31,11 +31,13 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
 
     /// <summary>Serves the connection until it is closed.</summary>
     /// <param name="user">The user that the client's certificate names, or an empty string.</param>
-    public async Task RunAsync(string user)
+    /// <param name="role">The role of the port that accepted the connection.</param>
+    public async Task RunAsync(string user, PortRole role)
     {
         TaskCompletionSource closed = new();
         using CancellationTokenRegistration closing = _context.ConnectionClosed.UnsafeRegister(_ => closed.TrySetResult(), null);
-        _session.State.User = user;
+        (_session.State.User, _session.State.Role) = (user, role);
+        _session.Server.Counters.Add(PortCounter.Connections);
         _session.Server.Clients.Add(_session);
         await ReadAsync(closed.Task).ConfigureAwait(false);
         _session.EndInput();
@@ -80,6 +82,7 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
     private Task Receive(ReadOnlySpan<byte> input)
     {
         using FlushScope scope = FlushScope.Begin();
+        _session.Server.Counters.Add(PortCounter.InputBytes, input.Length);
         return _session.ReceiveAsync(input);
     }
 
@@ -91,6 +94,7 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
             PooledBuffer? output = _session.Replies.Take();
             while (output is not null)
             {
+                _session.Server.Counters.Add(PortCounter.OutputBytes, output.Length);
                 ValueTask<FlushResult> writing = _transport.Output.WriteAsync(output.Memory);
                 FlushResult result = writing.IsCompleted ? writing.Result : await WaitForReaderAsync(writing.AsTask()).ConfigureAwait(false);
                 if (result.IsCompleted)

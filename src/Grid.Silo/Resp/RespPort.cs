@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -18,17 +19,23 @@ namespace Grid.Silo.Resp;
 
 /// <summary>Listens for Redis clients while the silo is active, if <see cref="GridOptions.RespPort"/> is set.</summary>
 /// <remarks>It resolves its services only then, so a silo without the port loads none of them.</remarks>
+[SuppressMessage("Usage", "CA2213", Justification = "The token source has no timer or wait handle, and the watch may still use its token.")]
 internal sealed partial class RespPort(IServiceProvider services, GridSettings settings, ILogger<RespPort> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>How long a stopping silo waits for the replies to the commands in flight.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a stopping silo keeps serving, so that Sentinel and cluster clients can move to another first.</summary>
+    private static readonly TimeSpan MoveTime = TimeSpan.FromSeconds(1);
+
     private static readonly SocketSettings Sockets = SocketSettings.Default with { ClosesGracefully = true };
 
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();
     private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private SocketListener? _listener;
+    private readonly CancellationTokenSource _closed = new();
+    private SocketListener[] _listeners = [];
+    private Task _started = Task.CompletedTask;
     private int _count;
     private volatile bool _isStopping;
 
@@ -48,7 +55,9 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
     public void Dispose()
     {
         _isStopping = true;
-        _listener?.DisposeAsync().AsTask().GetAwaiter().GetResult();
+        _closed.Cancel();
+        foreach (SocketListener listener in _listeners)
+            listener.DisposeAsync().AsTask().GetAwaiter().GetResult();
         foreach (ConnectionContext connection in _connections.Keys)
             connection.Abort();
     }
@@ -59,10 +68,33 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
         await RefusedClients.SendAllAsync(context).ConfigureAwait(false);
     }
 
-    /// <exception cref="GridException">The port cannot be opened.</exception>
+    /// <exception cref="GridException">A port cannot be opened.</exception>
     private Task Start()
     {
-        IPEndPoint address = settings.Current.RespEndpoint!;
+        using AsyncFlowControl flow = ExecutionContext.SuppressFlow();
+        TopologyWatch watch = services.GetRequiredService<TopologyWatch>();
+        _started = Task.Run(watch.StartAsync);
+        _ = Task.Run(async () =>
+        {
+            await _started.ConfigureAwait(false);
+            await watch.RunAsync(_closed.Token).ConfigureAwait(false);
+        });
+        foreach ((string setting, IPEndPoint address) in settings.Current.RespEndpoints)
+        {
+            PortRole role = address.Port == settings.Current.RespClusterPort ? PortRole.Cluster
+                : address.Port == settings.Current.RespSentinelPort ? PortRole.Sentinel
+                : PortRole.Standalone;
+            SocketListener listener = Listen(address, setting);
+            _listeners = [.. _listeners, listener];
+            LogListening(address, role.ToMode());
+            _ = Task.Run(() => AcceptAsync(listener, role));
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private SocketListener Listen(IPEndPoint address, string setting)
+    {
         byte[] refusal = "-ERR max number of clients reached: the silo is near its limit on open files (ulimit -n)\r\n"u8.ToArray();
         bool isEncrypted = services.GetRequiredService<ClusterSecurity>().IsOn;
         AcceptGuard guard = services.GetRequiredService<PortGuards>().ForClients(address, isEncrypted ? null : refusal);
@@ -71,25 +103,23 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
             // The listener reuses addresses, so on Linux it would share the port with another silo.
             using (TcpListener probe = new(address))
                 probe.Start();
-            _listener = SocketListener.Bind(address, Sockets, guard, services.GetRequiredService<SocketLoops>());
+            return SocketListener.Bind(address, Sockets, guard, services.GetRequiredService<SocketLoops>());
         }
         catch (Exception fault) when (fault is AddressInUseException or SocketException)
         {
-            throw new GridException($"The silo cannot listen for Redis clients on {address}: {fault.Message}. Change Grid:RespPort or Grid:RespAddress.", fault);
+            throw new GridException($"The silo cannot listen for Redis clients on {address}: {fault.Message}. Change {setting} or Grid:RespAddress.", fault);
         }
-
-        LogListening(address);
-        using (ExecutionContext.SuppressFlow())
-            _ = Task.Run(() => AcceptAsync(_listener));
-        return Task.CompletedTask;
     }
 
     private async Task StopAsync(CancellationToken cancellation)
     {
+        if (_listeners.Length > 1 && Volatile.Read(ref _count) > 0 && Server.Cluster.Topology.Nodes.Count > 1)
+            await Task.Delay(MoveTime, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _isStopping = true;
-        if (_listener is null)
+        if (_listeners.Length == 0)
             return;
-        await _listener.UnbindAsync(CancellationToken.None).ConfigureAwait(false);
+        foreach (SocketListener listener in _listeners)
+            await listener.UnbindAsync(CancellationToken.None).ConfigureAwait(false);
         foreach (RespSession session in Server.Clients.All)
         {
             session.End();
@@ -101,10 +131,11 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
         Dispose();
     }
 
-    private async Task AcceptAsync(SocketListener listener)
+    private async Task AcceptAsync(SocketListener listener, PortRole role)
     {
         (ClusterSecurity security, PendingConnections pending) = (services.GetRequiredService<ClusterSecurity>(), services.GetRequiredService<PendingConnections>());
-        ConnectionDelegate decrypt = security.IsOn ? context => EncryptedListeners.ReceiveAsync(security, context, ServeAsync, forSilos: false) : ServeAsync;
+        ConnectionDelegate serve = context => ServeAsync(context, role);
+        ConnectionDelegate decrypt = security.IsOn ? context => EncryptedListeners.ReceiveAsync(security, context, serve, forSilos: false) : serve;
         while (await listener.AcceptAsync().ConfigureAwait(false) is { } context)
             _ = RunAsync(context, open => pending.RunAsync(decrypt, open));
     }
@@ -135,7 +166,7 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
         }
     }
 
-    private async Task ServeAsync(ConnectionContext context)
+    private async Task ServeAsync(ConnectionContext context, PortRole role)
     {
         string user;
         try
@@ -148,22 +179,24 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
                 throw new CommandException($"ERR max number of clients reached: {reason}");
             }
 
+            await _started.ConfigureAwait(false);
             await Data.OpenAsync().ConfigureAwait(false);
             user = await Login.AdmitAsync(context).ConfigureAwait(false);
         }
         catch (Exception refusal) when (refusal is CommandException or GridException)
         {
+            Server.Counters.Add(PortCounter.RejectedConnections);
             await RefuseAsync(context, Server.Describe(refusal)).ConfigureAwait(false);
             return;
         }
 
         (context as SocketConnection)?.ReadInline();
         using RespConnection connection = new(context, Server, Login, Data.Work);
-        await connection.RunAsync(user).ConfigureAwait(false);
+        await connection.RunAsync(user, role).ConfigureAwait(false);
     }
 
-    [LoggerMessage(EventId = 3202, Level = LogLevel.Information, Message = "Listening for Redis clients on {Address}")]
-    private partial void LogListening(IPEndPoint address);
+    [LoggerMessage(EventId = 3202, Level = LogLevel.Information, Message = "Listening for Redis clients on {Address} ({Mode})")]
+    private partial void LogListening(IPEndPoint address, string mode);
 
     [LoggerMessage(EventId = 3203, Level = LogLevel.Debug, Message = "The RESP connection from {Client} failed")]
     private partial void LogConnectionFailed(Exception fault, EndPoint? client);

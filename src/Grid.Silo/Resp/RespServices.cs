@@ -26,9 +26,17 @@ internal static class RespServices
         services.AddSingleton<IDirectReader, RespDirectReader>();
         services.AddSingleton(static provider =>
             RespCommands.Create(provider.GetRequiredService<SiloCommands>().Table, provider.GetRequiredService<ScriptCommands>()));
+        services.AddSingleton<RespCluster>();
+        services.AddSingleton<IRespCluster>(static provider => provider.GetRequiredService<RespCluster>());
+        services.AddSingleton<TopologyWatch>();
         services.AddSingleton<RespServer>();
         services.AddSingleton<RespLogin>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, RespPort>();
+        services.AddGrainService<RespPeerService>();
+
+        // Orleans logs every start, stop and ring change under the name of a grain service.
+        services.Configure<LoggerFilterOptions>(static log =>
+            log.Rules.Insert(0, new LoggerFilterRule(null, typeof(RespPeerService).FullName, LogLevel.Warning, null)));
     }
 
     private static ScriptCommands CreateScripts(IServiceProvider provider)

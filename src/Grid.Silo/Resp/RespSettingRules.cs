@@ -12,6 +12,16 @@ internal static class RespSettingRules
     {
         if (!IPAddress.TryParse(options.RespAddress, out _))
             yield return $"Grid:RespAddress is '{options.RespAddress}'; an IP address is expected, such as 127.0.0.1 or 0.0.0.0.";
+        if (options.RespPort == 0 && (options.RespClusterPort != 0 || options.RespSentinelPort != 0))
+            yield return "Grid:RespClusterPort and Grid:RespSentinelPort require Grid:RespPort; set it too, such as to 6379.";
+        if (options.RespEndpoints.CountBy(static port => port.Endpoint.Port).Any(static uses => uses.Value > 1))
+            yield return "Grid:RespPort, Grid:RespClusterPort and Grid:RespSentinelPort must differ.";
+        if (options.RespEndpoints.Any(port => port.Endpoint.Port + options.RespAdvertisedPortOffset is < 1 or > IPEndPoint.MaxPort))
+            yield return $"Grid:RespAdvertisedPortOffset is {options.RespAdvertisedPortOffset}, which gives a port outside 1 to 65535.";
+        if (options.RespAdvertisedHost.Length > 0 && Uri.CheckHostName(options.RespAdvertisedHost) == UriHostNameType.Unknown)
+            yield return $"Grid:RespAdvertisedHost is '{options.RespAdvertisedHost}'; a host name or an IP address without a port is expected.";
+        if (options.RespSentinelName.Length == 0 || options.RespSentinelName.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            yield return $"Grid:RespSentinelName is '{options.RespSentinelName}'; ASCII characters without spaces are expected, such as mymaster.";
         if (ProblemOf(options.RespKeyspaces) is { } problem)
             yield return $"Grid:RespDatabases is '{options.RespDatabases}'; {problem}";
         if (options.RespPersistedWrites && options.DataDirectory.Length == 0)

@@ -41,7 +41,7 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     private readonly Callers _callers = new();
     private readonly TopicHub _topics;
 
-    public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30)
+    public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30, RespRig? joins = null)
     {
         AuditLog audit = new(NullLoggerFactory.Instance);
         ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions());
@@ -53,7 +53,8 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
         _topics = new TopicHub(network: null, Time);
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
         RespHost host = new(settings, Format, _callers, audit, _topics, Time);
-        Server = new RespServer(RespCommands.Create(commands.Table, scripts), this, this, host, Time, NullLogger<RespServer>.Instance)
+        Node = new RigNode(this, joins?.Node);
+        Server = new RespServer(RespCommands.Create(commands.Table, scripts), this, this, host, Node, Time, NullLogger<RespServer>.Instance)
         {
             Buffers = new RespBuffers(maxBufferBytes),
         };
@@ -67,6 +68,8 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     public (byte[] Command, int FormatLevel) LastSent { get; private set; }
 
     public RespServer Server { get; }
+
+    public RigNode Node { get; }
 
     /// <summary>The commands in flight, each as its name and first argument.</summary>
     public string[] InFlight => [.. _inFlight.Select(static call => Summary(call.Command))];
@@ -85,9 +88,10 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
 
     public long RoutingVersion => 0;
 
-    public Client Connect()
+    public Client Connect(PortRole role = PortRole.Standalone)
     {
         Client client = new(this);
+        client.Session.State.Role = role;
         Server.Clients.Add(client.Session);
         return client;
     }

@@ -17,6 +17,9 @@
 {{- if ge (int $v.settings.Grid.MinInSync) $copies -}}
   {{- fail "settings.Grid.MinInSync exceeds settings.Grid.Replicas, so every write would be rejected. Lower it." -}}
 {{- end -}}
+{{- if and $v.resp.discovery (not $v.resp.enabled) -}}
+  {{- fail "resp.discovery requires resp.enabled." -}}
+{{- end -}}
 {{- if and $v.autoscaling.enabled (lt (int $v.autoscaling.maxReplicas) $silos) -}}
   {{- fail "autoscaling.maxReplicas is less than autoscaling.minReplicas." -}}
 {{- end -}}
@@ -92,6 +95,7 @@
   "Clustering:Silos" "" "Clustering:FirstSilo" "" "Security:Name" ""
   "Silo:StopGraceSeconds" "drainSeconds" "Grid:DrainMs" "drainSeconds" "Grid:BootstrapSilos" "replicas" "Grid:DataDirectory" "disk.enabled"
   "Grid:RespPort" "resp.enabled" "Grid:RespAddress" "resp.enabled" "Security:Certificate" "tls.enabled" "Security:Encryption" "tls.mode"
+  "Grid:RespClusterPort" "resp.discovery" "Grid:RespSentinelPort" "resp.discovery"
   "Security:Administrator" "users.administratorSecret" "Security:AdministratorPassword" "users.administratorSecret"
   "Security:User" "users.jobSecret" "Security:UserPassword" "users.jobSecret" "Admin:Token" "admin.tokenSecret"
   "Clustering:Provider" "metadataStore.provider" "Clustering:ConnectionString" "metadataStore.secretName"

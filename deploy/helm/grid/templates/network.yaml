@@ -32,6 +32,10 @@ spec:
         {{- if $.Values.resp.enabled }}
         - port: resp
         {{- end }}
+        {{- if $.Values.resp.discovery }}
+        - port: resp-cluster
+        - port: resp-sentinel
+        {{- end }}
     {{- end }}
     # Prometheus scrapes. Probes come from the node, which policies always allow.
     - from:

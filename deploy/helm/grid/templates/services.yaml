@@ -36,4 +36,8 @@ spec:
     {{- include "grid.silos" . | nindent 4 }}
   ports:
     - {name: resp, port: 6379, targetPort: resp}
+    {{- if .Values.resp.discovery }}
+    - {name: resp-cluster, port: 7000, targetPort: resp-cluster}
+    - {name: resp-sentinel, port: 26379, targetPort: resp-sentinel}
+    {{- end }}
 {{- end }}

@@ -80,6 +80,12 @@ spec:
                 fieldRef:
                   fieldPath: status.podIP
             {{- end }}
+            {{- if .Values.resp.discovery }}
+            - name: GRID__Grid__RespClusterPort
+              value: "7000"
+            - name: GRID__Grid__RespSentinelPort
+              value: "26379"
+            {{- end }}
             {{- include "grid.tlsVariables" . | indent 12 }}
             {{- include "grid.storeVariables" . | indent 12 }}
             {{- include "grid.secretVariable" (list "GRID__Admin__Token" .Values.admin.tokenSecret "token") | indent 12 }}
@@ -100,6 +106,12 @@ spec:
             {{- if .Values.resp.enabled }}
             - name: resp
               containerPort: 6379
+            {{- end }}
+            {{- if .Values.resp.discovery }}
+            - name: resp-cluster
+              containerPort: 7000
+            - name: resp-sentinel
+              containerPort: 26379
             {{- end }}
           startupProbe:
             httpGet: {path: /healthz/startup, port: http, scheme: {{ $scheme }}}

@@ -1,0 +1,60 @@
+using System.Security.Cryptography;
+using System.Text;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
+using Grid.Commands;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Sessions;
+
+namespace Grid.Resp.Commands;
+
+/// <summary>The subcommands of ACL that only read. They show Grid's users and grants, and never a password or its hash.</summary>
+internal static class AclCommands
+{
+    private const int MaxPasswordBits = 4096;
+
+    public static RespCommand[] All =>
+    [
+        new("ACL WHOAMI", 2) { Handler = static (session, _, reply) => reply.Bulk(session.State.DisplayedUser) },
+        new("ACL USERS", 2) { Handler = ListNames, Permissions = GridPermissions.Administer },
+        new("ACL LIST", 2) { Handler = List, Permissions = GridPermissions.Administer },
+        new("ACL GETUSER", 3) { Handler = GetUser, Permissions = GridPermissions.Administer },
+        new("ACL GENPASS", -2) { Handler = GeneratePassword },
+    ];
+
+    /// <summary>Without users, every client acts as Redis' default user.</summary>
+    private static Account[] AccountsOf(UserTable users) => users.HasUsers
+        ? [.. users.All.OrderBy(static user => user.Name, StringComparer.Ordinal).Select(static user => new Account(user.Name, ["on"], user.Grants))]
+        : [new Account("default", ["on", "nopass"], ["~*", "&*", "+@all"])];
+
+    private static void ListNames(RespSession session, CommandArguments arguments, RespWriter reply) =>
+        reply.Strings([.. AccountsOf(session.Server.Users).Select(static account => account.Name)]);
+
+    private static void List(RespSession session, CommandArguments arguments, RespWriter reply) => reply.Strings(
+        [.. AccountsOf(session.Server.Users).Select(static account => string.Join(' ', ["user", account.Name, .. account.Flags, .. account.Grants]))]);
+
+    private static void GetUser(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        string name = Encoding.UTF8.GetString(arguments[2]);
+        if (Array.Find(AccountsOf(session.Server.Users), account => account.Name == name) is not { } found)
+        {
+            reply.Null();
+            return;
+        }
+
+        reply.Map(2);
+        reply.Field("flags").Strings(found.Flags);
+        reply.Field("grants").Strings(found.Grants);
+    }
+
+    private static void GeneratePassword(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        long bits = arguments.Count == 2 ? 256 : arguments.Count == 3 ? arguments.Integer(2) : throw CommandException.Syntax();
+        if (bits is < 1 or > MaxPasswordBits)
+            throw new CommandException($"ERR ACL GENPASS takes a number of bits from 1 to {MaxPasswordBits}");
+        reply.Bulk(RandomNumberGenerator.GetHexString(((int)bits + 3) / 4, lowercase: true));
+    }
+
+    private sealed record Account(string Name, IReadOnlyList<string> Flags, IReadOnlyList<string> Grants);
+}

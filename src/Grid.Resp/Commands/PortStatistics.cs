@@ -1,0 +1,109 @@
+using System.Globalization;
+using Grid.Formats.Commands;
+using Grid.Resp.Hosting;
+using Grid.Resp.Protocol;
+using Grid.Resp.Sessions;
+
+namespace Grid.Resp.Commands;
+
+/// <summary>The numbers of INFO that add up over the silos. Their names are those of INFO, apart from the ones declared here.</summary>
+internal sealed class PortStatistics
+{
+    /// <summary>The reply has the name and the value of each number.</summary>
+    public const string ReadRequest = "STATS";
+    public const string ResetRequest = "RESETSTAT";
+
+    public const string CallsPrefix = "calls_";
+    public const string MicrosecondsPrefix = "usec_";
+    public const string ErrorsPrefix = "errorstat_";
+    public const string Silos = "grid_silos";
+    public const string SilosWithoutLimit = "unlimited";
+
+    /// <summary>Clients send INFO when they connect, so a failed silo must not delay it for long.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
+
+    private readonly SortedDictionary<string, long> _sums = new(StringComparer.Ordinal);
+
+    public long this[string name] => _sums.GetValueOrDefault(name);
+
+    /// <summary>The number of silos that didn't respond, and are missing from the sums.</summary>
+    public int SilentSilos { get; private set; }
+
+    /// <summary>Adds up this silo's numbers and, optionally, those of the others.</summary>
+    public static async Task<PortStatistics> CollectAsync(RespServer server, bool includesOthers)
+    {
+        PortStatistics statistics = new();
+        Task<(string Silo, byte[]? Reply)[]> asking = includesOthers
+            ? server.Cluster.AskOthersAsync(RespRequest.Build(static command => command.Add(ReadRequest)).Encoded, Timeout)
+            : Task.FromResult<(string, byte[]?)[]>([]);
+        foreach ((string name, long value) in Read(server))
+            statistics.Add(name, value);
+        foreach ((_, byte[]? reply) in await asking.ConfigureAwait(false))
+        {
+            if (reply is null || RespErrors.ErrorOf(reply) is not null)
+            {
+                statistics.SilentSilos++;
+                continue;
+            }
+
+            foreach (string[] pair in PeerRequests.ReadStrings(reply).Chunk(2))
+                statistics.Add(pair[0], long.Parse(pair[1], CultureInfo.InvariantCulture));
+        }
+
+        return statistics;
+    }
+
+    public static void ServeRead(RespServer server, RespWriter reply) =>
+        reply.Strings([.. Read(server).SelectMany(static number => new[] { number.Name, number.Value.ToString(CultureInfo.InvariantCulture) })]);
+
+    public static void ServeReset(RespServer server, RespWriter reply)
+    {
+        server.Counters.Reset();
+        server.UsageAtReset = server.Cluster.GetUsage();
+        reply.Ok();
+    }
+
+    /// <summary>Returns the numbers whose names have a prefix, without it.</summary>
+    public IEnumerable<(string Name, long Value)> WithPrefix(string prefix) =>
+        _sums.Where(sum => sum.Key.StartsWith(prefix, StringComparison.Ordinal)).Select(sum => (sum.Key[prefix.Length..], sum.Value));
+
+    private static List<(string Name, long Value)> Read(RespServer server)
+    {
+        ClientState[] clients = [.. server.Clients.All.Select(static client => client.State)];
+        (PortCounters counters, SiloUsage usage, SiloUsage reset) = (server.Counters, server.Cluster.GetUsage(), server.UsageAtReset);
+        (RespCommand Command, long Calls, TimeSpan Time)[] commands = [.. counters.Commands];
+        return
+        [
+            (Silos, 1),
+            ("connected_clients", clients.Length),
+            ("maxclients", server.Options.MaxRespConnections),
+            ("blocked_clients", clients.Count(static client => client.Blocked is { IsWaiting: true })),
+            ("pubsub_clients", clients.Count(static client => client.IsSubscribed)),
+            ("watching_clients", clients.Count(static client => client.Watched is not null)),
+            ("total_watched_keys", clients.Sum(static client => client.Watched?.Versions.Count ?? 0)),
+            ("used_memory", usage.UsedBytes),
+            ("used_memory_dataset", usage.DataBytes),
+            ("used_memory_rss", Environment.WorkingSet),
+            ("total_system_memory", GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
+            ("maxmemory", usage.LimitBytes),
+            (SilosWithoutLimit, usage.LimitBytes > 0 ? 0 : 1),
+            ("total_connections_received", counters[PortCounter.Connections]),
+            ("total_commands_processed", commands.Sum(static command => command.Calls)),
+            ("total_net_input_bytes", counters[PortCounter.InputBytes]),
+            ("total_net_output_bytes", counters[PortCounter.OutputBytes]),
+            ("rejected_connections", counters[PortCounter.RejectedConnections]),
+            ("total_error_replies", counters.ErrorCount),
+            ("expired_keys", Math.Max(usage.Expired - reset.Expired, 0)),
+            ("evicted_keys", Math.Max(usage.Evicted - reset.Evicted, 0)),
+            ("keyspace_hits", Math.Max(usage.Hits - reset.Hits, 0)),
+            ("keyspace_misses", Math.Max(usage.Misses - reset.Misses, 0)),
+            ("used_cpu_sys", (long)Environment.CpuUsage.PrivilegedTime.TotalMicroseconds),
+            ("used_cpu_user", (long)Environment.CpuUsage.UserTime.TotalMicroseconds),
+            .. commands.Select(static row => (CallsPrefix + row.Command.FullName, row.Calls)),
+            .. commands.Select(static row => (MicrosecondsPrefix + row.Command.FullName, (long)row.Time.TotalMicroseconds)),
+            .. counters.Errors.Select(static error => (ErrorsPrefix + error.Key, error.Value)),
+        ];
+    }
+
+    private void Add(string name, long value) => _sums[name] = this[name] + value;
+}

@@ -1,0 +1,110 @@
+using System.Text;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+using Grid.Resp.Hosting;
+using Grid.Resp.Sessions;
+
+namespace Grid.Resp.Commands;
+
+/// <summary>The commands with which Sentinel clients find a silo. The Sentinels monitor one primary, which has no replicas.</summary>
+internal static class SentinelCommands
+{
+    public static RespCommand[] All =>
+    [
+        Create("GET-MASTER-ADDR-BY-NAME", 3, Address),
+        Create("GET-PRIMARY-ADDR-BY-NAME", 3, Address),
+        Create("MASTERS", 2, Primaries),
+        Create("PRIMARIES", 2, Primaries),
+        Create("MASTER", 3, Primary),
+        Create("PRIMARY", 3, Primary),
+        Create("REPLICAS", 3, Replicas),
+        Create("SLAVES", 3, Replicas),
+        Create("SENTINELS", 3, Sentinels),
+        Create("MYID", 2, static (server, _, reply) => reply.Bulk(server.Cluster.Topology.Local.Id)),
+    ];
+
+    /// <summary>Notifies the subscribers of this silo's Sentinel that the primary has changed.</summary>
+    public static void AnnounceSwitch(RespServer server, RespNode from, RespNode to)
+    {
+        byte[] message = Encoding.UTF8.GetBytes(
+            FormattableString.Invariant($"{server.Options.RespSentinelName} {from.Host} {from.Port} {to.Host} {to.Port}"));
+        foreach (RespSession session in server.Clients.All.Where(static session => session.State.Role == PortRole.Sentinel))
+            session.State.Subscriptions?.Notify("+switch-master"u8.ToArray(), message);
+    }
+
+    private static RespCommand Create(string name, int arity, Action<RespServer, CommandArguments, RespWriter> run) => new($"SENTINEL {name}", arity)
+    {
+        Handler = (session, arguments, reply) => run(
+            session.State.Role == PortRole.Sentinel
+                ? session.Server
+                : throw new CommandException("ERR unknown command 'sentinel' on this port. Sentinel clients connect to Grid:RespSentinelPort."),
+            arguments,
+            reply),
+    };
+
+    private static bool IsMonitored(RespServer server, CommandArguments arguments) =>
+        Encoding.UTF8.GetString(arguments[2]) == server.Options.RespSentinelName;
+
+    private static void CheckName(RespServer server, CommandArguments arguments)
+    {
+        if (!IsMonitored(server, arguments))
+            throw new CommandException($"ERR No such master with that name. It is '{server.Options.RespSentinelName}' (Grid:RespSentinelName).");
+    }
+
+    private static void Address(RespServer server, CommandArguments arguments, RespWriter reply)
+    {
+        RespNode primary = server.Cluster.Topology.Primary;
+        if (IsMonitored(server, arguments))
+            reply.Strings([primary.Host, FormattableString.Invariant($"{primary.Port}")]);
+        else
+            reply.NullArray();
+    }
+
+    private static void Primaries(RespServer server, CommandArguments arguments, RespWriter reply)
+    {
+        reply.Array(1);
+        DescribePrimary(server, reply);
+    }
+
+    private static void Primary(RespServer server, CommandArguments arguments, RespWriter reply)
+    {
+        CheckName(server, arguments);
+        DescribePrimary(server, reply);
+    }
+
+    private static void Replicas(RespServer server, CommandArguments arguments, RespWriter reply)
+    {
+        CheckName(server, arguments);
+        reply.Array(0);
+    }
+
+    private static void Sentinels(RespServer server, CommandArguments arguments, RespWriter reply)
+    {
+        CheckName(server, arguments);
+        RespNode[] others = OtherSentinels(server.Cluster.Topology);
+        reply.Array(others.Length);
+        foreach (RespNode node in others)
+            Describe(node.Id, node, node.SentinelPort, "sentinel", moreFields: 0, reply);
+    }
+
+    private static RespNode[] OtherSentinels(Topology topology) =>
+        [.. topology.Nodes.Where(node => node is { SentinelPort: not 0, IsLeaving: false } && node != topology.Local)];
+
+    private static void DescribePrimary(RespServer server, RespWriter reply)
+    {
+        Topology topology = server.Cluster.Topology;
+        Describe(server.Options.RespSentinelName, topology.Primary, topology.Primary.Port, "master", moreFields: 2, reply);
+        reply.Field("num-slaves").Bulk(0);
+        reply.Field("num-other-sentinels").Bulk(OtherSentinels(topology).Length);
+    }
+
+    private static void Describe(string name, RespNode node, int port, string flags, int moreFields, RespWriter reply)
+    {
+        reply.Map(5 + moreFields);
+        reply.Field("name").Bulk(name);
+        reply.Field("ip").Bulk(node.Host);
+        reply.Field("port").Bulk(port);
+        reply.Field("runid").Bulk(node.Id);
+        reply.Field("flags").Bulk(flags);
+    }
+}
