@@ -95,7 +95,7 @@ internal static class ConnectionCommands
         reply.Field("id").Integer(state.Id);
         reply.Field("mode").Bulk(state.Role.ToMode());
         if (state.Role != PortRole.Sentinel)
-            reply.Field("role").Bulk("master"u8);
+            reply.Field("role").Bulk(session.Successor() is null ? "master" : "replica");
         reply.Field("modules").Array(0);
     }
 

@@ -33,7 +33,9 @@ internal static class InfoCommand
         new("Memory", Memory) { NeedsSums = true },
         new("Persistence", static (session, _) => [("loading", 0), ("aof_enabled", session.Server.Options.DataDirectory.Length > 0 ? 1 : 0)]),
         new("Stats", Stats) { NeedsSums = true },
-        new("Replication", static (_, _) => [("role", "master"), ("connected_slaves", 0)]),
+        new("Replication", static (session, _) => session.Successor() is { } primary
+            ? [("role", "slave"), ("master_host", primary.Host), ("master_port", primary.Port), ("connected_slaves", 0)]
+            : [("role", "master"), ("connected_slaves", 0)]),
         new("CPU", static (_, sums) => [Seconds(sums, "used_cpu_sys"), Seconds(sums, "used_cpu_user")]) { NeedsSums = true },
         new("Commandstats", static (_, sums) => Commands(sums)) { NeedsSums = true, IsDefault = false },
         new("Errorstats", static (_, sums) => [.. sums.WithPrefix(PortStatistics.ErrorsPrefix)

@@ -6,7 +6,11 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>The commands with which Sentinel clients find a silo. The Sentinels monitor one primary, which has no replicas.</summary>
+/// <summary>The commands with which Sentinel clients find a silo. The Sentinels monitor one primary.</summary>
+/// <remarks>
+/// The other silos are listed as its replicas, although they accept writes too. StackExchange.Redis then keeps connections to all, and
+/// switches without asking the Sentinels, which takes it seconds once one of them is down.
+/// </remarks>
 internal static class SentinelCommands
 {
     public static RespCommand[] All =>
@@ -75,7 +79,10 @@ internal static class SentinelCommands
     private static void Replicas(RespServer server, CommandArguments arguments, RespWriter reply)
     {
         CheckName(server, arguments);
-        reply.Array(0);
+        RespNode[] replicas = ReplicasOf(server.Cluster.Topology);
+        reply.Array(replicas.Length);
+        foreach (RespNode node in replicas)
+            Describe(FormattableString.Invariant($"{node.Host}:{node.Port}"), node, node.Port, "slave", moreFields: 0, reply);
     }
 
     private static void Sentinels(RespServer server, CommandArguments arguments, RespWriter reply)
@@ -87,6 +94,8 @@ internal static class SentinelCommands
             Describe(node.Id, node, node.SentinelPort, "sentinel", moreFields: 0, reply);
     }
 
+    private static RespNode[] ReplicasOf(Topology topology) => [.. topology.Nodes.Where(node => !node.IsLeaving && node != topology.Primary)];
+
     private static RespNode[] OtherSentinels(Topology topology) =>
         [.. topology.Nodes.Where(node => node is { SentinelPort: not 0, IsLeaving: false } && node != topology.Local)];
 
@@ -94,7 +103,7 @@ internal static class SentinelCommands
     {
         Topology topology = server.Cluster.Topology;
         Describe(server.Options.RespSentinelName, topology.Primary, topology.Primary.Port, "master", moreFields: 2, reply);
-        reply.Field("num-slaves").Bulk(0);
+        reply.Field("num-slaves").Bulk(ReplicasOf(topology).Length);
         reply.Field("num-other-sentinels").Bulk(OtherSentinels(topology).Length);
     }
 

@@ -36,6 +36,17 @@ internal static class ServerCommands
             return;
         }
 
+        if (session.Successor() is { } primary)
+        {
+            reply.Array(5);
+            reply.Bulk("slave"u8);
+            reply.Bulk(primary.Host);
+            reply.Integer(primary.Port);
+            reply.Bulk("connected"u8);
+            reply.Integer(0);
+            return;
+        }
+
         reply.Array(3);
         reply.Bulk("master"u8);
         reply.Integer(0);

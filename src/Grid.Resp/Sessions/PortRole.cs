@@ -24,6 +24,16 @@ internal static class PortRoles
     public static bool ReportsKeys(this RespSession session) =>
         session.State.Role != PortRole.Cluster || (session.Server.Cluster.Topology is var topology && topology.SlotOwners[0] == topology.Local);
 
+    /// <summary>
+    /// Returns the primary that a connection should move to, or null if it can stay. Sentinel clients check the role after a switch, so a
+    /// silo that is leaving presents itself as a replica, although it still accepts writes.
+    /// </summary>
+    public static RespNode? Successor(this RespSession session) =>
+        session.State.Role == PortRole.Standalone && session.Server.Cluster.Topology is { Local: { IsLeaving: true, SentinelPort: not 0 } } topology
+        && topology.Primary != topology.Local
+            ? topology.Primary
+            : null;
+
     /// <summary>Checks a command on a port that isn't standalone.</summary>
     /// <exception cref="CommandException">A Sentinel doesn't have the command, or a cluster client must leave this silo.</exception>
     public static void Admit(ClientState state, Topology topology, RespCommand command, CommandArguments arguments)

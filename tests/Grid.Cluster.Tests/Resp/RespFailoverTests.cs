@@ -35,7 +35,9 @@ public sealed class RespFailoverTests
             TestContext.Current.CancellationToken,
             TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
-        int primary = Array.FindIndex(silos, silo => $"{bySentinel.GetEndPoints()[0]}" == $"127.0.0.1:{silo.RespPort}");
+        using RespClient sentinel = await RespClient.ConnectAsync(silos[0].RespSentinelPort);
+        string address = await sentinel.CallAsync("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster");
+        int primary = Array.FindIndex(silos, silo => address.Contains($"{silo.RespPort}", StringComparison.Ordinal));
         await using ConnectionMultiplexer bySlots = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{silos[primary].RespClusterPort},{timeouts}");
         Assert.Equal(3, bySlots.GetServers().Count(static server => server.ServerType == ServerType.Cluster));
         string[] keys = [.. Enumerable.Range(0, 20).Select(static key => $"key{key}")];

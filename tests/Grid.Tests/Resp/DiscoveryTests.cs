@@ -89,5 +89,6 @@ public sealed class DiscoveryTests : IDisposable
         SentinelCommands.AnnounceSwitch(_second.Server, _first.Node.Topology.Local, _second.Node.Topology.Primary);
         Assert.Equal("*2 $2 h1 $4 6379", client.Call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"));
         Assert.Equal("*3 $7 message $14 +switch-master $24 mymaster h0 6379 h1 6379", subscriber.Read());
+        Assert.StartsWith("*5 $5 slave $2 h1 :6379", _first.Connect().Call("ROLE"), StringComparison.Ordinal);
     }
 }
