@@ -153,7 +153,7 @@ public sealed partial class ShardPrimary
     private void ExecuteBatch(object token, PooledBuffer request, in RequestHeader header, int operations, Instant now)
     {
         _executor.ExecuteBatch(token, request, header, operations, now);
-        if (Transactions.CanContinue)
+        if (_term.Locks.IsInUse)
             Transactions.Continue(now);
         AdvanceCommitted(now);
     }

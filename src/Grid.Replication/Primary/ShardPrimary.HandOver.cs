@@ -53,6 +53,10 @@ public sealed partial class ShardPrimary
                 Unseal($"{handOver.Receiver} is not in sync, or the lease is not held", now);
             }
         }
+        else if (IsFinishingTransactions(now))
+        {
+            return;
+        }
         else if (isWell && link!.Acknowledged == LogEnd && Committed == LogEnd && RepliesWaiting == 0)
         {
             Surrender(handOver.Receiver);

@@ -23,7 +23,15 @@ public sealed partial class ShardPrimary
         AdvanceCommitted(now);
     }
 
-    private bool MayAdvanceTransactions(Instant now) => !_down && !IsSealed && !IsUnconfirmed(now);
+    private bool MayAdvanceTransactions(Instant now) => !_down && (!IsSealed || IsFinishingTransactions(now)) && !IsUnconfirmed(now);
+
+    /// <summary>
+    /// Returns whether a sealed primary still lets its running calls end, and the batches that wait for keys. Otherwise they would end with
+    /// the term, and the outcome of their batches would be unknown.
+    /// </summary>
+    private bool IsFinishingTransactions(Instant now) => _term.Locks.IsInUse
+        && !(Transactions.Calls.IsEmpty && _executor.Waiting.IsEmpty)
+        && now.MonotonicMs - _handOver?.SealedAtMs < _term.Options.SealedMs / 2;
 
     private void TickTransactions(Instant now)
     {

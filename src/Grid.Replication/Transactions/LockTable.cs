@@ -26,7 +26,7 @@ internal sealed class LockTable(int shard, long epoch)
     private long _lastStartedMs;
 
     /// <summary>Whether any key is claimed. Otherwise operations need no check.</summary>
-    public bool IsInUse => _queues.Count > 0;
+    public bool IsInUse { get; private set; }
 
     /// <summary>Whether <see cref="TryTakeGranted"/> may return an owner.</summary>
     public bool HasGranted => _granted.Count > 0;
@@ -163,6 +163,7 @@ internal sealed class LockTable(int shard, long epoch)
         for (KeyClaim? claim = owner.Claims; claim is not null; claim = claim.NextOfOwner)
             Remove(claim);
         (owner.Claims, owner.WaitingClaims, owner.IsParked) = (null, 0, false);
+        IsInUse = _queues.Count > 0;
     }
 
     /// <summary>Makes <see cref="TryTakeGranted"/> return an owner once it has all of its keys, which may be immediately.</summary>
@@ -231,6 +232,7 @@ internal sealed class LockTable(int shard, long epoch)
     private KeyClaim? Claim(LockOwner owner, LockKey key, bool isExclusive)
     {
         ref KeyClaim? first = ref CollectionsMarshal.GetValueRefOrAddDefault(_queues, key, out _);
+        IsInUse = true;
         (KeyClaim? previous, KeyClaim? claim) = (null, first);
         while (claim is not null && claim.Owner.IsOlderThan(owner))
             (previous, claim) = (claim, claim.NextOfKey);

@@ -62,8 +62,12 @@ internal sealed class RunningCalls(PrimaryTerm term)
         return true;
     }
 
+    /// <summary>The operation gives up its keys, because the calls that it waits for may need them.</summary>
     private bool Wait(ref BatchRun run)
     {
+        if (run.Waiter is not null)
+            term.Locks.Release(run.Waiter);
+        run.Waiter = null;
         _isAwaited = run.MustWait = run.HasYielded = true;
         return false;
     }

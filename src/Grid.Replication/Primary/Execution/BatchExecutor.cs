@@ -240,7 +240,9 @@ internal sealed partial class BatchExecutor
             return keyspace;
         }
 
-        if (!Transactions.Calls.IsEmpty && !Transactions.Calls.TryPass(ref run, operation))
+
+        // A running call always has a claim.
+        if (_term.Locks.IsInUse && !Transactions.Calls.TryPass(ref run, operation))
             return keyspace;
         if (run.Header.Repeats && _sessions.AnswerRepeated(ref run, keyspace, operation))
             return keyspace;

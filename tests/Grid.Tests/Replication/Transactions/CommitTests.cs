@@ -142,6 +142,53 @@ public sealed class CommitTests
     }
 
     [Fact]
+    public void A_handover_lets_a_running_call_end()
+    {
+        ShardGroup shards = new(new() { Replicas = 1 });
+        shards[0].With("b");
+        Ticket ticket = shards.Begin(Batch("SET 0a 1", "GET 1b"));
+        shards[0].Acknowledge("b");
+        Assert.Null(shards[0].Core.HandOver("b", shards[0].Now));
+        Assert.True(shards[0].Core.IsSealed);
+        shards.Deliver();
+        shards[0].Acknowledge("b");
+        Assert.Equal((OperationStatus.Ok, true), (ticket.Done.Only.Status, shards[0].HandedOver.Single().Surrendered));
+    }
+
+    [Fact]
+    public void Each_step_of_a_persisted_call_waits_for_the_disk()
+    {
+        for (int shard = 0; shard < 3; shard++)
+        {
+            _shards[shard].Persisted();
+            _shards[shard].Wait(50);
+            _shards[shard].RecordLands();
+        }
+
+        _shards.Do(Op.Set("2c"));
+        Ticket ticket = _shards.Begin(Batch("DECRBY 0a 1", "INCRBY 1b 1", "GET 2c"), durability: WriteDurability.Persisted);
+        foreach ((TransactionMessageKind last, int shard) in ((TransactionMessageKind, int)[])[(Prepare, 1), (Validate, 2), (Validated, 0), (Commit, 1)])
+        {
+            _shards.Deliver();
+            Assert.Equal((last, last != Commit), (_shards.Sent[^1].Kind, ticket.IsWaiting));
+            _shards[shard].Persisted();
+        }
+
+        Assert.Equal(Resolved, _shards.Sent[^1].Kind);
+    }
+
+    [Fact]
+    public void A_call_is_rejected_if_a_participant_lacks_replicas()
+    {
+        ShardGroup shards = new(new() { Replicas = 1, MinInSync = 1 });
+        shards[0].With("b");
+        Ticket ticket = shards.Begin(Transfer("0a", "1b"), durability: WriteDurability.Primary);
+        shards.Deliver();
+        shards[0].Acknowledge("b");
+        Assert.Equal((OperationStatus.NotEnoughReplicas, 0), (ticket.Done.Only.Status, shards[0].Copy.Store.Entries));
+    }
+
+    [Fact]
     public void A_participant_without_a_disk_rejects_a_persisted_call()
     {
         _shards[0].Persisted();

@@ -1,11 +1,12 @@
+using Grid.Formats.Links;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Storage;
 using Grid.Tests.Replication.Rigs;
-using Xunit;
 using static Grid.Formats.Transactions.TransactionMessageKind;
 using static Grid.Tests.Replication.Transactions.ShardGroup;
+using Xunit;
 
 namespace Grid.Tests.Replication.Transactions;
 
@@ -55,6 +56,26 @@ public sealed class LockTests
         _shards.Begin(Op.Set("1b", "10"));
         _shards.Deliver();
         Assert.Equal(("*2\r\n:-1\r\n:11\r\n", 1), (ticket.Done.Only.Value, _shards[0].Core.Transactions.Counts.Retried));
+    }
+
+    [Fact]
+    public void A_replica_is_not_fresh_while_a_transaction_is_in_doubt()
+    {
+        _shards = new ShardGroup(new PrimaryOptions { Replicas = 1 });
+        PrimaryRig participant = _shards[1].With("b");
+        _shards.Begin(Transfer("0a", "1b"));
+        _shards.Deliver();
+        Assert.Equal(0, EchoedTime());
+        _shards.Deliver();
+        Assert.Equal(1, EchoedTime());
+
+        long EchoedTime()
+        {
+            participant.Acknowledge("b");
+            participant.Core.Links.Single().AskedAtMs = 1;
+            participant.Wait(300, "b");
+            return participant.To("b", LinkItemKind.Heartbeat).Last().Head.B;
+        }
     }
 
     [Fact]
