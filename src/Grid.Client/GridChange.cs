@@ -104,6 +104,9 @@ public readonly record struct GridChange<TKey, TValue>
     /// <summary>The source of the change, or null if it was created with the public constructor.</summary>
     internal ChangePlace<TKey>? Place { get; init; }
 
+    /// <summary>The keyspace events that stand for the change, or null. See <see cref="WatchOptions.WithEvents"/>.</summary>
+    internal string? Events { get; init; }
+
     /// <summary>
     /// Returns whether the change affects <paramref name="key"/>, either as its own key or as one of the keys that it covers.
     /// </summary>
@@ -139,4 +142,7 @@ public readonly record struct WatchOptions
     /// it.
     /// </summary>
     public TimeSpan? SilentAfter { get; init; }
+
+    /// <summary>Whether to report commands by their keyspace events, where the shard has recorded those. Their kind then means nothing.</summary>
+    internal bool WithEvents { get; init; }
 }

@@ -73,6 +73,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         transaction.Observer = this;
         try
         {
+            transaction.Events = transaction.NeedsEvents && TryUseFormatLevel(FormatLevels.Extended) ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
             Call(call.Keyspace, command, reply);
             if (transaction.Remote is not null)
@@ -94,7 +95,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             // The next call checks the time first, unless this one is known to have been short.
             if (_hasExitedShard || transaction.HasScanned)
                 transaction.RequestProgress();
-            (transaction.Observer, _hasExitedShard) = (null, false);
+            (transaction.Observer, transaction.Events, _hasExitedShard) = (null, null, false);
             transaction.EndEvaluation();
             if (HasYielded)
                 call.Host.Thread.OnYielded();
@@ -319,6 +320,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             (Keyspace, Reply) = (keyspace, reply);
             long written = transaction.WrittenBytes;
             spec.Handler(this, arguments);
+            transaction.Events?.OnCompleted(spec.Name, arguments);
             if ((spec.Access & (KeyAccess.Write | KeyAccess.Delete)) != 0)
                 _exemption = LimitExemptions.After(_exemption, spec.Exemption, hasWritten: transaction.WrittenBytes != written);
         }

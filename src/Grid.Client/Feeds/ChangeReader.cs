@@ -33,7 +33,7 @@ internal sealed class ChangeReader : IDisposable
         (_feeds, _pipelines) = (feeds, shards);
         Keyspace = keyspace;
         Prefix = options.Prefix.ToArray();
-        WithValues = options.WithValues;
+        (WithValues, WithEvents) = (options.WithValues, options.WithEvents);
         SilentAfterMs = (long)(options.SilentAfter ?? TimeSpan.Zero).TotalMilliseconds;
         Position = options.Position!;
         Position.Open(shards.Length);
@@ -51,6 +51,8 @@ internal sealed class ChangeReader : IDisposable
     public byte[] Prefix { get; }
 
     public bool WithValues { get; }
+
+    public bool WithEvents { get; }
 
     /// <summary>The time without a response after which silence is reported, or 0 to never report it.</summary>
     public long SilentAfterMs { get; }

@@ -192,7 +192,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             writer.Write(reader.Reader.Keyspace, new Operation
             {
                 Kind = OperationKind.Changes,
-                Flags = reader.Reader.WithValues ? OperationFlags.None : OperationFlags.KeysOnly,
+                Flags = (reader.Reader.WithValues ? default : OperationFlags.KeysOnly) | (reader.Reader.WithEvents ? OperationFlags.WithEvents : default),
                 Key = reader.Reader.Prefix,
                 Cursor = version,
                 Delta = lineage,

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Grid.Client.Feeds;
 using Grid.Client.Pipelines;
 using Grid.Client.Routing;
@@ -36,14 +37,14 @@ internal static class Watching
         return Walk(calls, key, options with { Prefix = key ?? options.Prefix, Position = options.Position ?? new ChangePosition() }, form, token, default);
     }
 
-    /// <summary>Returns the current position of all shards.</summary>
-    public static async ValueTask<ChangePosition> NowAsync(KeyspaceCalls calls, CallOptions options, CancellationToken token)
+    /// <summary>Returns the current position of all shards. With <paramref name="withEvents"/>, they record events from there on.</summary>
+    public static async ValueTask<ChangePosition> NowAsync(KeyspaceCalls calls, CallOptions options, CancellationToken token, bool withEvents = false)
     {
         int timeoutMs = calls.Settings(options).TimeoutMs;
         await calls.Dispatcher.OpenAsync(timeoutMs, token).ConfigureAwait(false);
         ShardPipeline[] shards = calls.Dispatcher.Shards;
         ChangePosition position = new();
-        using ChangeReader reader = new(calls.Feeds, calls.Name, new WatchOptions { Position = position }, shards, 0, shards.Length);
+        using ChangeReader reader = new(calls.Feeds, calls.Name, new() { Position = position, WithEvents = withEvents }, shards, 0, shards.Length);
         try
         {
             await reader.Started.WaitAsync(TimeSpan.FromMilliseconds(timeoutMs), calls.Dispatcher.Clock.Time, token).ConfigureAwait(false);
@@ -124,6 +125,7 @@ internal static class Watching
                 Scan.Read(calls, shard, (form.Key, form.Value), (key, value), change.Version, change.ExpiryUnixMs))
             {
                 Place = new ChangePlace<TKey>(form.Write, shard, shardCount, home, key),
+                Events = change.Kind == MutationKind.Compound ? Encoding.ASCII.GetString(change.Value) : null,
             });
         }
 

@@ -75,6 +75,8 @@ internal sealed class ConsumerGroup
         ConsumerState? old = Items.TryGet(key, out ReadOnlySpan<byte> value) ? ConsumerState.Read(value) : null;
         if (!isActive && old is { } known && nowMs - known.SeenMs < SeenIntervalMs)
             return;
+        if (old is null)
+            Items.Entry.NoteEvent("txgroup-createconsumer ");
         ConsumerState state = new(nowMs, isActive ? nowMs : old?.ActiveMs ?? ConsumerState.Never);
         Items.Put(key, state.Write(stackalloc byte[ConsumerState.Size]));
     }

@@ -55,6 +55,8 @@ internal static class StreamCommands
         Append(stream, id, arguments.From(idIndex + 1));
         stream.SetHeader(header with { LastId = id, EntriesAdded = header.EntriesAdded + 1 });
         stream.Items.RemoveRange(trimmed.First, trimmed.Count);
+        if (trimmed.Count > 0)
+            entry.NoteEvent("txtrim ");
         context.Reply.Id(id);
     }
 

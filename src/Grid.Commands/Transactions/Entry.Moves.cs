@@ -27,6 +27,8 @@ internal sealed partial class Entry
         source.ReadStored();
         bool isStored = source._change != KeyChangeKind.Create;
         transaction.CountWrite((2 * (Key.Length + ChangeOverheadBytes)) + source.Key.Length + ChangeOverheadBytes);
+        transaction.Events?.OnWritten(source);
+        transaction.Events?.OnWritten(this);
         if (isStored)
         {
             transaction.AddMove(source, this, source._expiry);

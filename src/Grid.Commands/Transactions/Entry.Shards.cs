@@ -1,3 +1,4 @@
+using System.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Storage;
@@ -70,13 +71,23 @@ internal sealed partial class Entry
     }
 
     /// <summary>Returns the change for a part. The entry must be changed.</summary>
-    internal PartChange ExportChange() =>
-        new() { Kind = Change, Type = Type, IsMoved = _isMoved, Expiry = _expiry, Growth = Growth, Body = EncodeBody() };
+    internal PartChange ExportChange() => new()
+    {
+        Kind = Change,
+        Type = Type,
+        IsMoved = _isMoved,
+        Expiry = _expiry,
+        Growth = Growth,
+        Body = EncodeBody(),
+        Events = _events?.WrittenSpan.ToArray(),
+    };
 
     internal void ImportChange(in PartChange change)
     {
         (_change, _type, _isMoved, _expiry, _origin) = (change.Kind, change.Type, change.IsMoved, change.Expiry, this);
         _body.Buffer.Write(change.Body);
+        if (change.Events is { } events)
+            (_events = new()).Write(events.AsSpan());
 
         // The call may have replaced a string without knowing its size.
         _importedGrowth = change is { Kind: KeyChangeKind.Set, IsMoved: false } ? Growth : change.Growth;

@@ -177,6 +177,7 @@ internal sealed partial class Entry(Transaction transaction)
         if (_change == KeyChangeKind.Create)
         {
             transaction.CountCreated(edit.MaxLength);
+            transaction.Events?.OnWritten(this);
         }
         else
         {
@@ -187,7 +188,7 @@ internal sealed partial class Entry(Transaction transaction)
         edit.Write(_body.Buffer);
     }
 
-    internal void DropChange() => (_change, _isMoved) = (null, false);
+    internal void DropChange() => (_change, _isMoved, _events) = (null, false, null);
 
     internal void Close(bool isReused)
     {
@@ -195,7 +196,7 @@ internal sealed partial class Entry(Transaction transaction)
         _body.Clear(isReused);
         _patch?.Clear(isReused);
         (_stored, _change, _type, _isCollectionOpen, _expiry, _storedBytes) = (null, null, null, false, 0, 0);
-        (_version, NextWithSameHash, _origin, _isMoved, StagedKey) = (0, null, null, false, null);
+        (_version, NextWithSameHash, _origin, _isMoved, StagedKey, _events) = (0, null, null, false, null, null);
         _collection?.Close();
         _remote?.Opened = null;
         (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth) = (null, false, false, false, null);
@@ -233,5 +234,6 @@ internal sealed partial class Entry(Transaction transaction)
     {
         transaction.CountWrite(1L + bytes + (_change is null ? Key.Length + ChangeOverheadBytes : 0));
         _remote?.WasWritten = true;
+        transaction.Events?.OnWritten(this);
     }
 }

@@ -14,4 +14,7 @@ internal interface IShardRules
 
     /// <summary>Returns whether a change to a string must be logged with the whole value, because a watcher needs that.</summary>
     bool NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => false;
+
+    /// <summary>Whether calls must record their keyspace events, because a watcher asks for them.</summary>
+    bool RecordsEvents => false;
 }

@@ -73,6 +73,12 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Whether the store may have changed or been freed, so that this instance can no longer be used.</summary>
     public bool IsAborted { get; private set; }
 
+    /// <inheritdoc cref="IShardRules.RecordsEvents"/>
+    public bool NeedsEvents => !IsReadOnly && rules.RecordsEvents;
+
+    /// <summary>The recorder of the running call, if it needs one.</summary>
+    public EventRecorder? Events { get; set; }
+
     public Scratch Scratch { get; } = new();
 
     /// <summary>The positions of unfinished scans. They outlive the call.</summary>
@@ -141,6 +147,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         {
             if (entry.Change is not null)
                 entry.WriteChange(changes, idOf);
+            entry.WriteEvents(changes, idOf);
         }
     }
 

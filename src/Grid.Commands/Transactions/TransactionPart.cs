@@ -146,10 +146,11 @@ internal readonly ref struct PartKey(string keyspace, ReadOnlySpan<byte> key, bo
     }
 }
 
-/// <summary>The net change of a key in a part: <c>[kind u8] [type u8] [is moved u8] [expiry varint] [growth i64] [body]</c>.</summary>
+/// <summary>The net change of a key in a part: <c>[kind u8] [type u8] [flags u8] [expiry varint] [growth i64] [body] [events]</c>.</summary>
 internal readonly ref struct PartChange
 {
     private const byte NoType = 0xFF;
+    private const byte MovedBit = 1, EventsBit = 2;
 
     /// <summary>The change after the moves, or null (0) if the key is only moved.</summary>
     public KeyChangeKind? Kind { get; init; }
@@ -168,26 +169,33 @@ internal readonly ref struct PartChange
     /// <inheritdoc cref="KeyChange.Body"/>
     public ReadOnlySpan<byte> Body { get; init; }
 
-    public static PartChange Read(scoped ref SpanReader reader) => new()
+    /// <summary>The body of a <see cref="KeyChangeKind.Events"/>, or null if the call records none.</summary>
+    public byte[]? Events { get; init; }
+
+    public static PartChange Read(scoped ref SpanReader reader)
     {
-        Kind = reader.ReadByte() switch
+        (byte kind, byte type, byte flags) = (reader.ReadByte(), reader.ReadByte(), reader.ReadByte());
+        if (kind > (byte)KeyChangeKind.Patch)
+            throw new MalformedException($"Key change kind {kind} is not known to this version.");
+        return new PartChange
         {
-            0 => null,
-            <= (byte)KeyChangeKind.Patch and var kind => (KeyChangeKind)kind,
-            var kind => throw new MalformedException($"Key change kind {kind} is not known to this version."),
-        },
-        Type = reader.ReadByte() is not NoType and var type ? (EntryType)type : null,
-        IsMoved = reader.ReadByte() != 0,
-        Expiry = reader.ReadVarLong(),
-        Growth = reader.ReadInt64(),
-        Body = reader.ReadBytes(),
-    };
+            Kind = kind == 0 ? null : (KeyChangeKind)kind,
+            Type = type == NoType ? null : (EntryType)type,
+            IsMoved = (flags & MovedBit) != 0,
+            Expiry = reader.ReadVarLong(),
+            Growth = reader.ReadInt64(),
+            Body = reader.ReadBytes(),
+            Events = (flags & EventsBit) != 0 ? reader.ReadBytes().ToArray() : null,
+        };
+    }
 
     public void Write(PooledBuffer part)
     {
-        part.Write([(byte)Kind.GetValueOrDefault(), (byte?)Type ?? NoType, IsMoved ? (byte)1 : (byte)0]);
+        part.Write([(byte)Kind.GetValueOrDefault(), (byte?)Type ?? NoType, (byte)((IsMoved ? MovedBit : 0) | (Events is null ? 0 : EventsBit))]);
         part.WriteVarLong(Expiry);
         part.WriteInt64(Growth);
         part.WriteBytes(Body);
+        if (Events is not null)
+            part.WriteBytes(Events);
     }
 }

@@ -30,10 +30,16 @@ internal enum KeyChangeKind : byte
 
     /// <summary>Replaces an entry of any type with the collection of the preceding <see cref="MoveFrom"/>.</summary>
     MoveTo = 8,
+
+    /// <summary>
+    /// Changes nothing, but lists the keyspace events of the key's change: for each, the letter of its class, its name and a space. A
+    /// mutation has this for all of its user keys or for none. It requires format level 3.
+    /// </summary>
+    Events = 9,
 }
 
 /// <summary>The effect of a <see cref="MutationKind.Compound"/> mutation on one key.</summary>
-/// <remarks>The changes apply in order. Apart from moves, a key occurs at most once in a mutation.</remarks>
+/// <remarks>The changes apply in order. Apart from moves and events, a key occurs at most once in a mutation.</remarks>
 internal readonly ref struct KeyChange
 {
     public KeyChangeKind Kind { get; init; }
@@ -48,14 +54,14 @@ internal readonly ref struct KeyChange
     /// <summary>The entry's expiry after the change, in Unix milliseconds; 0 for never.</summary>
     public long ExpiryUnixMs { get; init; }
 
-    /// <summary>The string value, or one or more <see cref="ItemEdit"/> or <see cref="StringPart"/> records.</summary>
+    /// <summary>The string value, the events, or one or more <see cref="ItemEdit"/> or <see cref="StringPart"/> records.</summary>
     public ReadOnlySpan<byte> Body { get; init; }
 
     /// <exception cref="MalformedException">The change is incomplete or of an unknown kind.</exception>
     public static KeyChange Read(scoped ref SpanReader reader)
     {
         var kind = (KeyChangeKind)reader.ReadByte();
-        if (kind is 0 or > KeyChangeKind.MoveTo)
+        if (kind is 0 or > KeyChangeKind.Events)
             throw new MalformedException($"Key change kind {(byte)kind} is not known to this version.");
         KeyChange change = new()
         {
@@ -84,7 +90,8 @@ internal readonly ref struct KeyChange
             buffer.WriteBytes(Body);
     }
 
-    private static bool HasExpiry(KeyChangeKind kind) => kind is not (KeyChangeKind.Delete or KeyChangeKind.MoveFrom);
+    private static bool HasExpiry(KeyChangeKind kind) => kind is not (KeyChangeKind.Delete or KeyChangeKind.MoveFrom or KeyChangeKind.Events);
 
-    private static bool HasBody(KeyChangeKind kind) => HasExpiry(kind) && kind is not (KeyChangeKind.Expire or KeyChangeKind.MoveTo);
+    private static bool HasBody(KeyChangeKind kind) =>
+        kind is not (KeyChangeKind.Delete or KeyChangeKind.Expire or KeyChangeKind.MoveFrom or KeyChangeKind.MoveTo);
 }

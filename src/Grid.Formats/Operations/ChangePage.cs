@@ -38,7 +38,7 @@ public readonly ref struct EntryChange
 /// <remarks>
 /// Layout: <c>[next u64] [lineage i64] [flags u8: 1 missed, 2 with values] [count u32]</c>. Each change is <c>[kind | removal &lt;&lt; 6]
 /// [version u64] [key varint count, bytes]</c>, followed by <c>[expiry i64]</c> for Set and Expire and, with values, <c>[value varint
-/// count, bytes]</c> for Set.
+/// count, bytes]</c> for Set. With <see cref="OperationFlags.WithEvents"/>, the kind can also be Compound, whose value is the key's events.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChangePageWriter
@@ -79,7 +79,7 @@ public sealed class ChangePageWriter
         _buffer.WriteBytes(change.Key);
         if (change.Kind is MutationKind.Set or MutationKind.Expire)
             _buffer.WriteInt64(change.ExpiryUnixMs);
-        if (change.Kind == MutationKind.Set && _withValues)
+        if (change.Kind == MutationKind.Compound || (change.Kind == MutationKind.Set && _withValues))
             _buffer.WriteBytes(change.Value);
         Count++;
     }
@@ -145,12 +145,12 @@ public ref struct ChangePageReader
         _left--;
         byte head = _reader.ReadByte();
         MutationKind kind = (MutationKind)(head & ((1 << ChangePageWriter.RemovalShift) - 1));
-        if (kind is not (MutationKind.Set or MutationKind.Delete or MutationKind.Expire or MutationKind.Clear))
+        if (kind is not (MutationKind.Set or MutationKind.Delete or MutationKind.Expire or MutationKind.Clear or MutationKind.Compound))
             throw new MalformedException($"A change of kind {(byte)kind} is not known to this version.");
         ulong version = _reader.ReadUInt64();
         ReadOnlySpan<byte> key = _reader.ReadBytes();
         long expiry = kind is MutationKind.Set or MutationKind.Expire ? _reader.ReadInt64() : 0;
-        ReadOnlySpan<byte> value = kind == MutationKind.Set && _withValues ? _reader.ReadBytes() : default;
+        ReadOnlySpan<byte> value = kind == MutationKind.Compound || (kind == MutationKind.Set && _withValues) ? _reader.ReadBytes() : default;
         change = new EntryChange
         {
             Kind = kind,

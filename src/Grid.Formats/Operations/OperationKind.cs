@@ -87,6 +87,9 @@ public enum OperationFlags : byte
     /// <summary>On <see cref="OperationKind.Scan"/>: lists collections too, and the type of each entry.</summary>
     WithTypes = ReturnExisting,
 
+    /// <summary>On <see cref="OperationKind.Changes"/>: reports commands by their keyspace events. Version 0.2.0 ignores it.</summary>
+    WithEvents = KeepExpiry,
+
     /// <summary>On a command: replies in RESP2 instead of RESP3.</summary>
     Resp2 = KeysOnly,
 

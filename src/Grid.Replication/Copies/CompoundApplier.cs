@@ -25,7 +25,7 @@ internal static class CompoundApplier
             {
                 ApplyEdits(store, keyspace, change, version, ref step);
             }
-            else if (++step > store.UnfinishedSteps)
+            else if (change.Kind != KeyChangeKind.Events && ++step > store.UnfinishedSteps)
             {
                 ApplyToEntry(keyspace, change, version);
                 store.UnfinishedSteps = step;

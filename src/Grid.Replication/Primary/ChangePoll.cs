@@ -30,6 +30,7 @@ internal sealed class ChangePoll
     private readonly string _keyspace;
     private readonly byte[] _prefix;
     private readonly bool _withValues;
+    private readonly bool _withEvents;
     private readonly int _entriesMax;
     private readonly int _bytesMax;
     private long _mark;
@@ -42,6 +43,7 @@ internal sealed class ChangePoll
         _keyspace = Encoding.UTF8.GetString(operation.Keyspace);
         _prefix = operation.Key.ToArray();
         _withValues = !operation.Flags.HasFlag(OperationFlags.KeysOnly);
+        _withEvents = operation.Flags.HasFlag(OperationFlags.WithEvents);
         _entriesMax = Math.Clamp(operation.EntriesMax, 1, EntriesMax);
         _bytesMax = Math.Clamp(operation.BytesMax, 1, BytesMax);
         _mark = operation.Delta;
@@ -55,11 +57,13 @@ internal sealed class ChangePoll
     /// <summary>The result of <see cref="ShardKeyCheck.Check"/>.</summary>
     public OperationStatus Routed { get; init; }
 
-    /// <summary>Records the poll's keys if it asks for values.</summary>
+    /// <summary>Records whether the poll asks for values or events.</summary>
     public void NoteIn(ValueWatches watches, Instant now)
     {
         if (_withValues && !IsRefused)
             watches.Note(_keyspace, _prefix, now);
+        if (_withEvents && !IsRefused)
+            watches.NoteEvents(now);
     }
 
     /// <summary>Advances to the next matching change and returns whether there is anything to report.</summary>
@@ -187,10 +191,11 @@ internal sealed class ChangePoll
             });
         }
 
+        bool reportsEvents = _withEvents && HasEvents(mutation);
         for (SpanReader changes = new(mutation.Changes); changes.Remaining > 0;)
         {
             KeyChange change = KeyChange.Read(ref changes);
-            if (!Concerns(change, keyspace))
+            if (!Concerns(change, keyspace) || (change.Kind == KeyChangeKind.Events) != reportsEvents)
                 continue;
             ReadOnlySpan<byte> value = change.Body;
             if (change.Kind == KeyChangeKind.Patch && _withValues
@@ -206,6 +211,7 @@ internal sealed class ChangePoll
                 {
                     KeyChangeKind.Set or KeyChangeKind.Patch => MutationKind.Set,
                     KeyChangeKind.Delete or KeyChangeKind.MoveFrom => MutationKind.Delete,
+                    KeyChangeKind.Events => MutationKind.Compound,
                     _ => MutationKind.Expire,
                 },
                 IsOfCollection = change.Kind is KeyChangeKind.Edit or KeyChangeKind.Create or KeyChangeKind.MoveTo,
@@ -215,6 +221,17 @@ internal sealed class ChangePoll
                 ExpiryUnixMs = now.ToWall(change.ExpiryUnixMs),
             });
         }
+    }
+
+    private static bool HasEvents(in Mutation mutation)
+    {
+        for (SpanReader changes = new(mutation.Changes); changes.Remaining > 0;)
+        {
+            if (KeyChange.Read(ref changes).Kind == KeyChangeKind.Events)
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>Gets the value that a patch produced. Only the store has it, and only until the entry changes again.</summary>

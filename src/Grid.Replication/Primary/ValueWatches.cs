@@ -5,6 +5,7 @@ namespace Grid.Replication.Primary;
 /// <summary>
 /// Remembers the key prefixes that were recently watched with values. A patch does not contain the value that such a watcher needs, so the
 /// primary logs the whole string for these keys. A watcher that is not listed here is notified of a missed change.
+/// It also remembers whether keyspace events were requested, because the primary logs them only then.
 /// </summary>
 /// <remarks>Not thread-safe.</remarks>
 internal sealed class ValueWatches
@@ -15,6 +16,11 @@ internal sealed class ValueWatches
     private const int LifetimeMs = 90_000;
 
     private readonly List<(string Keyspace, byte[] Prefix, long UntilMs)> _watches = [];
+    private long _eventsUntilMs = long.MinValue;
+
+    public void NoteEvents(Instant now) => _eventsUntilMs = now.MonotonicMs + LifetimeMs;
+
+    public bool CoversEvents(Instant now) => _eventsUntilMs > now.MonotonicMs;
 
     public void Note(string keyspace, byte[] prefix, Instant now)
     {

@@ -132,7 +132,7 @@ internal sealed class TransactionLog(PrimaryTerm term, KeyspaceTable keyspaces, 
             PrimaryKeyspace keyspace = keyspaces.Find(term.Copy.Store.Find(change.Keyspace)!.Name)!;
             if (change.Kind is KeyChangeKind.Delete or KeyChangeKind.MoveFrom)
                 entries.NoteDeleted(keyspace, KeyHash.Compute(change.Key), offset);
-            else
+            else if (change.Kind != KeyChangeKind.Events)
                 keyspace.Data.TouchWritten(KeyHash.Compute(change.Key));
             limits.NoteChanged(keyspace, now);
         }

@@ -27,8 +27,13 @@ internal sealed record EventClasses
         return letters.All(Known.Contains) ? new EventClasses(string.Concat(Known.Where(letters.Contains))) : null;
     }
 
-    /// <summary>Returns the name of the event for a change, or null if its class is off. The change feed does not name the command.</summary>
-    public string? NameOf(GridChangeKind kind, bool hasExpiry)
+    /// <summary>Returns the names of those recorded events whose classes are on. Each starts with the letter of its class.</summary>
+    public IEnumerable<string> NamesOf(string events) => events.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+        .Where(one => _letters.Contains(one[0], StringComparison.Ordinal))
+        .Select(static one => one[1..]);
+
+    /// <summary>Returns the name of the event for a change without recorded events, unless its class is off.</summary>
+    public IEnumerable<string> NamesOf(GridChangeKind kind, bool hasExpiry)
     {
         (string classes, string name) = kind switch
         {
@@ -40,7 +45,7 @@ internal sealed record EventClasses
             GridChangeKind.CollectionChanged => (CollectionClasses, "change"),
             _ => ("", ""),
         };
-        return _letters.AsSpan().ContainsAny(classes) ? name : null;
+        return _letters.AsSpan().ContainsAny(classes) ? [name] : [];
     }
 
     public override string ToString() => _letters.Replace(AllClasses, "A", StringComparison.Ordinal);

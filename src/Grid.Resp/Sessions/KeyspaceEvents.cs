@@ -1,6 +1,9 @@
 using System.Text;
 using Grid.Client;
+using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
 using Grid.Client.Topics;
+using Grid.Formats.Operations;
 
 namespace Grid.Resp.Sessions;
 
@@ -65,7 +68,7 @@ internal sealed class DatabaseEvents(int database, string keyspace, RespServer s
             if (isNeeded && _watch is null)
             {
                 CancellationTokenSource stop = new();
-                Task<ChangePosition> started = server.Data.GetKeyspace(keyspace).GetPositionAsync().AsTask();
+                Task<ChangePosition> started = StartAsync();
                 _watch = (stop, started);
                 _ = Task.Run(() => WatchAsync(started, stop.Token));
             }
@@ -85,21 +88,40 @@ internal sealed class DatabaseEvents(int database, string keyspace, RespServer s
         _hub.Dispose();
     }
 
+    /// <summary>Makes every shard record events, and returns the position from which it does.</summary>
+    private async Task<ChangePosition> StartAsync()
+    {
+        ClusterChannel channel = ClusterChannel.Of(server.Data.GetKeyspace(keyspace));
+        try
+        {
+            // A command that needs the format level raises it.
+            CommandBuilder probe = CommandBuilder.Start("EXISTS"u8).Add(ShardCommands.NoKey).NeedsFormatLevel(FormatLevels.Extended);
+            await channel.SendAsync(CommandEffect.Read, ShardCommands.NoKey, probe, Replies.Flag, null, default, default).ConfigureAwait(false);
+        }
+        catch (GridException)
+        {
+            // While older silos prevent the level, the events name effects instead of commands.
+        }
+
+        return await Watching.NowAsync(channel.Calls, default, default, withEvents: true).ConfigureAwait(false);
+    }
+
     private async Task WatchAsync(Task<ChangePosition> started, CancellationToken stop)
     {
         try
         {
-            WatchOptions options = new() { Position = await started.ConfigureAwait(false) };
+            WatchOptions options = new() { Position = await started.ConfigureAwait(false), WithEvents = true };
             await foreach (var change in server.Data.GetKeyspace(keyspace).WatchAsync(options, stop).ConfigureAwait(false))
             {
                 EventClasses classes = server.Events.Classes;
-                if (classes.NameOf(change.Kind, change.ExpiresAt is not null) is not { } name)
-                    continue;
-                byte[] happened = Encoding.ASCII.GetBytes(name);
-                if (classes.UsesKeyspaceChannels)
-                    await PublishAsync([.. _keyspacePrefix, .. change.Key.Span], happened).ConfigureAwait(false);
-                if (classes.UsesEventChannels)
-                    await PublishAsync([.. _eventPrefix, .. happened], change.Key.ToArray()).ConfigureAwait(false);
+                foreach (string name in change.Events is { } events ? classes.NamesOf(events) : classes.NamesOf(change.Kind, change.ExpiresAt is not null))
+                {
+                    byte[] happened = Encoding.ASCII.GetBytes(name);
+                    if (classes.UsesKeyspaceChannels)
+                        await PublishAsync([.. _keyspacePrefix, .. change.Key.Span], happened).ConfigureAwait(false);
+                    if (classes.UsesEventChannels)
+                        await PublishAsync([.. _eventPrefix, .. happened], change.Key.ToArray()).ConfigureAwait(false);
+                }
             }
         }
         catch (Exception failure) when (!stop.IsCancellationRequested)

@@ -137,9 +137,9 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
     {
         using RespClient writer = await RespClient.ConnectAsync(silo.Port), subscriber = await RespClient.ConnectAsync(silo.Port);
         await subscriber.CallAsync("PSUBSCRIBE __keyevent@2__:*");
-        await writer.CallAsync("CONFIG SET notify-keyspace-events Egx", "SELECT 2", "SET key 1", "DEL key", "SET key 1 PX 1");
-        Assert.Equal("pmessage __keyevent@2__:* __keyevent@2__:del key", await subscriber.ReadAsync());
-        Assert.Equal("pmessage __keyevent@2__:* __keyevent@2__:expired key", await subscriber.ReadAsync());
+        await writer.CallAsync("CONFIG SET notify-keyspace-events Eghx", "SELECT 2", "SET key 1", "DEL key", "HSET key f 1", "PEXPIRE key 1");
+        foreach (string name in (string[])["del", "hset", "expire", "expired"])
+            Assert.Equal($"pmessage __keyevent@2__:* __keyevent@2__:{name} key", await subscriber.ReadAsync());
     }
 
     [Fact]

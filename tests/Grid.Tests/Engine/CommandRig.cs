@@ -34,6 +34,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
 
     public bool IsResp3 { get; set; } = true;
 
+    public bool RecordsEvents { get; init; }
+
     public long NowMs { get; set; } = 1_800_000_000_000;
 
     /// <summary>Keys with this prefix belong to another shard.</summary>

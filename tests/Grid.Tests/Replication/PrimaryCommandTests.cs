@@ -46,6 +46,21 @@ public sealed class PrimaryCommandTests
     }
 
     [Fact]
+    public void Only_a_poll_that_asks_for_events_gets_them_in_place_of_the_changes()
+    {
+        PrimaryRig rig = new(Alone);
+        (ChangeWatcher plain, ChangeWatcher named) = (new(client: 98), new() { Flags = OperationFlags.WithEvents });
+        rig.Do(Op.Set("first"));
+        plain.Ask(rig);
+        named.Ask(rig);
+        rig.Do(Write("SETEX", "key", "9", "v"), Op.Delete("key"));
+        Assert.Equal([(MutationKind.Set, "v"), (MutationKind.Delete, "")], Changes(plain));
+        Assert.Equal([(MutationKind.Compound, "$set gexpire "), (MutationKind.Delete, "")], Changes(named));
+
+        IEnumerable<(MutationKind, string)> Changes(ChangeWatcher watcher) => watcher.Ask(rig)!.Changes.Select(static change => (change.Kind, change.Value));
+    }
+
+    [Fact]
     public void An_expired_collection_is_deleted_through_the_log_before_it_is_replaced()
     {
         PrimaryRig rig = new(Alone);

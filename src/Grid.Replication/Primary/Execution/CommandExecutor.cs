@@ -160,6 +160,8 @@ internal sealed class CommandExecutor(
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => term.Options.Keyspaces.GetValueOrDefault(keyspace)?.TimeToLiveMs ?? 0;
 
+    bool IShardRules.RecordsEvents => term.ValueWatches.CoversEvents(_now);
+
     bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => term.ValueWatches.Covers(keyspace, key, _now);
 
     /// <summary>Returns the filter of the keys that a command opened besides its routing key, or null if there are none.</summary>

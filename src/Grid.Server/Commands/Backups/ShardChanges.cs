@@ -131,6 +131,8 @@ internal sealed class ShardChanges
                 keyspace.Put(change.Key, moved with { ExpiryUnixMs = change.ExpiryUnixMs });
                 _moving = null;
                 break;
+            case KeyChangeKind.Events:
+                break;
             default:
                 keyspace.Edit(change);
                 break;

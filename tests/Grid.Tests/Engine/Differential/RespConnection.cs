@@ -30,6 +30,9 @@ internal sealed class RespConnection : IDisposable
         return Reply.Read(_replies);
     }
 
+    /// <summary>Reads a message of a subscription.</summary>
+    public Reply Read() => Reply.Read(_replies);
+
     /// <summary>Runs a command between MULTI and EXEC, where it does not block.</summary>
     public Reply SendInTransaction(string[] command)
     {

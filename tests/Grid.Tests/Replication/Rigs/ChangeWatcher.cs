@@ -17,11 +17,14 @@ internal sealed class ChangeWatcher(ulong client = 99, string prefix = "", int e
 
     public long Lineage { get; set; }
 
+    public OperationFlags Flags { get; init; }
+
     /// <summary>Polls, and advances the position if the reply is already available.</summary>
     public ChangeAnswer? Ask(PrimaryRig rig) => Read(Begin(rig));
 
     /// <summary>Starts a poll.</summary>
-    public Ticket Begin(PrimaryRig rig) => rig.Execute(Requests.Build([Op.Changes(Next, Lineage, prefix) with { EntriesMax = entriesMax }], client: client));
+    public Ticket Begin(PrimaryRig rig) =>
+        rig.Execute(Requests.Build([Op.Changes(Next, Lineage, prefix) with { EntriesMax = entriesMax, Flags = Flags }], client: client));
 
     /// <summary>Reads the reply and advances the position. Returns null if the poll is pending or was rejected.</summary>
     public ChangeAnswer? Read(Ticket ticket)

@@ -1,0 +1,74 @@
+using System.Net.Sockets;
+using System.Text;
+using Grid.Formats.Binary;
+using Grid.Formats.Mutations;
+using Grid.Tests.Engine.Differential;
+using Grid.Tests.Formats.Oracles;
+using Xunit;
+
+namespace Grid.Tests.Engine;
+
+public sealed class KeyspaceEventTests : IDisposable
+{
+    private static readonly string[] Commands = """
+        SET s 1; SET s 2 EX 100; SETEX s 100 3; GETSET s 4; MSET s 5 t 6; INCR s; DECRBY s 2; INCRBYFLOAT s 1; APPEND s x; SETRANGE s 0 y
+        SETBIT s 70 1; BITFIELD s SET u8 0 1; BITOP OR t s; BITOP AND t none; GETEX s PX 100000; PERSIST s; EXPIRE s 100; COPY s t; RENAME t u
+        GETDEL u; EXPIRE s 0; PFADD p a; PFMERGE q p; DEL p q none; RPUSH l a b c d e f g h i j; LPUSHX l k; LPOP l; BRPOP l 1; LSET l 0 x
+        LMPOP 1 l RIGHT; BLMPOP 1 1 l LEFT; LINSERT l BEFORE b y; LREM l 0 y; LTRIM l 0 3; LMOVE l m LEFT RIGHT; RPOPLPUSH m l; LMOVE l l RIGHT LEFT
+        SORT l ALPHA STORE m; RENAME m n; LPOP n 9; SADD a 1 2 3; SREM a 1; SMOVE a b 2; SUNIONSTORE c a b; SINTERSTORE c a b; SPOP a
+        HSET h f 1; HMSET h g 1; HSETNX h i 1; HINCRBY h f 1; HINCRBYFLOAT h f 1; HDEL h f g i; ZADD z 1 a 2 INCR 3 c 4 d 5 e 6 f 7 g 8 h
+        ZADD z XX INCR 9 a; ZINCRBY z 1 a; ZPOPMIN z; BZPOPMAX z 1; ZMPOP 1 z MIN; ZRANGESTORE y z 0 1; ZUNIONSTORE y 1 z; ZDIFFSTORE y 2 z z
+        ZREMRANGEBYRANK z 0 0; ZREM z e; ZREMRANGEBYSCORE z 0 99; GEOADD g 1 1 a; GEORADIUS g 1 1 9 km STORE y
+        GEOSEARCHSTORE y g FROMMEMBER a BYRADIUS 1 km; XADD x 1-1 f v; XADD x MAXLEN 1 2-1 f v; XADD x MAXLEN 9 3-1 f v; XGROUP CREATE x g 0
+        XREADGROUP GROUP g c STREAMS x >; XACK x g 2-1; XGROUP CREATECONSUMER x g d; XGROUP SETID x g 0; XGROUP DELCONSUMER x g d; XDEL x 2-1
+        XTRIM x MAXLEN 0; XSETID x 9-9; XGROUP DESTROY x g
+        """.Split(["; ", "\n"], StringSplitOptions.None);
+
+    private readonly CommandRig _rig = new() { RecordsEvents = true };
+
+    public void Dispose() => _rig.Dispose();
+
+    [Fact]
+    public async Task Each_key_gets_the_events_that_a_real_server_publishes()
+    {
+        await using RedisServer process = await RedisServer.StartAsync(null, "--notify-keyspace-events", "KA");
+        using RespConnection server = new(new UnixDomainSocketEndPoint(process.SocketPath), isResp3: false);
+        using RespConnection subscriber = new(new UnixDomainSocketEndPoint(process.SocketPath), isResp3: false);
+        subscriber.Send("PSUBSCRIBE", "*");
+        foreach (string command in Commands)
+        {
+            Assert.False(server.Send(command.Split(' ')).IsError, command);
+            server.Send("PUBLISH", "end", "");
+            List<(string Key, string Name)> expected = [];
+            while (subscriber.Read().Texts.ToArray() is [_, _, not "end" and var channel, var name])
+                expected.Add((channel.Split(':')[1], name));
+            IEnumerable<(string Key, string Name)> actual = EventsOf(command).Select(static one => (one.Key, one.Event[1..]));
+            Assert.Equal(Describe(command, expected), Describe(command, actual));
+        }
+
+        static string Describe(string command, IEnumerable<(string Key, string Name)> events) =>
+            $"{command}: {string.Join(' ', events.OrderBy(static one => one.Key, StringComparer.Ordinal))}";
+    }
+
+    [Fact]
+    public void The_logged_form_is_golden()
+    {
+        _rig.Run("SETEX", "k", "1", "v");
+        Assert.EndsWith("\u0001k\r$set gexpire ", Encoding.Latin1.GetString(Mutation.Read(_rig.LastMutation).Changes), StringComparison.Ordinal);
+        Assert.Equal(9, Mutation.Read(_rig.LastMutation).Changes[^18]);
+    }
+
+    private List<(string Key, string Event)> EventsOf(string command)
+    {
+        _rig.Run(command.Split(' '));
+        List<(string, string)> events = [];
+        for (SpanReader changes = new(Mutation.Read(_rig.LastMutation).Changes); changes.Remaining > 0;)
+        {
+            KeyChange change = KeyChange.Read(ref changes);
+            (string key, string names) = (Encoding.Latin1.GetString(change.Key), change.Kind == KeyChangeKind.Events ? Encoding.Latin1.GetString(change.Body) : "");
+            events.AddRange(names.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(name => (key, name)));
+        }
+
+        return events;
+    }
+}
