@@ -19,7 +19,7 @@ internal sealed record TransactionsOptions
     /// <summary>The duration of a measurement.</summary>
     public required TimeSpan Duration { get; init; }
 
-    /// <summary>The duration of each contender's warm-up.</summary>
+    /// <summary>The duration of each contender's warm-up in the first row. The other rows run mostly the same code, and get a quarter.</summary>
     public required TimeSpan WarmUp { get; init; }
 
     public required IReadOnlyList<TransferWorkload> Workloads { get; init; }
@@ -59,7 +59,7 @@ internal sealed class TransactionsBench(TransactionsOptions options, Action<stri
             foreach (Contender contender in row)
             {
                 contender.Outstanding = workload.IsSequential ? 1 : Math.Min(options.Outstanding ?? WarmUpOutstanding, contender.Bank.MaxOutstanding);
-                await contender.RunAsync(options.WarmUp, cancellation);
+                await contender.RunAsync(row == contenders[0] ? options.WarmUp : options.WarmUp / 4, cancellation);
             }
         }
 

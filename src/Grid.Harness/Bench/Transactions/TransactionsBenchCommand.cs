@@ -17,7 +17,7 @@ internal static class TransactionsBenchCommand
         Option<int?> outstanding = new("--outstanding", "-c") { Description = "The number of transfers in flight. Default: each system's best." };
         Option<int?> rounds = new("--rounds") { Description = "The number of rounds per system. Medians are reported. Default: 3." };
         Option<double?> seconds = new("--seconds", "-t") { Description = "The duration of a round, in seconds. Default: 1.5." };
-        Option<double?> warmUp = new("--warm-up") { Description = "The duration of each system's warm-up in each row, in seconds. Default: 4." };
+        Option<double?> warmUp = new("--warm-up") { Description = "The duration of each system's first warm-up, in seconds. Default: 12." };
         Option<string[]> rows = new("--row") { Description = "A row to measure. Can be repeated. Default: all." };
         Option<bool> noPostgres = new("--no-postgres") { Description = "Do not measure PostgreSQL." };
         Option<bool> noOrleans = new("--no-orleans") { Description = "Do not measure Orleans transactions." };
@@ -43,7 +43,7 @@ internal static class TransactionsBenchCommand
                 Outstanding = parsed.GetValue(outstanding),
                 Rounds = parsed.GetValue(rounds) ?? (isRough ? 1 : 3),
                 Duration = TimeSpan.FromSeconds(parsed.GetValue(seconds) ?? (isRough ? 1 : 1.5)),
-                WarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp) ?? (isRough ? 1 : 4)),
+                WarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp) ?? (isRough ? 1 : 12)),
                 Workloads = [.. TransferWorkload.All.Where(one => parsed.GetValue(rows) is not [_, ..] chosen || chosen.Contains(one.Name))],
                 Postgres = !parsed.GetValue(noPostgres) && PostgreSqlComparison.IsPossible(),
                 Orleans = !parsed.GetValue(noOrleans),
