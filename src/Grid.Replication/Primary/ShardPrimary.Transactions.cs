@@ -7,20 +7,34 @@ namespace Grid.Replication.Primary;
 /// <content>Connects the primary to the other shards of its transactions.</content>
 public sealed partial class ShardPrimary
 {
+    /// <summary>
+    /// Whether the changes of a committed transaction may not have been sent to the replicas. They already have the prepare record, so the
+    /// changes leave with the next mutation, with the first read that needs them, or on the next tick.
+    /// </summary>
+    private bool _hasUnsentResolution;
+
     /// <summary>The shard's transactions. Use it only under the copy's lock.</summary>
     internal ShardTransactions Transactions => _executor.Transactions;
 
     /// <summary>Lets commands use the keys of other shards. Call this before <see cref="Start"/>.</summary>
     internal void ConnectShards(IShardMessenger messenger) => Transactions.Connect(messenger);
 
-    /// <summary>Handles a message from another shard. A primary that must not append drops it, and the sender repeats it.</summary>
+    /// <summary>Handles another shard's message, and needs no <see cref="Flush"/>. A primary that must not append drops it.</summary>
     internal void OnMessage(ReadOnlySpan<byte> message, Instant now)
     {
         if (!IsStillPrimary() || !MayAdvanceTransactions(now))
             return;
-        Transactions.OnMessage(TransactionMessage.Read(message), now);
+        TransactionMessage read = TransactionMessage.Read(message);
+        (long end, int replies) = (LogEnd, RepliesWaiting);
+        Transactions.OnMessage(read, now);
+        bool isResolution = read.Kind == TransactionMessageKind.Commit && !read.IsPersisted && _watchers.Count == 0 && !IsSealed;
+        if (isResolution)
+            (end, replies, _hasUnsentResolution) = (LogEnd, RepliesWaiting, true);
         Transactions.Continue(now);
+        bool needsReplicas = LogEnd != end || RepliesWaiting != replies;
         AdvanceCommitted(now);
+        if (needsReplicas)
+            Flush(now);
     }
 
     private bool MayAdvanceTransactions(Instant now) => !_down && (!IsSealed || IsFinishingTransactions(now)) && !IsUnconfirmed(now);
@@ -35,6 +49,9 @@ public sealed partial class ShardPrimary
 
     private void TickTransactions(Instant now)
     {
+        if (_hasUnsentResolution)
+            Flush(now);
+        _hasUnsentResolution = false;
         if ((Transactions.IsIdle && !Transactions.CanContinue) || !MayAdvanceTransactions(now))
             return;
         Transactions.Tick(now);

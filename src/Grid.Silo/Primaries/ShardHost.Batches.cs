@@ -17,7 +17,6 @@ internal sealed partial class ShardHost
         static bool Deliver(ShardPrimary primary, ReadOnlySpan<byte> message, Instant now)
         {
             primary.OnMessage(message, now);
-            primary.Flush(now);
             return true;
         }
     }

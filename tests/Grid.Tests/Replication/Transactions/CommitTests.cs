@@ -137,8 +137,30 @@ public sealed class CommitTests
         shards[0].Acknowledge("b");
         shards.Deliver();
         Assert.Equal((Commit, FirstTransfer), (shards.Sent[^1].Kind, ticket.Done.Only.Value));
+        shards[1].Wait(50);
         shards[1].Acknowledge("b");
         Assert.Equal(Resolved, shards.Sent[^1].Kind);
+    }
+
+    [Theory]
+    [InlineData("tick")]
+    [InlineData("read")]
+    [InlineData("validation")]
+    public void Applied_changes_reach_the_replica_only_when_something_needs_them(string need)
+    {
+        ShardGroup shards = new(new() { Replicas = 1 });
+        PrimaryRig participant = shards[1].With("b");
+        shards.Begin(Transfer("0a", "1b"));
+        shards.Deliver();
+        participant.Acknowledge("b");
+        shards.Deliver();
+        Assert.Equal(participant.Core.LogEnd, participant.Core.Links.Single().NextOffset);
+        if (need == "tick")
+            participant.Wait(50);
+        else
+            shards.Begin(need == "read" ? Op.Get("1b") : Batch("GET 2c", "GET 1b"));
+        shards.Deliver();
+        Assert.Equal(participant.Core.LogEnd + 1, participant.Core.Links.Single().NextOffset);
     }
 
     [Fact]

@@ -71,6 +71,7 @@ public sealed class LockTests
 
         long EchoedTime()
         {
+            participant.Core.Flush(participant.Now);
             participant.Acknowledge("b");
             participant.Core.Links.Single().AskedAtMs = 1;
             participant.Wait(300, "b");
