@@ -7,6 +7,7 @@ internal sealed class LayoutGrid
 {
     private readonly bool[,] _has;
     private readonly bool[,] _had;
+    private readonly bool[,] _hasSpare;
     private readonly ulong[,] _taste;
     private readonly int[] _load;
     private readonly int[] _zoneOf;
@@ -21,11 +22,14 @@ internal sealed class LayoutGrid
         Silos = silos;
         _has = new bool[silos.Count, shards];
         _had = new bool[silos.Count, shards];
+        _hasSpare = new bool[silos.Count, shards];
         _taste = new ulong[silos.Count, shards];
         for (int silo = 0; silo < silos.Count; silo++)
         {
             for (int shard = 0; shard < shards; shard++)
                 _taste[silo, shard] = ReplicaPlacement.Weight(shard, silos[silo].Silo);
+            foreach (int shard in silos[silo].Spares ?? [])
+                _hasSpare[silo, shard] = true;
         }
 
         _load = new int[silos.Count];
@@ -48,6 +52,9 @@ internal sealed class LayoutGrid
 
     /// <summary>Returns whether the silo held the copy before planning.</summary>
     public bool Had(int silo, int shard) => _had[silo, shard];
+
+    /// <summary>Returns whether the silo has an outdated copy of the shard.</summary>
+    public bool HasSpare(int silo, int shard) => _hasSpare[silo, shard];
 
     /// <summary>Returns the pseudorandom tie-break weight of a silo for a shard.</summary>
     public ulong Taste(int silo, int shard) => _taste[silo, shard];
@@ -75,8 +82,9 @@ internal sealed class LayoutGrid
 
     /// <summary>
     /// Returns the best shard to move between two silos, or -1 if there is none. A move never worsens the zone spread. Copies that this
-    /// plan has already moved are preferred, since moving them again is free. Ties are broken by a deterministic hash, so that a silo's
-    /// shards do not all have their other copies on one silo, which would take over all of them after a failure.
+    /// plan has already moved are preferred, since moving them again is free, and then those that the target has as a spare.
+    /// Ties are broken by a deterministic hash, so that a silo's shards do not all have their other copies on one silo, which would take
+    /// over all of them after a failure.
     /// </summary>
     public int CanGive(int from, int to)
     {
@@ -89,7 +97,7 @@ internal sealed class LayoutGrid
             bool sameZone = _zoneOf[from] == _zoneOf[to];
             if (!sameZone && _inZone[_zoneOf[to], shard] > _inZone[_zoneOf[from], shard] - 1)
                 continue;
-            (int, ulong) worth = ((_had[from, shard] ? 0 : 2) + (_had[to, shard] ? 1 : 0), _taste[to, shard]);
+            (int, ulong) worth = ((_had[from, shard] ? 0 : 2) + (_had[to, shard] || _hasSpare[to, shard] ? 1 : 0), _taste[to, shard]);
             if (best < 0 || worth.CompareTo(bestWorth) > 0)
                 (best, bestWorth) = (shard, worth);
         }

@@ -78,7 +78,7 @@ public static class LayoutPlanner
         while (copies.CountOf(shard) < wanted)
         {
             int best = Enumerable.Range(0, copies.Silos.Count).Where(silo => !copies.Has(silo, shard))
-                .MinBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo), rank[copies.Silos[silo].Silo]));
+                .MinBy(silo => (copies.InZoneOf(shard, silo), !copies.HasSpare(silo, shard), copies.Cost(silo), rank[copies.Silos[silo].Silo]));
             copies.Add(best, shard);
         }
     }

@@ -19,6 +19,9 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
     /// </summary>
     public bool Returns { get; init; }
 
+    /// <summary>The shards of which the silo has an outdated copy, so that moving them there is cheap. Null for none.</summary>
+    internal int[]? Spares { get; init; }
+
     /// <summary>
     /// Returns the silos that can receive copies, which are those that are neither draining nor leaving. If there are none and some silo is
     /// leaving, returns the drained silos, because a misplaced copy is better than a lost one.

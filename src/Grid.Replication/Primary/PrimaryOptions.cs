@@ -1,7 +1,7 @@
 using System.Collections.ObjectModel;
 using Grid.Formats.Vcs;
-using Grid.Replication.Links;
 using Grid.Replication.Delta;
+using Grid.Replication.Links;
 using Grid.Replication.Log;
 
 namespace Grid.Replication.Primary;

@@ -85,6 +85,11 @@ internal interface IReplicaGrain : IGrainWithStringKey
     [Alias("Follow")]
     [AlwaysInterleave]
     Task FollowAsync(long epoch, long endedAttach);
+
+    /// <summary>Reports that the rebalancer has no use for the silo's spare copy, which is deleted once its primary confirms that.</summary>
+    [Alias("ReleaseSpare")]
+    [AlwaysInterleave, OneWay]
+    Task ReleaseSpareAsync();
 }
 
 /// <summary>The wire form of <see cref="AttachRequest"/>.</summary>

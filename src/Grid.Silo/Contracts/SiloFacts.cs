@@ -13,7 +13,7 @@ namespace Grid.Silo.Contracts;
 /// <param name="StallMs">The longest recent stall in milliseconds; 0 from versions that do not report it.</param>
 /// <param name="UnixMs">The expiry clock at the time of the report; 0 from versions that do not report it.</param>
 /// <param name="Returns">Whether the silo is expected to return with its copies from disk after it leaves.</param>
-/// <param name="Offered">The number of copies restored from disk that are not yet primaries or following replicas.</param>
+/// <param name="Offered">The number of copies restored from disk that are not yet primaries, following replicas or spares.</param>
 [GenerateSerializer, Immutable, Alias("Grid.SiloFacts")]
 internal readonly record struct SiloFacts(
     [property: Id(0)] string Silo,
@@ -52,6 +52,9 @@ internal sealed record SiloPlaces([property: Id(0)] IReadOnlyList<PrimaryPlace> 
 {
     /// <summary>The number of copies that the silo restored from disk.</summary>
     [Id(1)] public int Restored { get; init; }
+
+    /// <summary>The shards of which the silo has a spare copy; null from versions without delta syncs.</summary>
+    [Id(2)] public int[]? Spares { get; init; }
 }
 
 /// <summary>A shard's placement, as reported by its primary.</summary>

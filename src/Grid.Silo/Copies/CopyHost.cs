@@ -94,6 +94,12 @@ internal sealed class HostedCopy(ShardCopy copy)
     /// <summary>Tracks the terms that ended with an internal error.</summary>
     public TermErrorBackoff ErrorBackoff { get; } = new();
 
+    /// <summary>Whether the copy is kept although the shard does not need it.</summary>
+    public SpareState Spare { get; } = new();
+
+    /// <inheritdoc cref="SpareState.IsSpare"/>
+    public bool IsSpare => Primary is null && Spare.IsSpare(Copy);
+
     /// <summary>The last term that was handed over, and its receiver.</summary>
     public SurrenderedReign? Surrendered { get; set; }
 

@@ -42,7 +42,11 @@ internal static class CopyReports
                 places.Add(hosted.Use(copy => PlaceOf(copy, primary, hosted.IsPinned)));
         }
 
-        return new SiloPlaces(places) { Restored = CountRestored(host) };
+        return new SiloPlaces(places)
+        {
+            Restored = CountRestored(host),
+            Spares = [.. host.All.Where(static hosted => hosted.IsSpare).Select(static hosted => hosted.Shard)],
+        };
     }
 
     /// <summary>Counts the copies restored from disk.</summary>

@@ -37,12 +37,16 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
     private IDiskFolder? _folder;
     private BackgroundThreads? _threads;
     private Task _producing = Task.CompletedTask;
+    private volatile bool _isProducing;
 
     /// <summary>The delay before retrying a failed checkpoint, in milliseconds.</summary>
     public int RetryMs { get; init; } = 5000;
 
     /// <summary>Raised when a checkpoint is ready for the journal.</summary>
     public event Action? Completed;
+
+    /// <summary>Whether a checkpoint is waiting for <see cref="Tend"/>.</summary>
+    public bool HasCompleted => !_complete.IsEmpty;
 
     /// <summary>Starts writing checkpoints to a directory.</summary>
     public void Start(IDiskFolder folder)
@@ -85,7 +89,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
     {
         while (_complete.TryDequeue(out (BaseFile Made, LogHold? Hold) complete))
             Take(journal, complete.Made, complete.Hold);
-        if (!_producing.IsCompleted || _stopping.IsCancellationRequested)
+        if (_isProducing || _stopping.IsCancellationRequested)
             return;
         long nowMs = time.NowMs;
         int[] wanted = [.. journal.WantBase().Where(shard => !_attempts.TryGetValue(shard, out Attempts made) || nowMs - made.LastAtMs >= RetryMs)];
@@ -105,6 +109,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
             : null;
 
         // Do not throttle a retry, because the previous attempt could not keep up with the writes.
+        _isProducing = true;
         _producing = MakeAsync(next.Shard, hold, isUrgent: hold is not null || before.Count > 0);
     }
 
@@ -142,16 +147,19 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
             BaseFile made = await _threads!.RunAsync(() => WriteAsync(shard, hold, isUrgent));
             double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
             LogMade(shard, made.Offset, made.Bytes, seconds);
+            _isProducing = false;
             Add(made, hold);
         }
         catch (OperationCanceledException)
         {
             // The silo is stopping. The journal has the same data.
+            _isProducing = false;
         }
         catch (Exception failure)
         {
             hold?.End();
             LogNotMade(failure, shard);
+            _isProducing = false;
         }
     }
 

@@ -132,7 +132,10 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
                 _wake.Wait(left);
             _wake.Reset();
             disk.Poll();
-            if (!TryWrite(all: Stopwatch.GetElapsedTime(_wroteAllAt) >= period) && !_ends)
+
+            // Copies that are not on disk, such as after delta syncs, get their checkpoints without a pause between them.
+            bool isDue = Stopwatch.GetElapsedTime(_wroteAllAt) >= period || (disk.CopiesMissing > 0 && bases.HasCompleted);
+            if (!TryWrite(all: isDue) && !_ends)
                 Thread.Sleep(FailureDelay);
         }
 

@@ -197,7 +197,7 @@ internal sealed class GridSiloService(
 
     private async Task<CopyDigest?> ComputeDigestAsync(int shard)
     {
-        if (host.Find(shard) is not { } hosted)
+        if (host.Find(shard) is not { IsSpare: false } hosted)
             return null;
         CopyDigest answer = new() { Shard = shard, Silo = host.Silo, IsPrimary = hosted.Primary is { IsDown: false } };
         ContentDigest digest = new();
@@ -270,7 +270,7 @@ internal sealed class GridSiloService(
         Members = decided.Members,
         CannotDecode = decided.CannotDecode,
         LeftForNext = decided.LeftForNext,
-        Transport = decided.IsOnDisk ? "disk" : "diskless",
+        Transport = decided.IsDelta ? "delta" : decided.IsOnDisk ? "disk" : "diskless",
         SingleChannel = decided.SingleChannel,
         SplitFrom = StatusOf(decided.SplitFrom),
     };
@@ -301,16 +301,16 @@ internal sealed class GridSiloService(
             CopyId = copy.Name.CopyId.ToString()[..8],
             IsPrimary = isPrimary,
             State = copy.State.ToString(),
-            Phase = isPrimary ? "Reigning" : (replica?.Phase ?? ReplicaPhase.Detached).ToString(),
+            Phase = isPrimary ? "Reigning" : hosted.IsSpare && replica is null ? "Spare" : (replica?.Phase ?? ReplicaPhase.Detached).ToString(),
             Epoch = position.Epoch,
             LogEnd = position.Offset,
             Applied = copy.Applied,
             Entries = copy.Store.Entries,
             DataBytes = copy.Store.MemoryBytes,
             LogBytes = copy.Log.Bytes,
-            LoadedEntries = replica?.Load?.Entries ?? 0,
-            LoadedWireBytes = replica?.Load?.WireBytes ?? 0,
-            LoadedRawBytes = replica?.Load?.RawBytes ?? 0,
+            LoadedEntries = replica?.Load?.Entries ?? replica?.Delta?.Entries ?? 0,
+            LoadedWireBytes = replica?.Load?.WireBytes ?? replica?.Delta?.WireBytes ?? 0,
+            LoadedRawBytes = replica?.Load?.RawBytes ?? replica?.Delta?.RawBytes ?? 0,
             Faulted = replica?.IsFaulted ?? false,
             Fault = replica?.Fault ?? "",
         };

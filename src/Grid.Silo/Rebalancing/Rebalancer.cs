@@ -125,7 +125,7 @@ internal sealed partial class Rebalancer(
         }
 
         await siloFacts.RefreshAsync();
-        (ShardPresent[] present, bool isComplete) = await PresentAsync(view);
+        (ShardPresent[] present, bool isComplete, Dictionary<string, int[]> spares) = await PresentAsync(view);
         if (HandsOver(present, nowMs))
             return true;
         GridOptions options = settings.Current;
@@ -133,14 +133,18 @@ internal sealed partial class Rebalancer(
         // Make only mandatory moves while a silo is leaving, because the machines and the grain directory are busy and other moves would
         // delay writes further. Fair shares also cannot be computed while a silo is unresponsive or expected to return with its copies.
         bool isQuiet = isComplete && !awaited.IsAny(nowMs) && nowMs - _changedAtMs >= options.RebalanceDelayMs && !siloFacts.Active.Any(static silo => silo.Leaving);
-        LayoutSilo[] layout = [.. siloFacts.Active.Select(facts => facts.ToLayout())];
+        LayoutSilo[] layout = [.. siloFacts.Active.Select(facts => facts.ToLayout() with { Spares = spares.GetValueOrDefault(facts.Silo) })];
         _plan.EnoughCopies = options.MinInSync + 1;
         IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps = _plan.Next(present, options.Replicas, layout, options.Rebalance && isQuiet, options.MovesMax, nowMs);
         string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : isQuiet ? "Settled" : "Waiting";
         Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs));
         await Task.WhenAll(steps.Select(step => TakeAsync(step.Shard, step.Step)));
+        await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && _plan.Left == 0)).SelectMany(ReleaseSpares));
         return _plan.Left > 0 || !isQuiet;
     }
+
+    private IEnumerable<Task> ReleaseSpares(LayoutSilo silo) =>
+        (silo.Spares ?? []).Select(shard => grains.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(shard, silo.Silo)).ReleaseSpareAsync());
 
     /// <summary>
     /// Returns whether a draining silo is still handing over its primaries. Writes wait for those handovers, so no other move should run
@@ -165,12 +169,13 @@ internal sealed partial class Rebalancer(
     private string? WhyNotNow() => _handingOverSinceMs == 0 && siloFacts.Active.Any(static silo => silo.Leaving) ? "a leaving silo takes priority" : null;
 
     /// <summary>
-    /// Returns every shard's placement and whether all active silos responded. A silo that is shutting down has no primaries and may not
-    /// respond.
+    /// Returns every shard's placement, whether all active silos responded, and their spare copies. A silo that is shutting down has no
+    /// primaries and may not respond.
     /// </summary>
-    private async Task<(ShardPresent[] Shards, bool IsWhole)> PresentAsync(SiloMembership.View view)
+    private async Task<(ShardPresent[] Shards, bool IsWhole, Dictionary<string, int[]> Spares)> PresentAsync(SiloMembership.View view)
     {
         bool isComplete = true;
+        Dictionary<string, int[]> spares = [];
         ShardPresent[] present = [.. Enumerable.Range(0, settings.Current.ShardCount).Select(shard => new ShardPresent(shard, "", [], [], null, 0))];
         long[] epochs = new long[present.Length];
         foreach ((string silo, SiloPlaces? places) in view.Reachable.Zip(await Task.WhenAll(view.Reachable.Select(siloFacts.PlacesOfAsync))))
@@ -181,6 +186,7 @@ internal sealed partial class Rebalancer(
                 continue;
             }
 
+            spares[silo] = places.Spares ?? [];
             foreach (PrimaryPlace place in places.Primaries.Where(place => place.Shard < present.Length && place.Epoch > epochs[place.Shard]))
             {
                 epochs[place.Shard] = place.Epoch;
@@ -196,7 +202,7 @@ internal sealed partial class Rebalancer(
                 _since[shard] = (epochs[shard], time.NowMs);
         }
 
-        return (present, isComplete);
+        return (present, isComplete, spares);
     }
 
     private async Task TakeAsync(ShardPresent shard, ShardStep step)

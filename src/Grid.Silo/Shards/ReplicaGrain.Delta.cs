@@ -8,6 +8,15 @@ namespace Grid.Silo.Grains;
 /// <content>Runs a delta sync: its steps on the grain's turns, and its requests as calls to the primary.</content>
 internal sealed partial class ReplicaGrain
 {
+    /// <inheritdoc/>
+    public Task ReleaseSpareAsync()
+    {
+        if (host.Find(_shard) is not { IsSpare: true } hosted)
+            return Task.CompletedTask;
+        hosted.Spare.Release();
+        return FollowAsync(epoch: 0, endedAttach: 0);
+    }
+
     void IReplicaOutput.BeginDelta(long attach) => _ = OnTurnAsync(() => RunDeltaAsync(attach));
 
     private async Task RunDeltaAsync(long attach)

@@ -4,6 +4,7 @@ using Grid.Replication.Links;
 using Grid.Replication.Replica;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
+using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Grains;
@@ -21,7 +22,14 @@ internal sealed partial class ReplicaGrain
 
     void IReplicaOutput.InstallCopy(ShardCopy next, ShardCopy old) => _hosted!.Install(next);
 
-    void IReplicaOutput.Dismiss() => _dismissed = true;
+    void IReplicaOutput.Dismiss()
+    {
+        // A spare copy has no owner until it is offered again or a primary asks for it.
+        if (_hosted!.Spare.TryKeep(_hosted.Copy, settings.Current, time.NowMs))
+            _hosted.Replica = null;
+        else
+            _dismissed = true;
+    }
 
     void IReplicaOutput.Report(ReplicaEvent what, string details)
     {

@@ -34,6 +34,25 @@ public sealed class LayoutPlannerTests
         },
         iter: Rounds);
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    [InlineData(9)]
+    public void A_silo_that_returns_after_its_copies_were_replaced_gets_mostly_the_shards_that_it_has_as_spares(int count)
+    {
+        LayoutSilo[] silos = [.. Enumerable.Range(0, count).Select(static i => new LayoutSilo($"s{i}", "", 100, Draining: false))];
+        ShardPlaces[] before = LayoutPlanner.Plan([.. Enumerable.Repeat(new ShardPlaces("", []), 64)], 1, silos);
+        ShardPlaces[] replaced = LayoutPlanner.Plan(before, 1, silos[1..]);
+        int[] spares = ShardsOf(before, "s0");
+        silos[0] = silos[0] with { Silo = "restarted", Spares = spares };
+
+        int[] received = ShardsOf(LayoutPlanner.Plan(replaced, 1, silos), "restarted");
+
+        Assert.InRange(received.Except(spares).Count(), 0, received.Length / 10);
+
+        static int[] ShardsOf(ShardPlaces[] plan, string silo) => [.. Enumerable.Range(0, plan.Length).Where(shard => plan[shard].Copies.Contains(silo))];
+    }
+
     [Fact]
     public void Copies_are_in_as_many_zones_as_can_be() => Clusters.Sample(
         cluster =>

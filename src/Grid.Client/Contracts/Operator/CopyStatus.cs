@@ -22,7 +22,7 @@ public sealed record CopyStatus
     /// <summary>The state: Empty, Loading or Complete.</summary>
     [Id(4)] public required string State { get; init; }
 
-    /// <summary>The phase: Detached, Attaching, Loading or Following for a replica, and Reigning for a primary.</summary>
+    /// <summary>The phase: Detached, Attaching, Loading or Following for a replica, Spare for an unused copy, and Reigning for a primary.</summary>
     [Id(5)] public required string Phase { get; init; }
 
     /// <summary>The epoch of the last mutation in the log.</summary>

@@ -52,7 +52,7 @@ internal sealed partial class SiloFactsCache(
         (long)stalls.Longest(SiloStalls.Remembered).TotalMilliseconds,
         time.Now.UnixMs,
         IsOnDisk && !role.DrainsByHand && settings.Current.NodeLeftDelayMs > 0,
-        host.All.Count(static copy => copy is { Copy.RestoredFrom: not null, Primary: null, Replica: not { Phase: ReplicaPhase.Following } }))
+        host.All.Count(static copy => copy is { Copy.RestoredFrom: not null, Primary: null, IsSpare: false, Replica: not { Phase: ReplicaPhase.Following } }))
     {
         Suspensions = SuspensionFacts.From(membership.Current.Suspensions),
         IsDebugged = Debugger.IsAttached,

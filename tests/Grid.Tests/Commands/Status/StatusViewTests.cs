@@ -39,6 +39,12 @@ public sealed class StatusViewTests
     }
 
     [Fact]
+    public void Status_shows_a_delta_sync() => Assert.Contains(
+        "only the differences (delta sync), lz4 (1 shard)",
+        Render(Shard(0, Window("lz4", "every_member_decodes") with { Transport = "delta" })),
+        StringComparison.Ordinal);
+
+    [Fact]
     public void Without_a_sync_no_sync_is_reported() =>
         Assert.DoesNotContain("Last full syncs", Render(Shard(0, null)), StringComparison.Ordinal);
 
