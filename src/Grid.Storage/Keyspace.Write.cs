@@ -103,23 +103,20 @@ public sealed partial class Keyspace
     /// <exception cref="InvalidOperationException">A snapshot is active.</exception>
     /// <exception cref="MalformedException">The key was already loaded with a different size. The input is corrupt; discard the
     /// store.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public EntryHandle Load(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs)
     {
         Check(key, value, expiryMs);
         if (_store.HasSnapshots)
             throw new InvalidOperationException("A store that is being loaded cannot have an active snapshot.");
         KeyspaceContents contents = _contents ?? MakeContents();
-        if (!contents.Index.Locate(key, hash, out SlotPlace place))
-            return new EntryHandle(contents.Insert(key, hash, place, value, expiryMs, 0));
-
-        // Handles are addresses. If the record moves, the earlier handle points to a free slot or another entry.
-        ulong address = place.Address;
-        return !new Record(ref contents.Heap.At(address)).IsCollection && contents.Overwrite(place, key, value, expiryMs, 0) == address
+        return contents.TryAppend(key, hash, value, expiryMs, out ulong address)
             ? new EntryHandle(address)
-            : throw new MalformedException($"A key of {key.Length} bytes occurs twice, with different entries.");
+            : LoadAnywhere(contents, key, hash, value, expiryMs);
     }
 
     /// <summary>Sets the version of a loaded entry.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void SetVersion(EntryHandle entry, ulong version)
     {
         Unsafe.WriteUnaligned(ref _contents!.Heap.At(entry.Address), version);
@@ -195,6 +192,19 @@ public sealed partial class Keyspace
         {
             contents.Insert(key, hash, place, value, expiryMs, version, flags);
         }
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static EntryHandle LoadAnywhere(KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs)
+    {
+        if (!contents.Index.Locate(key, hash, out SlotPlace place))
+            return new EntryHandle(contents.Insert(key, hash, place, value, expiryMs, 0));
+
+        // Handles are addresses. If the record moves, the earlier handle points to a free slot or another entry.
+        ulong address = place.Address;
+        return !new Record(ref contents.Heap.At(address)).IsCollection && contents.Overwrite(place, key, value, expiryMs, 0) == address
+            ? new EntryHandle(address)
+            : throw new MalformedException($"A key of {key.Length} bytes occurs twice, with different entries.");
     }
 
     private KeyspaceContents MakeContents()

@@ -84,6 +84,24 @@ internal sealed class KeyspaceContents
         return address;
     }
 
+    /// <summary>The fast path for a small string of a snapshot, whose entries arrive in hash order. Its version is 0.</summary>
+    /// <returns>False, with nothing changed, if the fast path does not apply.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool TryAppend(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiry, out ulong address)
+    {
+        address = 0;
+        if (Record.NeedsArray(key.Length, value.Length) || !Index.TryLocateEnd(hash, out SlotPlace place))
+            return false;
+        address = Heap.Allocate(SizeClasses.For(Record.SmallLength(key.Length, value.Length, expiry != 0)));
+        Record.WriteSmall(ref Heap.At(address), key, value, expiry, version: 0);
+        if (expiry != 0)
+            Heap.NoteExpiry(address, expiry);
+        Index.InsertAtEnd(hash, address, place);
+        KeyBytes += key.Length;
+        Count(value.Length, expiry != 0 ? 1 : 0);
+        return true;
+    }
+
     /// <summary>
     /// The fast path for an overwrite that fits the existing slot. It is kept short so that the CPU can overlap the cache misses of
     /// consecutive operations.

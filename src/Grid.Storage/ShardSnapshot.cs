@@ -230,9 +230,11 @@ public sealed class ShardSnapshot : IDisposable
     }
 
     // Merges live and copied entries in hash order, up to the hash `last`.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private bool Merge(
         SnapshotPart part, KeyspaceContents contents, ref HashIndex.Ordered live, ulong last, ISnapshotSink sink, ref Budget budget)
     {
+        live.PrefetchFirst();
         ulong emitted = _position;
         scoped ReadOnlySpan<byte> emittedKey = default;
         bool hasLive = NextLive(contents, ref live, last, ref budget);
@@ -262,6 +264,7 @@ public sealed class ShardSnapshot : IDisposable
                 continue;
             }
 
+            live.PrefetchValue();
             var record = new Record(ref contents.Heap.At(live.Address));
             emitted = hash;
             emittedKey = record.Key;
@@ -271,6 +274,7 @@ public sealed class ShardSnapshot : IDisposable
     }
 
     /// <returns>The size of the record's key and value, in bytes.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int Emit(Record record, long expiry, ulong version, ISnapshotSink sink)
     {
         EntriesDone++;
@@ -302,6 +306,7 @@ public sealed class ShardSnapshot : IDisposable
         });
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool NextLive(KeyspaceContents contents, ref HashIndex.Ordered live, ulong last, ref Budget budget)
     {
         while (live.Next())

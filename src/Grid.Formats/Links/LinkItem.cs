@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using System.IO.Hashing;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Formats.Checksums;
 
 namespace Grid.Formats.Links;
 
@@ -182,5 +182,5 @@ public readonly record struct LinkItem(
     /// Computes the checksum. It is the same in every version, so corruption can be distinguished from a version mismatch.
     /// </summary>
     private static uint Checksum(ReadOnlySpan<byte> item) =>
-        (uint)XxHash3.HashToUInt64(item[8..]) ^ BinaryPrimitives.ReadUInt32LittleEndian(item);
+        (uint)Xxh3.Hash(item[8..]) ^ BinaryPrimitives.ReadUInt32LittleEndian(item);
 }

@@ -44,6 +44,7 @@ internal sealed unsafe partial class HashIndex
     public ref struct Ordered(HashIndex index, Span<ulong> slots)
     {
         private const int Ahead = 12;
+        private const int ValuesAhead = 4;
         private readonly Span<ulong> _slots = slots;
         private ulong[]? _hashes;
         private int _at = -1;
@@ -57,6 +58,7 @@ internal sealed unsafe partial class HashIndex
         public readonly ulong Address => _slots[_at] & Segment.AddressMask;
 
         /// <summary>Advances to the next entry. Returns false at the end.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public bool Next()
         {
             if (++_at >= _slots.Length)
@@ -64,9 +66,30 @@ internal sealed unsafe partial class HashIndex
             if (_at + Ahead < _slots.Length)
                 index._heap.Prefetch(_slots[_at + Ahead] & Segment.AddressMask);
             if (_at >= _runEnd)
-                StartRun();
+            {
+                (_runStart, _runEnd) = (_at, _at + 1);
+                if (_runEnd < _slots.Length && Segment.TagOf(_slots[_runEnd]) == Segment.TagOf(_slots[_at]))
+                    SortRun();
+            }
+
             Hash = _runEnd - _runStart == 1 ? index.HashOf(_slots[_at]) : _hashes![_at - _runStart];
             return true;
+        }
+
+        /// <summary>Prefetches the first records, which <see cref="Next"/> reaches too soon to prefetch.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public readonly void PrefetchFirst()
+        {
+            foreach (ulong slot in _slots[..Math.Min(Ahead, _slots.Length)])
+                index._heap.Prefetch(slot & Segment.AddressMask);
+        }
+
+        /// <summary>Prefetches the value of a later record, whose header has been prefetched. Call this after each step if values are read.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public readonly void PrefetchValue()
+        {
+            if (_at + ValuesAhead < _slots.Length)
+                index._heap.PrefetchRest(_slots[_at + ValuesAhead] & Segment.AddressMask);
         }
 
         /// <summary>Returns the rented array to the pool.</summary>
@@ -76,16 +99,12 @@ internal sealed unsafe partial class HashIndex
                 ArrayPool<ulong>.Shared.Return(_hashes);
         }
 
-        private void StartRun()
+        private void SortRun()
         {
-            _runStart = _at;
             uint tag = Segment.TagOf(_slots[_at]);
-            _runEnd = _at + 1;
             while (_runEnd < _slots.Length && Segment.TagOf(_slots[_runEnd]) == tag)
                 _runEnd++;
             int length = _runEnd - _runStart;
-            if (length == 1)
-                return;
             if (_hashes is null || _hashes.Length < length)
             {
                 if (_hashes is not null)

@@ -184,6 +184,35 @@ internal sealed unsafe partial class HashIndex
         Count++;
     }
 
+    /// <summary>
+    /// Finds the empty slot for a hash whose tag is greater than all others in its run, as most are in hash order. No key has that hash.
+    /// </summary>
+    /// <returns>False if there is no such slot, or if the segment might have to split.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool TryLocateEnd(ulong hash, out SlotPlace place)
+    {
+        ulong entry = _directory[DirectoryIndex(hash, _depth)];
+        int depth = DepthOf(entry);
+        ulong* page = PageAt(PageOf(entry));
+        uint tag = Segment.Tag(hash, depth);
+        int at = Segment.Home(tag, depth);
+        while (at < Segment.Words && page[at] != 0 && Segment.TagOf(page[at]) < tag)
+            at++;
+        place = new SlotPlace(page, at, entry);
+        return at < Segment.Words && page[at] == 0 && !HasOverflow(entry) && Segment.Count(page) is > 0 and < Segment.EntriesMax;
+    }
+
+    /// <summary>Inserts an entry at the <paramref name="place"/> that <see cref="TryLocateEnd"/> returned.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void InsertAtEnd(ulong hash, ulong address, in SlotPlace place)
+    {
+        Enter(place);
+        place.Page[place.At] = Segment.Slot(Segment.Tag(hash, DepthOf(place.Entry)), address);
+        place.Page[0]++;
+        Exit(place);
+        Count++;
+    }
+
     /// <summary>Points a slot to another record.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Replace(in SlotPlace place, ulong address) =>

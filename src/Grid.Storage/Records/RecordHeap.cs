@@ -17,6 +17,7 @@ internal sealed unsafe partial class RecordHeap(PagePool pool)
     private const int Bins = 8;
     private const int CacheLineBytes = 64;
     private const int PrefetchedLinesMax = 4;
+    private const int CopiedLinesMax = 32;
 
     // The states of a page that is not in a bin.
     private const sbyte Full = -1;
@@ -61,6 +62,17 @@ internal sealed unsafe partial class RecordHeap(PagePool pool)
         byte* slot = pool.At(address);
         for (int line = 0; line < _linesOfSlot; line++)
             Sse.Prefetch0(slot + (line * CacheLineBytes));
+    }
+
+    /// <summary>Prefetches the part of a record that <see cref="Prefetch"/> omits. It reads the record's header.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void PrefetchRest(ulong address)
+    {
+        if ((address & LargeBit) != 0)
+            return;
+        byte* slot = pool.At(address);
+        int lines = Math.Min(2 + (new Record(ref *slot).Length / CacheLineBytes), CopiedLinesMax);
+        CacheHints.Prefetch(slot + (_linesOfSlot * CacheLineBytes), lines - _linesOfSlot);
     }
 
     /// <summary>Allocates an uninitialized slot of the size class.</summary>
