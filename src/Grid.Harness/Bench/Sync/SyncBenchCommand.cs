@@ -22,13 +22,14 @@ internal static class SyncBenchCommand
         Option<int> rounds = new("--rounds") { Description = "The number of later syncs, after that of the newly joined silo. The median is reported.", DefaultValueFactory = _ => defaults.Rounds };
         Option<int> replicas = new("--replicas") { Description = "The number of replica silos, which form a cohort. redis-server always has one replica.", DefaultValueFactory = _ => defaults.Replicas };
         Option<bool> noRedis = new("--no-redis") { Description = "Do not measure redis-server." };
+        Option<bool> account = new("--account") { Description = "Split a new silo's sync into its fixed cost and its costs per shard, entry and byte." };
         Option<string?> link = new("--link") { Description = "Connect the two sides through network namespaces at this rate, such as 1gbit or 200mbit. Requires root.", HelpName = "RATE" };
         Option<int> port = new("--port") { Description = "The first of six consecutive ports, and two more for each further replica. Default: free ports.", HelpName = "PORT" };
         Option<string[]> set = new("--set") { Description = "A setting for all silos.", HelpName = "SECTION:KEY=VALUE" };
         Option<string?> logs = new("--logs") { Description = "The directory for the silos' logs.", HelpName = "FOLDER" };
         Option<string?> within = new("--replica-within") { Hidden = true };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Command sync = new("sync", "Measure a full sync between two local silo processes under write load, and compare it with redis-server.") { data, scale, compression, foreground, before, rounds, replicas, noRedis, link, port, set, logs, within, json };
+        Command sync = new("sync", "Measure a full sync between two local silo processes under write load, and compare it with redis-server.") { data, scale, compression, foreground, before, rounds, replicas, noRedis, account, link, port, set, logs, within, json };
         scale.Limit(0.0001, 10);
         before.Limit(0.1, 60);
         foreground.Limit(0, 1_000_000);
@@ -46,7 +47,8 @@ internal static class SyncBenchCommand
                 Before = TimeSpan.FromSeconds(parsed.GetValue(before)),
                 Rounds = parsed.GetValue(rounds),
                 Replicas = parsed.GetValue(replicas),
-                Redis = !parsed.GetValue(noRedis),
+                Redis = !parsed.GetValue(noRedis) && !parsed.GetValue(account),
+                Account = parsed.GetValue(account),
                 Settings = parsed.GetValue(set) ?? [],
                 Logs = parsed.GetValue(logs) is { } folder ? RunFolder.Make("--logs", folder) : null,
             };
@@ -66,21 +68,34 @@ internal static class SyncBenchCommand
     {
         int portsNeeded = 4 + (2 * options.Replicas);
         int[] ports = firstPort > 0 ? [.. Enumerable.Range(firstPort, portsNeeded)] : FreePorts.Find(portsNeeded);
-        SyncBenchReport report;
-        try
+        bool areCopiesEqual = true;
+        if (options.Account)
+            Show(await SyncAccount.MeasureAsync(options, MeasureAsync), static account => account.Show());
+        else
+            Show(await MeasureAsync(options), SyncBenchTable.Show);
+        return areCopiesEqual ? ExitCode.Done : ExitCode.Failed;
+
+        async Task<SyncBenchReport> MeasureAsync(SyncBenchOptions run)
         {
-            report = await new SyncBench(options, ports, Console.Error.WriteLine).RunAsync(link, cancellation);
-        }
-        catch (Exception failure) when (failure is InvalidOperationException or IOException)
-        {
-            throw new CommandException(ExitCode.Failed, failure.Message, failure);
+            try
+            {
+                SyncBenchReport report = await new SyncBench(run, ports, Console.Error.WriteLine).RunAsync(link, cancellation);
+                areCopiesEqual &= report.CopiesEqual;
+                return report;
+            }
+            catch (Exception failure) when (failure is InvalidOperationException or IOException)
+            {
+                throw new CommandException(ExitCode.Failed, failure.Message, failure);
+            }
         }
 
-        if (json)
-            Terminal.WriteJson(report);
-        else
-            SyncBenchTable.Show(report);
-        return report.CopiesEqual ? ExitCode.Done : ExitCode.Failed;
+        void Show<T>(T result, Action<T> showTable)
+        {
+            if (json)
+                Terminal.WriteJson(result);
+            else
+                showTable(result);
+        }
     }
 
     /// <summary>Reruns this command in the primary's network namespace.</summary>

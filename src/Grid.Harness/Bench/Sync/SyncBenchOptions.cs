@@ -30,6 +30,9 @@ internal sealed record SyncBenchOptions
     /// <summary>Whether to also measure redis-server.</summary>
     public bool Redis { get; init; } = true;
 
+    /// <summary>Whether to measure a <see cref="SyncAccount"/> instead of one data set.</summary>
+    public bool Account { get; init; }
+
     /// <summary>Additional silo settings, as KEY=VALUE.</summary>
     public IReadOnlyList<string> Settings { get; init; } = [];
 

@@ -19,6 +19,9 @@ internal sealed class SyncBenchRound(
     public async Task StartReplicasAsync(Func<Task> start, CancellationToken cancellation)
     {
         await MeasureBeforeAsync(cancellation);
+
+        // The first report compiles its serializer, which must not count as part of the sync.
+        await AskAsync(primary, SyncBenchSilo.BeginRequest, cancellation);
         long launched = Stopwatch.GetTimestamp();
         Task starting = start();
 
