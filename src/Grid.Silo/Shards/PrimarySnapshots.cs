@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
 using Grid.Replication.Delta;
@@ -63,6 +64,7 @@ internal sealed class PrimarySnapshots(
             RateLimiter = syncs.RateLimiter,
             Effort = settings.Current.CompressionEffort,
             Tuner = syncs.Tuner,
+            IsWithinHost = plan.Transport == SyncTransport.Diskless && plan.Members.All(IsOnThisHost),
             Files = syncs.Files,
             Instruments = syncs.Instruments,
             StreamOf = streams.SnapshotsTo,
@@ -121,6 +123,11 @@ internal sealed class PrimarySnapshots(
         item.Release();
         return bytes;
     }
+
+    private static IPAddress AddressOf(string silo) => SiloAddress.FromParsableString(silo).Endpoint.Address;
+
+    private bool IsOnThisHost(SnapshotMember member) =>
+        primary.Record.Primary is { } local && AddressOf(member.Silo).Equals(AddressOf(local.Silo));
 
     private async Task SendAsync(SnapshotJob job, Activity? span)
     {

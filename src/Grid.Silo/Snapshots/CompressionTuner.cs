@@ -56,7 +56,9 @@ internal sealed class CompressionTuner(TimeProvider time)
     private bool IsCompressing => _prefersCompression != _isTrial;
 
     /// <summary>Returns whether to compress the next slice of a snapshot.</summary>
-    public bool ShouldCompress()
+    /// <param name="isWithinHost">Whether all members are on this host. There is then no link to measure, and the encoder would take CPU
+    /// time from them, so only the first sample is compressed.</param>
+    public bool ShouldCompress(bool isWithinHost = false)
     {
         lock (_lock)
         {
@@ -68,7 +70,7 @@ internal sealed class CompressionTuner(TimeProvider time)
             }
 
             _lastAt = now;
-            return IsCompressing;
+            return isWithinHost ? _compressedRate == 0 : IsCompressing;
         }
     }
 

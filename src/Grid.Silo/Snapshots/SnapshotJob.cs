@@ -90,7 +90,7 @@ internal sealed class SnapshotJob : IDisposable
                 return stream(item);
             },
             bytes => _setting.WhenHeldAtMost(identity, bytes),
-            () => _setting.PieceBytes(identity, _setting.ChunkBytes));
+            () => _setting.IsWithinHost ? _setting.ChunkBytes : _setting.PieceBytes(identity, _setting.ChunkBytes));
         _members.Add(member);
         return member;
     }
@@ -153,6 +153,7 @@ internal sealed class SnapshotJob : IDisposable
         return new SnapshotProducer(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn, tuner: adapts ? tuner : null)
         {
             Effort = _setting.Effort == CompressionEffort.Full ? Lz4Effort.Full : Lz4Effort.Normal,
+            IsWithinHost = _setting.IsWithinHost,
         };
     }
 
@@ -199,6 +200,9 @@ internal sealed record SnapshotJobSetting
     public required CompressionEffort Effort { get; init; }
 
     public required CompressionTuner Tuner { get; init; }
+
+    /// <summary>Whether all members have the primary's IP address, so that there is no link to adapt the compression or the pieces to.</summary>
+    public bool IsWithinHost { get; init; }
 
     public required SnapshotFiles Files { get; init; }
 

@@ -66,6 +66,9 @@ internal sealed class SnapshotProducer : IDisposable
     /// <summary>The effort for LZ4 blocks, unless the tuner decides to store them.</summary>
     public Lz4Effort Effort { get; init; }
 
+    /// <summary>Whether all members are on this host.</summary>
+    public bool IsWithinHost { get; init; }
+
     /// <summary>The number of entries so far.</summary>
     public long Entries => _writer.Entries;
 
@@ -102,9 +105,11 @@ internal sealed class SnapshotProducer : IDisposable
     private void Encode(ReadOnlySpan<byte> slice)
     {
         (long began, long before) = (Stopwatch.GetTimestamp(), WireBytes);
-        _encoder.Effort = _tuner is null || _tuner.ShouldCompress() ? Effort : Lz4Effort.None;
+        bool compresses = _tuner is null || _tuner.ShouldCompress(IsWithinHost);
+        _encoder.Effort = compresses ? Effort : Lz4Effort.None;
         _encoder.Write(slice);
-        _tuner?.OnEncoded(slice.Length, WireBytes - before, Stopwatch.GetElapsedTime(began));
+        if (compresses || !IsWithinHost)
+            _tuner?.OnEncoded(slice.Length, WireBytes - before, Stopwatch.GetElapsedTime(began));
     }
 
     private void Begin()

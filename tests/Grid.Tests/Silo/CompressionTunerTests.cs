@@ -61,17 +61,20 @@ public sealed class CompressionTunerTests
         Assert.InRange(Sync(1000, linkRate: 1000, stallMs: () => random.Next(10) == 0 ? random.Next(60) : 0).Stored, 800, 1000);
     }
 
+    [Fact]
+    public void Within_one_host_only_the_first_sample_is_compressed() => Assert.Equal(992, Sync(1000, linkRate: 25, isWithinHost: true).Stored);
+
     private static long SliceMs(double linkRate, bool compress) =>
         (long)Math.Round(1000 * (compress ? Math.Max(1 / EncoderRate, Ratio / linkRate) : 1 / linkRate));
 
     /// <summary>Sends slices of 1 MiB, and returns the duration and the number of stored slices.</summary>
-    private (long Ms, int Stored) Sync(int slices, double linkRate, Func<int>? stallMs = null)
+    private (long Ms, int Stored) Sync(int slices, double linkRate, Func<int>? stallMs = null, bool isWithinHost = false)
     {
         long began = _time.NowMs;
         int stored = 0;
         for (int i = 0; i < slices; i++)
         {
-            bool compress = _tuner.ShouldCompress();
+            bool compress = _tuner.ShouldCompress(isWithinHost);
             stored += compress ? 0 : 1;
             _time.AdvanceTo(_time.NowMs + SliceMs(linkRate, compress) + (stallMs?.Invoke() ?? 0));
             _tuner.OnEncoded(1 << 20, (long)((compress ? Ratio : 1) * (1 << 20)), compress ? TimeSpan.FromSeconds(1 / EncoderRate) : TimeSpan.Zero);

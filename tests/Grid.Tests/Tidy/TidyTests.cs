@@ -52,11 +52,12 @@ public sealed partial class TidyTests
     [Fact]
     public void The_silo_reads_the_time_from_its_provider()
     {
-        // These adapt the system's provider, or need the real time: for file times, spans, unique numbers and the scripts' CPU limit.
+        // These adapt the system's provider, or need the real time: for file times, spans, unique numbers, the JIT's delay and the
+        // scripts' CPU limit.
         string[] exempt =
         [
             "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions", "RespServices",
-            "SiloClock", "SnapshotFiles", "SyncTraces",
+            "SiloClock", "SnapshotFiles", "SyncTraces", "TieringPause",
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()
