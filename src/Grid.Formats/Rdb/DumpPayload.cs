@@ -8,7 +8,7 @@ namespace Grid.Formats.Rdb;
 /// <summary>The format of DUMP and RESTORE: <c>[RDB type] [RDB value] [RDB version u16] [CRC-64 of the preceding bytes]</c>.</summary>
 internal static class DumpPayload
 {
-    private const int FooterBytes = sizeof(ushort) + RdbFormat.ChecksumBytes;
+    public const int FooterBytes = sizeof(ushort) + RdbFormat.ChecksumBytes;
 
     /// <summary>The oldest versions that have the types that Grid writes. A server rejects a version above its own.</summary>
     private const ushort Version = 9, StreamVersion = 10;
@@ -22,14 +22,23 @@ internal static class DumpPayload
     public static void Seal(PooledBuffer payload, bool needsRevisedDialect)
     {
         ushort version = needsRevisedDialect ? RevisedDialectVersion : payload.Span[0] == RdbFormat.StreamType ? StreamVersion : Version;
+        Seal(payload, version);
+    }
+
+    /// <summary>Appends the footer with an RDB version.</summary>
+    public static void Seal(PooledBuffer payload, ushort version)
+    {
         BinaryPrimitives.WriteUInt16LittleEndian(payload.GetSpan(sizeof(ushort)), version);
         payload.Advance(sizeof(ushort));
         RdbWriter.WriteChecksum(payload, Crc64Jones.Append(0, payload.Span));
     }
 
+    /// <summary>Returns whether there is a value and a valid footer.</summary>
+    public static bool IsIntact(ReadOnlySpan<byte> payload) => payload.Length > FooterBytes && HasValidFooter(payload);
+
     /// <summary>Returns whether the version is known and the checksum matches.</summary>
-    public static bool IsIntact(ReadOnlySpan<byte> payload) =>
-        payload.Length > FooterBytes
+    public static bool HasValidFooter(ReadOnlySpan<byte> payload) =>
+        payload.Length >= FooterBytes
         && VersionOf(payload) is <= RdbFormat.NewestRedisVersion or (>= RdbFormat.OldestValkeyVersion and <= RdbFormat.NewestValkeyVersion)
         && BinaryPrimitives.ReadUInt64LittleEndian(payload[^RdbFormat.ChecksumBytes..]) == Crc64Jones.Append(0, payload[..^RdbFormat.ChecksumBytes]);
 

@@ -96,6 +96,10 @@ internal static class PeerRequests
             case SlowLogCommands.Request:
                 SlowLogCommands.Serve(server, arguments, reply);
                 break;
+            case ScriptLoading.FlushRequest:
+                server.Scripts.Clear();
+                reply.Ok();
+                break;
             case MonitorCommand.Request:
                 MonitorCommand.Serve(server, arguments, reply);
                 break;

@@ -19,6 +19,7 @@ internal static class RespCommands
         ScriptLoading.ByHash("EVALSHA", engine.Find("EVAL"u8)!),
         ScriptLoading.ByHash("EVALSHA_RO", engine.Find("EVAL_RO"u8)!),
         .. ScriptLoading.Subcommands(scripts.CheckSyntax),
+        .. new FunctionCommands(engine).All,
         .. ConnectionCommands.All,
         .. ClientCommands.All,
         .. ClientListCommands.All,

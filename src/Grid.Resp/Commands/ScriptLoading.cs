@@ -3,27 +3,42 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
+using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
 /// <summary>Scripts by hash. The port sends the text with every call, so a script still runs after its shard has failed over.</summary>
+/// <remarks>
+/// SCRIPT LOAD also adds the script to the <see cref="SharedScripts"/>, where the other ports find it. If that shard is unavailable or too old,
+/// they answer NOSCRIPT, and their clients send the text.
+/// </remarks>
 internal static class ScriptLoading
 {
+    public const string FlushRequest = "FLUSH-SCRIPTS";
+
+    private const int ShaLength = 40;
+
+    private static readonly SharedSource Source = new();
+
     /// <summary>Returns the subcommands of SCRIPT.</summary>
     /// <param name="checkSyntax">Throws <see cref="CommandException"/> for an invalid script.</param>
     public static RespCommand[] Subcommands(Action<ReadOnlySpan<byte>> checkSyntax) =>
     [
         new("SCRIPT LOAD", 3)
         {
-            Handler = (session, arguments, reply) =>
+            Scheduling = Scheduling.Concurrent,
+            AsyncHandler = async (session, request, reply) =>
             {
-                checkSyntax(arguments[2]);
-                reply.Bulk(session.Server.Scripts.Load(arguments[2]));
+                checkSyntax(request.Arguments[2]);
+                string sha = session.Server.Scripts.Load(request.Arguments[2]);
+                await CallSharedAsync(session, isWrite: true, add => add.Add("ADD").Add(sha).Add(request.Arguments[2])).ConfigureAwait(false);
+                reply.Bulk(sha);
             },
         },
-        new("SCRIPT EXISTS", -3) { Handler = Exist },
-        new("SCRIPT FLUSH", -2) { Handler = Flush, Permissions = GridPermissions.Administer },
+        new("SCRIPT EXISTS", -3) { AsyncHandler = ExistAsync },
+        new("SCRIPT SHOW", 3) { AsyncHandler = ShowAsync, Permissions = GridPermissions.Administer },
+        new("SCRIPT FLUSH", -2) { AsyncHandler = FlushAsync, Permissions = GridPermissions.Administer },
     ];
 
     /// <summary>Returns the variant of EVAL or EVAL_RO that takes a hash.</summary>
@@ -31,6 +46,8 @@ internal static class ScriptLoading
     {
         Spec = evaluate,
         Traits = CommandTraits.Barrier,
+        CodeSource = Source,
+        Router = FetchAndForward,
         Translator = (session, request) => RespRequest.Build(command =>
         {
             command.Add(evaluate.Name).Add(Find(session, request));
@@ -38,6 +55,25 @@ internal static class ScriptLoading
                 command.Add(request.Arguments[i]);
         }),
     };
+
+    /// <summary>Sends a command that names a script or function. Later commands wait if its code must be fetched first.</summary>
+    public static void FetchAndForward(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        if (command.CodeSource!.IsReady(session, arguments))
+        {
+            RespRequest translated = command.Translator!(session, new RespRequest(encoded));
+            ShardCommands.Forward(session, command, translated.Arguments, translated.Encoded);
+            return;
+        }
+
+        session.Defer(command, new RespRequest(encoded), FetchAndCallAsync(command), Scheduling.Exclusive);
+
+        static AsyncRespHandler FetchAndCallAsync(RespCommand command) => async (session, request, reply) =>
+        {
+            await command.CodeSource!.FetchAsync(session, request).ConfigureAwait(false);
+            reply.Raw(await ShardCommands.CallAsync(session, command, command.Translator!(session, request)).ConfigureAwait(false));
+        };
+    }
 
     /// <summary>Returns the script of an EVALSHA.</summary>
     /// <exception cref="CommandException">The script is not loaded.</exception>
@@ -52,18 +88,50 @@ internal static class ScriptLoading
         return request;
     }
 
-    private static void Exist(RespSession session, CommandArguments arguments, RespWriter reply)
+    private static Task<byte[]> CallSharedAsync(RespSession session, bool isWrite, Action<CommandWriter> arguments) =>
+        FunctionStore.CallAsync(session, SharedScripts.Key, isWrite, command => arguments(command.Add(SharedScripts.Command.Name)));
+
+    /// <summary>Returns the script whose hash is an argument, from this port or from the cluster, or null.</summary>
+    private static async Task<byte[]?> FindAsync(RespSession session, RespRequest request, int index)
     {
-        reply.Array(arguments.Count - 2);
-        for (int i = 2; i < arguments.Count; i++)
-            reply.Integer(session.Server.Scripts.Find(CommandException.Quote(arguments[i])) is not null);
+        (LoadedScripts scripts, string sha) = (session.Server.Scripts, CommandException.Quote(request.Arguments[index]).ToLowerInvariant());
+        if (scripts.Find(sha) is null && sha.Length == ShaLength
+            && await CallSharedAsync(session, isWrite: false, get => get.Add("GET").Add(sha)).ConfigureAwait(false) is [(byte)RespType.Bulk, ..] reply)
+        {
+            scripts.Load(FunctionStore.TextOf(reply));
+        }
+
+        return scripts.Find(sha);
     }
 
-    private static void Flush(RespSession session, CommandArguments arguments, RespWriter reply)
+    private static async Task ExistAsync(RespSession session, RespRequest request, RespWriter reply)
     {
+        reply.Array(request.Arguments.Count - 2);
+        for (int i = 2; i < request.Arguments.Count; i++)
+            reply.Integer(await FindAsync(session, request, i).ConfigureAwait(false) is not null);
+    }
+
+    private static async Task ShowAsync(RespSession session, RespRequest request, RespWriter reply) =>
+        reply.Bulk(await FindAsync(session, request, 2).ConfigureAwait(false) ?? throw new CommandException("NOSCRIPT No matching script."));
+
+    private static async Task FlushAsync(RespSession session, RespRequest request, RespWriter reply)
+    {
+        CommandArguments arguments = request.Arguments;
         if (arguments.Count > 3 || (arguments.Count == 3 && !arguments.Is(2, "SYNC"u8) && !arguments.Is(2, "ASYNC"u8)))
             throw new CommandException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-        session.Server.Scripts.Clear();
+        byte[] flushed = await CallSharedAsync(session, isWrite: true, static flush => flush.Add("FLUSH")).ConfigureAwait(false);
+        await PeerRequests.AskAllAsync(session.Server, static flush => flush.Add(FlushRequest)).ConfigureAwait(false);
+
+        // A primary of version 0.2 has no shared scripts.
+        if (!flushed.AsSpan().StartsWith("-ERR unknown command"u8))
+            RespErrors.ThrowIfError(flushed);
         reply.Ok();
+    }
+
+    private sealed class SharedSource : ICodeSource
+    {
+        public bool IsReady(RespSession session, CommandArguments arguments) => session.Server.Scripts.Find(CommandException.Quote(arguments[1])) is not null;
+
+        public Task FetchAsync(RespSession session, RespRequest request) => FindAsync(session, request, 1);
     }
 }

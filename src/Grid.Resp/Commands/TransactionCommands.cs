@@ -34,8 +34,29 @@ internal static class TransactionCommands
             throw new CommandException("EXECABORT Transaction discarded because of previous errors.");
         if (watched is { HasFailed: true })
             throw new CommandException("EXECABORT Transaction discarded because WATCH failed.");
+        if (transaction.Commands.Exists(queued => LacksCode(session, queued.Command, queued.Request)))
+        {
+            session.Defer(command, new RespRequest(encoded), (_, _, reply) => FetchAndRunAsync(session, transaction, watched, reply), Scheduling.Exclusive);
+            return;
+        }
+
         TransactionRun run = new(session, transaction, watched);
         session.Defer(command, new RespRequest(encoded), (_, _, reply) => run.RunAsync(reply), run.Scheduling);
+    }
+
+    private static bool LacksCode(RespSession session, RespCommand command, RespRequest request) =>
+        command.CodeSource?.IsReady(session, request.Arguments) == false;
+
+    private static async Task FetchAndRunAsync(RespSession session, QueuedTransaction transaction, WatchedKeys? watched, RespWriter reply)
+    {
+        HashSet<(ICodeSource?, string)> fetched = [];
+        foreach ((RespCommand command, RespRequest request, _) in transaction.Commands)
+        {
+            if (LacksCode(session, command, request) && fetched.Add((command.CodeSource, CommandException.Quote(request.Arguments[1]))))
+                await command.CodeSource!.FetchAsync(session, request).ConfigureAwait(false);
+        }
+
+        await new TransactionRun(session, transaction, watched).RunAsync(reply).ConfigureAwait(false);
     }
 
     private static void Discard(RespSession session, CommandArguments arguments, RespWriter reply)

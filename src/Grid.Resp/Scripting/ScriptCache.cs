@@ -7,7 +7,11 @@ using Grid.Resp.Scripting.Runtime;
 namespace Grid.Resp.Scripting;
 
 /// <summary>A script's bytecode, and whether its header forbids writes.</summary>
-internal sealed record CompiledScript(Prototype Code, bool IsReadOnly);
+internal sealed record CompiledScript(Prototype Code, bool IsReadOnly)
+{
+    /// <summary>The name in the header, if the script is the code of a library.</summary>
+    public string? LibraryName { get; init; }
+}
 
 /// <summary>Compiles scripts, and keeps the recently used ones by their text.</summary>
 /// <remarks>Thread-safe.</remarks>
@@ -15,22 +19,24 @@ internal sealed class ScriptCache
 {
     public const int MaxScripts = 1024;
 
+    /// <summary>The name of a library's code in error messages.</summary>
+    public const string LibraryChunkName = "user_function";
+
     private const int MaxSourceBytes = 4 << 20;
-    private static readonly string[] Flags = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
     private readonly RecentScripts<ulong, (byte[] Source, CompiledScript Script)> _scripts = new(MaxScripts, MaxSourceBytes);
 
     public int Count => _scripts.Count;
 
     /// <exception cref="CommandException">The script is invalid or too large.</exception>
-    public CompiledScript Get(ReadOnlySpan<byte> source)
+    public CompiledScript Get(ReadOnlySpan<byte> source, bool isLibrary = false)
     {
         if (source.Length > ScriptCompiler.MaxLength)
             throw new CommandException($"ERR a script can have at most {ScriptCompiler.MaxLength >> 10} KiB; pass data as arguments");
-        ulong hash = XxHash3.HashToUInt64(source);
+        ulong hash = XxHash3.HashToUInt64(source, seed: isLibrary ? 1 : 0);
         if (_scripts.TryGet(hash, out (byte[] Source, CompiledScript Script) known) && source.SequenceEqual(known.Source))
             return known.Script;
-        CompiledScript script = Compile(source);
+        CompiledScript script = isLibrary ? CompileLibrary(source) : Compile(source);
         _scripts.Add(hash, (source.ToArray(), script), source.Length);
         return script;
     }
@@ -42,13 +48,43 @@ internal sealed class ScriptCache
         if (text.StartsWith("#!", StringComparison.Ordinal))
         {
             int end = text.IndexOf('\n', StringComparison.Ordinal);
-            isReadOnly = ParseHeader(end < 0 ? throw new CommandException("ERR Invalid script shebang") : text[..end]).Contains("no-writes");
+            isReadOnly = ParseHeader(end < 0 ? throw new CommandException("ERR Invalid script shebang") : text[..end]).Contains(RegisteredFunction.NoWrites);
             text = text[end..];
         }
 
         return ScriptCompiler.TryCompile(text, ScriptCompiler.ChunkName, out string error) is { } code
             ? new CompiledScript(code, isReadOnly)
             : throw new CommandException($"ERR Error compiling script (new function): {LuaValues.ToUnicode(error)}");
+    }
+
+    private static CompiledScript CompileLibrary(ReadOnlySpan<byte> source)
+    {
+        string text = Encoding.Latin1.GetString(source);
+        int end = text.IndexOf('\n', StringComparison.Ordinal);
+        if (!text.StartsWith("#!", StringComparison.Ordinal) || end < 0)
+            throw new CommandException($"ERR {(text.StartsWith("#!", StringComparison.Ordinal) ? "Invalid" : "Missing")} library metadata");
+        string name = ParseLibraryName(LuaValues.ToUnicode(text.AsSpan(0, end)));
+        return ScriptCompiler.TryCompile(text[end..], LibraryChunkName, out string error) is { } code
+            ? new CompiledScript(code, IsReadOnly: false) { LibraryName = name }
+            : throw new CommandException($"ERR Error compiling function: {LuaValues.ToUnicode(error)}");
+    }
+
+    /// <summary>Returns the name in a line such as <c>#!lua name=orders</c>.</summary>
+    private static string ParseLibraryName(string line)
+    {
+        const string Option = "name=";
+        string[] words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        if (words.Skip(1).FirstOrDefault(static word => !word.StartsWith(Option, StringComparison.OrdinalIgnoreCase)) is { } unknown)
+            throw new CommandException($"ERR Invalid metadata value given: {unknown}");
+        string name = words.Length switch
+        {
+            1 => throw new CommandException("ERR Library name was not given"),
+            2 => words[1][Option.Length..].Trim('"', '\''),
+            _ => throw new CommandException("ERR Invalid metadata value, name argument was given multiple times"),
+        };
+        if (!RegisteredFunction.IsValidName(name))
+            throw new CommandException($"ERR Library names {RegisteredFunction.NameRule}");
+        return words[0].Equals("#!lua", StringComparison.OrdinalIgnoreCase) ? name : throw new CommandException($"ERR Engine '{words[0][2..]}' not found");
     }
 
     /// <summary>Returns the flags of a line such as <c>#!lua flags=no-writes</c>.</summary>
@@ -65,7 +101,9 @@ internal sealed class ScriptCache
             flags.AddRange(option["flags=".Length..].Split(',', StringSplitOptions.RemoveEmptyEntries));
         }
 
-        return flags.Except(Flags).FirstOrDefault() is { } flag ? throw Unknown("ERR Unexpected flag in script shebang", flag) : flags;
+        return flags.Except(RegisteredFunction.KnownFlags).FirstOrDefault() is { } flag
+            ? throw Unknown("ERR Unexpected flag in script shebang", flag)
+            : flags;
 
         static CommandException Unknown(string error, string word) => new($"{error}: {CommandException.Quote(Encoding.Latin1.GetBytes(word))}");
     }

@@ -1,13 +1,14 @@
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 using Grid.Resp.Hosting;
 using Grid.Resp.Scripting.Runtime;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Resp.Scripting;
 
-/// <summary>Provides EVAL and EVAL_RO, which run a Lua script in the call's transaction. Lua is not loaded until it is needed.</summary>
+/// <summary>Provides the commands that run a Lua script or function in the call's transaction. Lua is not loaded until it is needed.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ScriptCommands
 {
@@ -24,28 +25,37 @@ internal sealed class ScriptCommands
     /// <summary>The topics that scripts publish to, or null if they cannot publish.</summary>
     public ScriptTopics? Topics { get; init; }
 
-    public IEnumerable<CommandSpec> Commands => [Define("EVAL", canWrite: true), Define("EVAL_RO", canWrite: false)];
+    public IEnumerable<CommandSpec> Commands =>
+    [
+        Define("EVAL", canWrite: true, isFunction: false),
+        Define("EVAL_RO", canWrite: false, isFunction: false),
+        Define("GRID.FCALL", canWrite: true, isFunction: true),
+        Define("GRID.FCALL_RO", canWrite: false, isFunction: true),
+        new("GRID.LIBRARY", 2, KeyAccess.None, (context, arguments) => _engine.Value.Describe(context, arguments[1])) { Keys = (0, 0, 1) },
+        SharedScripts.Command,
+    ];
 
     /// <summary>Compiles a script without running it.</summary>
     /// <exception cref="CommandException">The script is invalid or too large.</exception>
     public void CheckSyntax(ReadOnlySpan<byte> script) => _engine.Value.CheckSyntax(script);
 
     /// <summary>A script needs no permission of its own, because each command that it calls is checked.</summary>
-    private CommandSpec Define(string name, bool canWrite) =>
-        new(name, -FirstKey, KeyAccess.None, (context, arguments) => Evaluate(context, arguments, canWrite))
+    private CommandSpec Define(string name, bool canWrite, bool isFunction) =>
+        new(name, -FirstKey, KeyAccess.None, (context, arguments) => Evaluate(context, arguments, canWrite, isFunction))
         {
             CanWrite = canWrite,
+            FormatLevel = isFunction ? FormatLevels.Extended : 0,
             KeyFinder = ArgumentParsing.CountedKeys(countIndex: 2),
         };
 
-    private void Evaluate(CommandContext context, CommandArguments arguments, bool canWrite)
+    private void Evaluate(CommandContext context, CommandArguments arguments, bool canWrite, bool isFunction)
     {
-        long keys = arguments.Integer(2);
-        if (keys > arguments.Count - FirstKey)
+        long keys = isFunction ? arguments.Integer(2, min: long.MinValue, "ERR Bad number of keys provided") : arguments.Integer(2);
+        if (keys > arguments.Count - FirstKey - (isFunction ? 1 : 0))
             throw new CommandException("ERR Number of keys can't be greater than number of args");
         if (keys < 0)
             throw new CommandException("ERR Number of keys can't be negative");
         if (!context.Prefetch(arguments.From(FirstKey), (int)keys))
-            _engine.Value.Run(context, arguments[1], arguments.From(FirstKey), (int)keys, canWrite);
+            _engine.Value.Run(context, arguments[1], arguments.From(FirstKey), (int)keys, canWrite, isFunction);
     }
 }

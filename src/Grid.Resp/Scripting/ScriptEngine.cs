@@ -29,34 +29,99 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     /// <param name="arguments">The keys, followed by the other arguments.</param>
     /// <param name="keys">The number of keys.</param>
     /// <param name="canWrite">Whether the script may call commands that write.</param>
+    /// <param name="isFunction">Whether the script is a library, and the last argument names the function to call.</param>
     /// <exception cref="CommandException">The script failed.</exception>
-    public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite)
+    public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite, bool isFunction)
     {
-        // A batch or transaction can consist of many short scripts.
-        context.YieldIfNeeded();
-        Sandbox sandbox = _sandbox ??= CreateSandbox();
         using ScriptCall call = new(context, topics, logger);
-        sandbox.Begin(call, options(), time);
-        context.BeginUserCode();
+        Sandbox sandbox = Begin(call);
         try
         {
-            CompiledScript script = _scripts.Get(source);
+            CompiledScript script = _scripts.Get(source, isFunction);
+            int count = isFunction ? arguments.Count - 1 : arguments.Count;
+            (LuaTable keyTable, LuaTable others) = (ToTable(arguments, 0, keys), ToTable(arguments, keys, count - keys));
             call.CanWrite = canWrite && !script.IsReadOnly;
-            LuaValue result = sandbox.Execute(script.Code, ToTable(arguments, 0, keys), ToTable(arguments, keys, arguments.Count - keys));
+            LuaValue result = isFunction
+                ? sandbox.Interpreter.Call(FindFunction(sandbox, script, LuaValues.FromBytes(arguments[count])), keyTable, others)
+                : sandbox.Execute(script.Code, keyTable, others);
             ScriptMessages.Write(context.Reply, call.Messages);
             ScriptReplies.Write(context.Reply, result, call.IsResp3);
         }
         catch (ScriptError error)
         {
-            string text = RedisLibrary.ErrorTextOf(error.Value) ?? $"ERR {LuaValues.TryText(error.Value) ?? "unknown error"}";
-            text = LuaValues.ToUnicode(text.AsSpan(0, Math.Min(text.Length, MaxErrorLength)));
-            throw new CommandException($"{text} script: on @{ScriptCompiler.ChunkName}:{error.Line}.");
+            string chunk = isFunction ? ScriptCache.LibraryChunkName : ScriptCompiler.ChunkName;
+            throw new CommandException($"{TextOf(error)} script: on @{chunk}:{error.Line}.");
         }
         finally
         {
-            sandbox.End();
-            context.EndUserCode();
+            End(sandbox, context);
         }
+    }
+
+    /// <summary>Runs the code of a library, and replies with its name and with the name, description and flags of each function.</summary>
+    /// <exception cref="CommandException">The library is invalid.</exception>
+    public void Describe(CommandContext context, ReadOnlySpan<byte> source)
+    {
+        using ScriptCall call = new(context, topics, logger);
+        (Sandbox sandbox, RespWriter reply) = (Begin(call), context.Reply);
+        try
+        {
+            CompiledScript library = _scripts.Get(source, isLibrary: true);
+            Dictionary<string, RegisteredFunction> functions = FunctionRegistration.Load(sandbox, library.Code);
+            reply.Array(functions.Count > 0 ? 1 + (3 * functions.Count) : throw new CommandException("ERR No functions registered"));
+            reply.Bulk(library.LibraryName!);
+            foreach (RegisteredFunction function in functions.Values)
+            {
+                reply.Bulk(function.Name);
+                if (function.Description is null)
+                    reply.Null();
+                else
+                    reply.Bulk(LuaValues.ToBytes(function.Description));
+                reply.Bulk(string.Join(',', function.Flags));
+            }
+        }
+        catch (ScriptError error)
+        {
+            throw new CommandException($"ERR Error registering functions: {TextOf(error)}");
+        }
+        finally
+        {
+            End(sandbox, context);
+        }
+    }
+
+    /// <summary>Runs the code of a library, and returns one of its functions. Nothing is kept between calls, which any thread can run.</summary>
+    private static LuaValue FindFunction(Sandbox sandbox, CompiledScript library, string name)
+    {
+        RegisteredFunction function = FunctionRegistration.Load(sandbox, library.Code).GetValueOrDefault(name)
+            ?? throw new CommandException("ERR Function not found");
+        bool writes = !function.Flags.Contains(RegisteredFunction.NoWrites);
+        if (writes && !sandbox.Run.CanWrite)
+            throw new CommandException("ERR Can not execute a script with write flag using *_ro command.");
+        sandbox.Run.CanWrite = writes;
+        return function.Callback;
+    }
+
+    private static string TextOf(ScriptError error)
+    {
+        string text = RedisLibrary.ErrorTextOf(error.Value) ?? $"ERR {LuaValues.TryText(error.Value) ?? "unknown error"}";
+        return LuaValues.ToUnicode(text.AsSpan(0, Math.Min(text.Length, MaxErrorLength)));
+    }
+
+    private static void End(Sandbox sandbox, CommandContext context)
+    {
+        sandbox.End();
+        context.EndUserCode();
+    }
+
+    private Sandbox Begin(ScriptCall call)
+    {
+        // A batch or transaction can consist of many short scripts.
+        call.Context.YieldIfNeeded();
+        Sandbox sandbox = _sandbox ??= CreateSandbox();
+        sandbox.Begin(call, options(), time);
+        call.Context.BeginUserCode();
+        return sandbox;
     }
 
     private static Sandbox CreateSandbox()

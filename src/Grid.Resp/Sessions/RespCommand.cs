@@ -84,6 +84,9 @@ internal sealed record RespCommand(string Name, int Arity)
     /// <summary>Converts the command to the one that the shard runs.</summary>
     public Func<RespSession, RespRequest, RespRequest>? Translator { get; init; }
 
+    /// <summary>Provides the code that the <see cref="Translator"/> needs, if the command names a script or function.</summary>
+    public ICodeSource? CodeSource { get; init; }
+
     public Scheduling Scheduling { get; init; }
 
     public CommandTraits Traits { get; init; }

@@ -51,9 +51,13 @@ internal static class ShardCommands
     /// <summary>Sends a command for a handler.</summary>
     /// <returns>The reply, which may be an error.</returns>
     /// <exception cref="CommandException">The command cannot be sent.</exception>
-    public static Task<byte[]> CallAsync(RespSession session, RespRequest request)
+    public static Task<byte[]> CallAsync(RespSession session, RespRequest request) =>
+        CallAsync(session, session.Server.Commands.Resolve(request.Arguments), request);
+
+    /// <summary>Sends the translation of a command for a handler.</summary>
+    /// <inheritdoc cref="CallAsync(RespSession, RespRequest)"/>
+    public static Task<byte[]> CallAsync(RespSession session, RespCommand command, RespRequest request)
     {
-        RespCommand command = session.Server.Commands.Resolve(request.Arguments);
         ShardCall call = Prepare(session, command, request.Arguments, out ReadOnlySpan<byte> key);
         return session.CallAsync(call, ToOperation(session, call, key, request.Encoded));
     }

@@ -40,6 +40,7 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     private readonly List<(ShardCall Call, byte[] Command, ulong Principal)> _inFlight = [];
     private readonly Callers _callers = new();
     private readonly TopicHub _topics;
+    private readonly Func<RespServer> _createPort;
 
     public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30, RespRig? joins = null)
     {
@@ -54,10 +55,11 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
         RespHost host = new(settings, Format, _callers, audit, _topics, Time);
         Node = new RigNode(this, joins?.Node);
-        Server = new RespServer(RespCommands.Create(commands.Table, scripts), this, this, host, Node, Time, NullLogger<RespServer>.Instance)
+        _createPort = () => new(RespCommands.Create(commands.Table, scripts), this, this, host, Node, Time, NullLogger<RespServer>.Instance)
         {
             Buffers = new RespBuffers(maxBufferBytes),
         };
+        Server = _createPort();
     }
 
     public VirtualTime Time { get; } = new();
@@ -90,11 +92,14 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
 
     public Client Connect(PortRole role = PortRole.Standalone)
     {
-        Client client = new(this);
+        Client client = new(this, Server);
         client.Session.State.Role = role;
         Server.Clients.Add(client.Session);
         return client;
     }
+
+    /// <summary>Connects to the port of another silo, which has the same shards.</summary>
+    public Client ConnectToNewPort() => new(this, _createPort());
 
     /// <summary>Replaces the users. Each is a name followed by its grants, and has its name as its password.</summary>
     public void SetUsers(params string[] users) => _callers.Learn(new UserTable(
@@ -182,7 +187,7 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     {
         private readonly RespRig _rig;
 
-        public Client(RespRig rig) => (_rig, Session) = (rig, new RespSession(rig.Server, this));
+        public Client(RespRig rig, RespServer port) => (_rig, Session) = (rig, new RespSession(port, this));
 
         public RespSession Session { get; }
 

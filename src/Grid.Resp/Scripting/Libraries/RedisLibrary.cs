@@ -25,6 +25,7 @@ internal static class RedisLibrary
             ["error_reply"] = static a => a.Return(IsOneString(a) ? ErrorReply(a.String(0)) : Error("ERR wrong number or type of arguments")),
             ["log"] = Log,
             ["pcall"] = static a => a.Return(Call(a, out _)),
+            ["register_function"] = FunctionRegistration.Register,
 
             // A script's effects are always what is replicated.
             ["replicate_commands"] = static a => a.Return(true),
@@ -43,14 +44,14 @@ internal static class RedisLibrary
     /// <summary>Returns the text of an error table, or null for any other value.</summary>
     public static string? ErrorTextOf(LuaValue value) => value.AsTable?["err"].AsString;
 
+    public static ScriptError Raise(string problem) => ScriptError.Of(Error($"ERR {problem}"));
+
     [SuppressMessage("Security", "CA5350", Justification = "Scripts ask for SHA-1 by name; Grid protects nothing with it.")]
     private static string Sha1Hex(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA1.HashData(bytes));
 
     private static bool IsOneString(LuaArguments a) => a is { Count: 1 } && a[0].Type == LuaType.String;
 
     private static LuaTable Error(string text) => ScriptReplies.Wrap("err", text);
-
-    private static ScriptError Raise(string problem) => ScriptError.Of(Error($"ERR {problem}"));
 
     /// <summary>The first word is the error code, unless it is the only word.</summary>
     private static LuaTable ErrorReply(string text)
@@ -64,6 +65,8 @@ internal static class RedisLibrary
     {
         (ScriptCall run, ScriptBudget budget) = (Sandbox.Current.Run, Sandbox.Current.Budget);
         hasFailed = true;
+        if (run.Registering is not null)
+            throw Raise("a library can call commands only from its functions");
         if (a.Count == 0)
             return Error("ERR Please specify at least one argument for this call");
         run.Command.Truncate(0);

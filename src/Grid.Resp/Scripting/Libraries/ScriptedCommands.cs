@@ -64,7 +64,8 @@ internal static class ScriptedCommands
                 return Publish(run, arguments[1].ToArray(), arguments[2].ToArray(), reply);
             case ("PING" or "ECHO" or "TIME" or "PUBLISH" or "SPUBLISH", _):
                 return WrongArity;
-            case ("EVAL" or "EVAL_RO" or "EVALSHA" or "EVALSHA_RO" or "SCRIPT" or "MULTI" or "EXEC" or "WATCH", _):
+            case ("EVAL" or "EVAL_RO" or "EVALSHA" or "EVALSHA_RO" or "SCRIPT", _):
+            case ("FCALL" or "FCALL_RO" or "FUNCTION" or "MULTI" or "EXEC" or "WATCH", _):
                 return NotAllowed;
             default:
                 return $"ERR Unknown command called from script: '{Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(name))}' " +

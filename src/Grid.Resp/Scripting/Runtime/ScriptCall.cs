@@ -17,6 +17,9 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
 
     public bool CanWrite { get; set; }
 
+    /// <summary>The functions so far while the code of a library runs, and otherwise null.</summary>
+    public Dictionary<string, RegisteredFunction>? Registering { get; set; }
+
     public ScriptTopics? Topics => topics;
 
     /// <summary>The messages to publish after the commit.</summary>
