@@ -37,10 +37,15 @@ public sealed partial class GridHash<TField, TValue>
         {
             SerializedCounter<TValue> counter = CounterOf(field, options, async (sum, version) =>
             {
-                GridBatch batch = new();
-                batch.RequireVersion(this, version);
-                batch.Add(this, hash => hash.SetAsync(field, sum));
-                return (await batch.ExecuteAsync(options, token).ConfigureAwait(false)).Applied;
+                try
+                {
+                    return await TryWriteAsync(version, hash => hash.SetAndKeepExpiry(field, sum), options, token).ConfigureAwait(false);
+                }
+                catch (GridCommandException error) when (error.Message.Contains("unknown command", StringComparison.Ordinal))
+                {
+                    // A silo of version 0.2.0 lacks the command, and has no fields with an expiry.
+                    return await TryWriteAsync(version, hash => hash.SetAsync(field, sum), options, token).ConfigureAwait(false);
+                }
             }, token);
             TimeSpan timeout = TimeSpan.FromMilliseconds(((ClusterChannel)Channel).Calls.Settings(options).TimeoutMs);
             return await counter.TryIncrementAsync(Key, addition.InClient, timeout, token).ConfigureAwait(false)
@@ -60,7 +65,7 @@ public sealed partial class GridHash<TField, TValue>
         {
             SerializedCounter<TValue> counter = CounterOf(field, default, async (sum, _) =>
             {
-                await SetAsync(field, sum).ConfigureAwait(false);
+                await SetAndKeepExpiry(field, sum).ConfigureAwait(false);
                 return true;
             }, default);
             if (counter.AttemptAsync(addition.InClient).AsTask().GetAwaiter().GetResult().Result is { } result)
@@ -68,6 +73,18 @@ public sealed partial class GridHash<TField, TValue>
             throw;
         }
     }
+
+    private async ValueTask<bool> TryWriteAsync(
+        ulong version, Func<GridHash<TField, TValue>, ValueTask<bool>> write, CallOptions options, CancellationToken token)
+    {
+        GridBatch batch = new();
+        batch.RequireVersion(this, version);
+        _ = batch.Add(this, write);
+        return (await batch.ExecuteAsync(options, token).ConfigureAwait(false)).Applied;
+    }
+
+    private ValueTask<bool> SetAndKeepExpiry(TField field, TValue value) =>
+        Write(AddField(Command("HSETEX"u8).Add("KEEPTTL"u8), field).AddElement(_values, value), Replies.Flag, null, default, default);
 
     private SerializedCounter<TValue> CounterOf(TField field, CallOptions options, Func<TValue, ulong, ValueTask<bool>> tryWrite, CancellationToken token)
     {

@@ -72,7 +72,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
         TField field, CallOptions options = default, CancellationToken cancellationToken = default) =>
         Read(Command("HSTRLEN"u8, field), Replies.Integer, null, options, cancellationToken);
 
-    /// <summary>Adds a field or replaces its value.</summary>
+    /// <summary>Adds a field or replaces its value. The field has no expiry afterward.</summary>
     /// <param name="field">The field.</param>
     /// <param name="value">The value.</param>
     /// <param name="options">The options for this call.</param>
@@ -82,7 +82,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
         TField field, TValue value, CallOptions options = default, CancellationToken cancellationToken = default) =>
         Write(Command("HSET"u8, field).AddElement(_values, value), Replies.Flag, null, options, cancellationToken);
 
-    /// <summary>Adds several fields or replaces their values.</summary>
+    /// <summary>Adds several fields or replaces their values. The fields have no expiry afterward.</summary>
     /// <param name="entries">The fields and their values.</param>
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>

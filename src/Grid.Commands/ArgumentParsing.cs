@@ -59,13 +59,14 @@ internal static class ArgumentParsing
     /// <summary>Returns the finder for a command whose keys follow their number.</summary>
     /// <param name="countIndex">The index of the number of keys.</param>
     /// <param name="hasDestination">Whether the first argument is a key too.</param>
-    public static KeyFinder CountedKeys(int countIndex, bool hasDestination = false) => (arguments, indexes) =>
+    /// <param name="step">The distance between keys.</param>
+    public static KeyFinder CountedKeys(int countIndex, bool hasDestination = false, int step = 1) => (arguments, indexes) =>
     {
         if (hasDestination && arguments.Count > 1)
             indexes.Add(1);
         if (countIndex >= arguments.Count || !NumberText.TryParse(arguments[countIndex], out long count))
             return;
-        for (int index = countIndex + 1; index - countIndex <= count && index < arguments.Count; index++)
+        for (int index = countIndex + 1; count > 0 && index < arguments.Count; index += step, count--)
             indexes.Add(index);
     };
 

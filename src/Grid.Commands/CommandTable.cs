@@ -38,6 +38,7 @@ internal sealed class CommandTable
         .. BitCommands.All,
         .. HyperLogLogCommands.All,
         .. HashCommands.All,
+        .. FieldExpiryCommands.All,
         .. ListCommands.All,
         .. QueueCommands.All,
         .. SetCommands.All,

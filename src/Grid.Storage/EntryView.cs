@@ -30,7 +30,7 @@ public readonly ref struct EntryView
         Version = version;
     }
 
-    /// <summary>The type of the value.</summary>
+    /// <summary>The stored type of the value. A hash whose fields can expire has a type without a name.</summary>
     public EntryType Type => _isCollection ? new StoredCollection(Stored).Type : EntryType.String;
 
     /// <summary>A string's bytes, always contiguous. Empty for a collection.</summary>
@@ -57,7 +57,7 @@ public readonly ref struct EntryView
     /// <param name="hash">A working copy, which is opened on the entry if it is a hash.</param>
     internal bool? ReadFields(ReadOnlySpan<byte> key, TermEvaluator reader, OpenCollection hash)
     {
-        if (Type != EntryType.Hash)
+        if (Type.Visible() != EntryType.Hash)
             return _isCollection ? null : reader.TryRead(key, Stored);
         hash.Open(Stored);
         return reader.TryRead(key, default, hash);

@@ -52,7 +52,7 @@ public sealed partial class Keyspace
                 entries++;
                 var record = new Record(ref contents.Heap.At(ordered.Address));
                 var entry = new EntryView(record);
-                if (entry.IsExpiredAt(nowMs))
+                if (HasExpired(entry, nowMs))
                     continue;
                 bytes += record.KeyLength + record.ValueLength;
                 sink.OnEntry(record.Key, entry);
@@ -72,14 +72,22 @@ public sealed partial class Keyspace
 
     internal bool WalkExpired(long nowMs, ref int budget, IExpiredSink sink)
     {
-        if (_contents is not { } contents || contents.EntriesWithExpiry == 0)
+        if (_contents is not { } contents || contents is { EntriesWithExpiry: 0, HasHadFieldExpiries: false })
             return true;
-        var visitor = new ExpiredVisitor(this, sink);
+        var visitor = new ExpiredVisitor(this, contents, nowMs, sink);
         return contents.Heap.WalkExpired(nowMs, ref budget, ref visitor);
     }
 
-    private readonly struct ExpiredVisitor(Keyspace keyspace, IExpiredSink sink) : IRecordVisitor
+    private readonly struct ExpiredVisitor(Keyspace keyspace, KeyspaceContents contents, long nowMs, IExpiredSink sink) : IRecordVisitor
     {
-        public bool Visit(Record record) => sink.OnExpired(keyspace, record.Key, record.Version);
+        public long FirstExpiryOf(Record collection) => contents.FirstExpiryOf(collection);
+
+        public bool Visit(Record record)
+        {
+            if (keyspace.HasExpired(new EntryView(record), nowMs))
+                return sink.OnExpired(keyspace, record.Key, record.Version);
+            sink.OnFieldsExpired(keyspace, record.Key);
+            return true;
+        }
     }
 }

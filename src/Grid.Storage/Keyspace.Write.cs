@@ -179,19 +179,23 @@ public sealed partial class Keyspace
     private void SetNewEntry(
         KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs, ulong version, uint flags = 0)
     {
+        ulong address;
         if (contents.Index.Locate(key, hash, out SlotPlace place))
         {
             if (_store.HasSnapshots)
                 _store.KeepForSnapshots(this, contents, hash, place.Address);
             bool hadTree = contents.TryGetTree(place.Address, out Tree tree);
-            contents.Overwrite(place, key, value, expiryMs, version, flags);
+            address = contents.Overwrite(place, key, value, expiryMs, version, flags);
             if (hadTree)
                 ReleaseTree(contents, tree, version);
         }
         else
         {
-            contents.Insert(key, hash, place, value, expiryMs, version, flags);
+            address = contents.Insert(key, hash, place, value, expiryMs, version, flags);
         }
+
+        if (flags == Record.CollectionFlag)
+            contents.NoteFieldExpiries(address);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -209,7 +213,7 @@ public sealed partial class Keyspace
 
     private KeyspaceContents MakeContents()
     {
-        var contents = new KeyspaceContents(_store.Pool, _stripes);
+        var contents = new KeyspaceContents(_store.Pool, _stripes, _store.Nodes.Blobs);
         Volatile.Write(ref _contents, contents);
         return contents;
     }

@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using Grid.Formats.Collections;
+using Grid.Storage.Collections;
 using Grid.Storage.Index;
 using Grid.Storage.Records;
 
@@ -138,6 +140,11 @@ public sealed partial class Keyspace
         }
 
         entry = new EntryView(new Record(ref contents!.Heap.At(address)));
-        return entry.IsExpiredAt(nowMs) ? EntryState.Expired : EntryState.Live;
+        return HasExpired(entry, nowMs) ? EntryState.Expired : EntryState.Live;
     }
+
+    /// <summary>A hash also expires with the last of its fields.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool HasExpired(in EntryView entry, long nowMs) => entry.IsExpiredAt(nowMs)
+        || (entry.Type == ExpiringHashLayout.Type && FieldExpiries.HaveAllPassed(new StoredCollection(entry.Stored), _store.Nodes.Blobs, nowMs));
 }

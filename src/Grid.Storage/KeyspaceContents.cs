@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Storage.Collections;
 using Grid.Storage.Index;
@@ -19,11 +20,12 @@ internal sealed class KeyspaceContents
     private const int SegmentCostPages = 64;
 
     private readonly PagePool _pool;
+    private readonly BlobTable _blobs;
     private ulong _searchedForTreesTo;
 
-    public KeyspaceContents(PagePool pool, SequenceStripes stripes)
+    public KeyspaceContents(PagePool pool, SequenceStripes stripes, BlobTable blobs)
     {
-        _pool = pool;
+        (_pool, _blobs) = (pool, blobs);
         Heap = new RecordHeap(pool);
         Index = new HashIndex(pool, Heap, stripes);
     }
@@ -40,6 +42,9 @@ internal sealed class KeyspaceContents
     public long ValueBytes { get; private set; }
 
     public long EntriesWithExpiry { get; private set; }
+
+    /// <summary>Whether a field of a hash has ever had an expiry here.</summary>
+    public bool HasHadFieldExpiries { get; private set; }
 
     public long Moved { get; private set; }
 
@@ -60,6 +65,20 @@ internal sealed class KeyspaceContents
         return isTree;
     }
 
+    /// <inheritdoc cref="IRecordVisitor.FirstExpiryOf"/>
+    public long FirstExpiryOf(Record collection) =>
+        Math.Min(collection.HasExpiry ? collection.Expiry : long.MaxValue, FieldExpiries.Earliest(new StoredCollection(collection.Value), _blobs));
+
+    /// <summary>Makes the walk for expired records find a hash with expiring fields. Call it whenever a collection's record changes or moves.</summary>
+    public void NoteFieldExpiries(ulong address)
+    {
+        var record = new Record(ref Heap.At(address));
+        if (!record.IsCollection || new StoredCollection(record.Value).Type != ExpiringHashLayout.Type)
+            return;
+        HasHadFieldExpiries = true;
+        Heap.NoteExpiry(address, FirstExpiryOf(record));
+    }
+
     /// <summary>Updates a large collection's handle and version in place. No snapshot may share the record.</summary>
     public void RewriteTree(in SlotPlace place, ReadOnlySpan<byte> stored, ulong version)
     {
@@ -70,6 +89,7 @@ internal sealed class KeyspaceContents
         stored.CopyTo(MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(old), old.Length));
         Unsafe.WriteUnaligned(ref start, version);
         Index.Exit(place);
+        NoteFieldExpiries(place.Address);
     }
 
     /// <summary>Adds an entry that is not in the index.</summary>
@@ -203,6 +223,7 @@ internal sealed class KeyspaceContents
             Record.WriteLargeStamp(Heap.LargeAt(address), expiry, version, old.IsCollection ? Record.CollectionFlag : 0);
             Index.Exit(place);
             NoteLargeExpiry(address, expiry);
+            NoteFieldExpiries(address);
             return;
         }
 
@@ -220,6 +241,7 @@ internal sealed class KeyspaceContents
             Heap.Free(address);
         if (expiry != 0)
             Heap.NoteExpiry(target, expiry);
+        NoteFieldExpiries(target);
     }
 
     /// <summary>Removes an entry.</summary>
@@ -262,6 +284,7 @@ internal sealed class KeyspaceContents
             Supplant(place, from, to);
             if (expiry != 0)
                 Heap.NoteExpiry(to, expiry);
+            NoteFieldExpiries(to);
             Moved++;
         }
     }

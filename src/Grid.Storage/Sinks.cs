@@ -17,6 +17,11 @@ public interface IExpiredSink
     /// <summary>Receives an expired entry. The span is valid only during the call.</summary>
     /// <returns>False to stop the walk, for example because a batch is full. The next walk resumes from here.</returns>
     bool OnExpired(Keyspace keyspace, ReadOnlySpan<byte> key, ulong version);
+
+    /// <summary>Receives a hash of which some fields have expired, but not all. The span is valid only during the call.</summary>
+    void OnFieldsExpired(Keyspace keyspace, ReadOnlySpan<byte> key)
+    {
+    }
 }
 
 /// <summary>Receives the contents of a snapshot in hash order. It must not mutate the store that calls it.</summary>

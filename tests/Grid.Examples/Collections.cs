@@ -94,6 +94,24 @@ public sealed class Collections(RunningGrid running)
     }
 
     [Fact]
+    public async Task Each_device_has_its_own_expiry()
+    {
+        IGrid grid = running.Grid;
+
+        #region devices
+        GridHash<string, string> devices = grid.GetKeyspace("logins").GetHash<string, string>("ada");
+        await devices.SetWithExpiryAsync("phone", "token-1", TimeSpan.FromDays(30));
+        await devices.SetWithExpiryAsync("kiosk", "token-2", TimeSpan.FromMinutes(10));
+
+        // Each use extends this login, but not the other one.
+        GridValue<string> token = await devices.GetAndExpireAsync("kiosk", TimeSpan.FromMinutes(10));
+        #endregion
+
+        Assert.Equal("token-2", token.Value);
+        Assert.True((await devices.GetFieldExpiryAsync("phone")).TimeToLive > TimeSpan.FromDays(29));
+    }
+
+    [Fact]
     public async Task A_cart_counts_its_products()
     {
         IGrid grid = running.Grid;

@@ -4,7 +4,7 @@ using Grid.Formats.Commands;
 
 namespace Grid.Commands.Hashes;
 
-/// <summary>Commands for hashes. Each field is an item's key.</summary>
+/// <summary>Commands for hashes. Setting a field removes its expiry, and an increment keeps it.</summary>
 internal static class HashCommands
 {
     public static CommandSpec[] All =>
@@ -12,11 +12,11 @@ internal static class HashCommands
         new("HSET", -4, KeyAccess.Write, static (c, a) => c.Reply.Integer(Put(c, a))),
         new("HMSET", -4, KeyAccess.Write, SetMany),
         new("HSETNX", 4, KeyAccess.Write, SetIfAbsent),
-        new("HDEL", -3, KeyAccess.Write, static (c, a) => c.Reply.Integer(KeyedItems.Remove(c, Find(c, a), a.From(2)))),
-        new("HGET", 3, KeyAccess.Read, static (c, a) => ReplyWithValue(c, Find(c, a), a[2])),
+        new("HDEL", -3, KeyAccess.Write, static (c, a) => c.Reply.Integer(Hash.Open(c, a[1]).Remove(a.From(2)))),
+        new("HGET", 3, KeyAccess.Read, static (c, a) => ReplyWithValue(c, Hash.Open(c, a[1]), a[2])),
         new("HMGET", -3, KeyAccess.Read, GetMany),
-        new("HEXISTS", 3, KeyAccess.Read, static (c, a) => c.Reply.Integer(Find(c, a)?.Find(a[2], out _) ?? false)),
-        new("HLEN", 2, KeyAccess.Read, static (c, a) => c.Reply.Integer(Find(c, a)?.Count ?? 0)),
+        new("HEXISTS", 3, KeyAccess.Read, static (c, a) => c.Reply.Integer(Hash.Open(c, a[1]).Find(a[2]).Exists)),
+        new("HLEN", 2, KeyAccess.Read, static (c, a) => c.Reply.Integer(Hash.Open(c, a[1]).Count)),
         new("HSTRLEN", 3, KeyAccess.Read, ValueLength),
         new("HGETALL", 2, KeyAccess.Read, static (c, a) => GetAll(c, a, withFields: true, withValues: true)),
         new("HKEYS", 2, KeyAccess.Read, static (c, a) => GetAll(c, a, withFields: true, withValues: false)),
@@ -26,20 +26,29 @@ internal static class HashCommands
         new("HRANDFIELD", -2, KeyAccess.Read, RandomFields),
     ];
 
-    private static Collection? Find(CommandContext context, CommandArguments arguments) => context.Open(arguments[1]).Find(EntryType.Hash);
+    /// <summary>Replies with a field's value or with null, and returns the field.</summary>
+    public static FieldSlot ReplyWithValue(CommandContext context, in Hash hash, ReadOnlySpan<byte> field)
+    {
+        FieldSlot slot = hash.Find(field);
+        if (slot.Exists)
+            context.Reply.Bulk(hash.At(slot.Rank).Value);
+        else
+            context.Reply.Null();
+        return slot;
+    }
 
     private static int Put(CommandContext context, CommandArguments arguments)
     {
         if (arguments.Count % 2 != 0)
             throw CommandException.WrongArity(CommandException.Quote(arguments[0]));
-        Collection hash = context.Open(arguments[1]).FindOrCreate(EntryType.Hash);
+        Hash hash = Hash.Open(context, arguments[1]);
         int added = 0;
         for (int i = 2; i < arguments.Count; i += 2)
         {
             // An equal value is written too: as with a string, every set gives a new version and notifies watchers.
-            bool exists = hash.Find(arguments[i], out long rank);
-            Write(hash, rank, exists, arguments[i], arguments[i + 1]);
-            added += exists ? 0 : 1;
+            FieldSlot slot = hash.Find(arguments[i]);
+            hash.Set(slot, arguments[i], arguments[i + 1]);
+            added += slot.Exists ? 0 : 1;
         }
 
         return added;
@@ -53,59 +62,54 @@ internal static class HashCommands
 
     private static void SetIfAbsent(CommandContext context, CommandArguments arguments)
     {
-        Collection hash = context.Open(arguments[1]).FindOrCreate(EntryType.Hash);
-        bool isAbsent = !hash.Find(arguments[2], out long rank);
-        if (isAbsent)
-            hash.Insert(rank, arguments[2], arguments[3]);
-        context.Reply.Integer(isAbsent);
-    }
-
-    private static void ReplyWithValue(CommandContext context, Collection? hash, ReadOnlySpan<byte> field)
-    {
-        if (hash is not null && hash.TryGet(field, out ReadOnlySpan<byte> value))
-            context.Reply.Bulk(value);
-        else
-            context.Reply.Null();
+        Hash hash = Hash.Open(context, arguments[1]);
+        FieldSlot slot = hash.Find(arguments[2]);
+        if (!slot.Exists)
+            hash.Set(slot, arguments[2], arguments[3]);
+        context.Reply.Integer(!slot.Exists);
     }
 
     private static void GetMany(CommandContext context, CommandArguments arguments)
     {
-        Collection? hash = Find(context, arguments);
+        Hash hash = Hash.Open(context, arguments[1]);
         context.Reply.Array(arguments.Count - 2);
         for (int i = 2; i < arguments.Count; i++)
             ReplyWithValue(context, hash, arguments[i]);
     }
 
     private static void ValueLength(CommandContext context, CommandArguments arguments) =>
-        context.Reply.Integer(Find(context, arguments) is { } hash && hash.TryGet(arguments[2], out ReadOnlySpan<byte> value) ? value.Length : 0);
+        context.Reply.Integer(Hash.Open(context, arguments[1]).TryGet(arguments[2], out ReadOnlySpan<byte> value) ? value.Length : 0);
 
     private static void GetAll(CommandContext context, CommandArguments arguments, bool withFields, bool withValues)
     {
-        Collection? hash = Find(context, arguments);
-        (RespWriter reply, long count) = (context.Reply, hash?.Count ?? 0);
+        Hash hash = Hash.Open(context, arguments[1]);
+        (RespWriter reply, long count) = (context.Reply, hash.Count);
         if (withFields && withValues)
             reply.Map(count);
         else
             reply.Array(count);
-        for (long rank = 0; rank < count; rank++)
+        for (long rank = hash.FirstRank; count > 0; rank++)
         {
-            Item item = hash![rank];
+            if (hash.HasExpiredAt(rank))
+                continue;
+            Item item = hash.At(rank);
             if (withFields)
                 reply.Bulk(item.Key);
             if (withValues)
                 reply.Bulk(item.Value);
+            count--;
         }
     }
 
     private static void Increment(CommandContext context, CommandArguments arguments)
     {
         long increment = arguments.Integer(3), number = 0;
-        Collection hash = context.Open(arguments[1]).FindOrCreate(EntryType.Hash);
-        bool exists = hash.Find(arguments[2], out long rank);
-        if (exists && !context.TryParseCounter(hash[rank].Value, out number))
+        Hash hash = Hash.Open(context, arguments[1]);
+        FieldSlot slot = hash.Find(arguments[2]);
+        if (slot.Exists && !context.TryParseCounter(hash.At(slot.Rank).Value, out number))
             throw new CommandException("ERR hash value is not an integer");
         number = Arithmetic.Add(number, increment);
-        Write(hash, rank, exists, arguments[2], NumberText.Format(number, stackalloc byte[NumberText.MaxLength]));
+        hash.Set(slot, arguments[2], NumberText.Format(number, stackalloc byte[NumberText.MaxLength]), hash.ExpiryOf(slot));
         context.Reply.Integer(number);
     }
 
@@ -113,44 +117,34 @@ internal static class HashCommands
     {
         if (double.IsInfinity(arguments.Float(3)))
             throw new CommandException("ERR value is NaN or Infinity");
-        Collection hash = context.Open(arguments[1]).FindOrCreate(EntryType.Hash);
-        bool exists = hash.Find(arguments[2], out long rank);
-        ReadOnlySpan<byte> value = exists ? hash[rank].Value : "0"u8;
+        Hash hash = Hash.Open(context, arguments[1]);
+        FieldSlot slot = hash.Find(arguments[2]);
+        ReadOnlySpan<byte> value = slot.Exists ? hash.At(slot.Rank).Value : "0"u8;
         if (!NumberText.TryParse(value, out double _))
             throw new CommandException("ERR hash value is not a float");
         ReadOnlySpan<byte> sum = Arithmetic.AddFloats(value, arguments[3], stackalloc byte[Arithmetic.MaxFloatLength]);
-        Write(hash, rank, exists, arguments[2], sum);
+        hash.Set(slot, arguments[2], sum, hash.ExpiryOf(slot));
         context.Reply.Bulk(sum);
-    }
-
-    private static void Write(Collection hash, long rank, bool exists, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
-    {
-        if (exists)
-            hash.Replace(rank, value);
-        else
-            hash.Insert(rank, field, value);
     }
 
     private static void RandomFields(CommandContext context, CommandArguments arguments)
     {
         RespWriter reply = context.Reply;
-        if (arguments.Count == 2)
-        {
-            KeyedItems.ReplyWithRandomKey(context, Find(context, arguments));
-            return;
-        }
-
-        (long count, bool withValues) = RandomRanks.ParseCount(arguments, "WITHVALUES"u8);
-        Collection? hash = Find(context, arguments);
-        List<long> ranks = RandomRanks.Choose(context, hash?.Count ?? 0, count);
-        reply.Array(withValues && !reply.IsResp3 ? 2 * ranks.Count : ranks.Count);
+        (long count, bool withValues) = arguments.Count == 2 ? (1, false) : RandomRanks.ParseCount(arguments, "WITHVALUES"u8);
+        Hash hash = Hash.Open(context, arguments[1]);
+        List<long> ranks = RandomRanks.Choose(context, hash.Count, count);
+        hash.ToRanks(ranks);
+        if (arguments.Count > 2)
+            reply.Array(withValues && !reply.IsResp3 ? 2 * ranks.Count : ranks.Count);
+        else if (ranks.Count == 0)
+            reply.Null();
         foreach (long rank in ranks)
         {
             if (withValues && reply.IsResp3)
                 reply.Array(2);
-            reply.Bulk(hash![rank].Key);
+            reply.Bulk(hash.At(rank).Key);
             if (withValues)
-                reply.Bulk(hash[rank].Value);
+                reply.Bulk(hash.At(rank).Value);
         }
     }
 }

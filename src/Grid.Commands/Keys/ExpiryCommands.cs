@@ -12,19 +12,20 @@ internal enum ExpiryUnit
     UnixMilliseconds,
 }
 
+/// <summary>The conditions under which a command changes an expiry.</summary>
+[Flags]
+internal enum ExpiryConditions
+{
+    None = 0,
+    IfPersistent = 1,
+    IfExpiring = 2,
+    IfLater = 4,
+    IfEarlier = 8,
+}
+
 /// <summary>Commands that read and change the expiry of an entry.</summary>
 internal static class ExpiryCommands
 {
-    [Flags]
-    private enum Conditions
-    {
-        None = 0,
-        IfPersistent = 1,
-        IfExpiring = 2,
-        IfLater = 4,
-        IfEarlier = 8,
-    }
-
     public static CommandSpec[] All =>
     [
         new("EXPIRE", -3, KeyAccess.Write, static (c, a) => Expire(c, a, ExpiryUnit.Seconds)),
@@ -58,16 +59,55 @@ internal static class ExpiryCommands
         return expires;
     }
 
+    /// <summary>Returns the unit that an option such as <c>EX</c> names, or null if it is another option or has no value.</summary>
+    public static ExpiryUnit? UnitOf(CommandArguments arguments, int index) =>
+        arguments.IsOption(index, "EX"u8) ? ExpiryUnit.Seconds
+        : arguments.IsOption(index, "PX"u8) ? ExpiryUnit.Milliseconds
+        : arguments.IsOption(index, "EXAT"u8) ? ExpiryUnit.UnixSeconds
+        : arguments.IsOption(index, "PXAT"u8) ? ExpiryUnit.UnixMilliseconds
+        : null;
+
+    /// <summary>Parses the conditions between <c>key time</c> and the index <paramref name="end"/>.</summary>
+    /// <exception cref="CommandException">A condition is unknown or conflicts with another.</exception>
+    public static ExpiryConditions ParseConditions(CommandArguments arguments, int end)
+    {
+        ExpiryConditions conditions = ExpiryConditions.None;
+        for (int i = 3; i < end; i++)
+        {
+            conditions |= arguments.Is(i, "NX"u8) ? ExpiryConditions.IfPersistent
+                : arguments.Is(i, "XX"u8) ? ExpiryConditions.IfExpiring
+                : arguments.Is(i, "GT"u8) ? ExpiryConditions.IfLater
+                : arguments.Is(i, "LT"u8) ? ExpiryConditions.IfEarlier
+                : throw new CommandException($"ERR Unsupported option {CommandException.Quote(arguments[i])}");
+        }
+
+        if (conditions.HasFlag(ExpiryConditions.IfPersistent) && conditions != ExpiryConditions.IfPersistent)
+            throw new CommandException("ERR NX and XX, GT or LT options at the same time are not compatible");
+        if (conditions.HasFlag(ExpiryConditions.IfLater | ExpiryConditions.IfEarlier))
+            throw new CommandException("ERR GT and LT options at the same time are not compatible");
+        return conditions;
+    }
+
+    /// <summary>Returns whether the conditions allow an expiry to change from <paramref name="current"/>, which is 0 for never.</summary>
+    public static bool AreMet(ExpiryConditions conditions, long current, long time)
+    {
+        ExpiryConditions order = current == 0 || time < current ? ExpiryConditions.IfEarlier : time > current ? ExpiryConditions.IfLater : default;
+        return (order | (current == 0 ? ExpiryConditions.IfPersistent : ExpiryConditions.IfExpiring)).HasFlag(conditions);
+    }
+
+    /// <summary>Converts an expiry in Unix milliseconds to the nearest number of a unit, or to -1 if it is 0.</summary>
+    public static long Express(CommandContext context, long expiresAtMs, ExpiryUnit unit)
+    {
+        (long whole, long rest) = Math.DivRem(Math.Max(0, expiresAtMs - OriginOf(unit, context)), ScaleOf(unit));
+        return expiresAtMs == 0 ? -1 : whole + (rest >= 500 ? 1 : 0);
+    }
+
     private static void Expire(CommandContext context, CommandArguments arguments, ExpiryUnit unit)
     {
-        Conditions conditions = ParseConditions(arguments);
+        ExpiryConditions conditions = ParseConditions(arguments, arguments.Count);
         long time = Parse(context, arguments, 2, unit, min: long.MinValue);
         Entry entry = context.Open(arguments[1]);
-        long current = entry.ExpiresAtMs;
-        Conditions met = current == 0
-            ? Conditions.IfPersistent | Conditions.IfEarlier
-            : Conditions.IfExpiring | (time > current ? Conditions.IfLater : time < current ? Conditions.IfEarlier : Conditions.None);
-        bool applies = entry.Exists && met.HasFlag(conditions);
+        bool applies = entry.Exists && AreMet(conditions, entry.ExpiresAtMs, time);
 
         // A time of 0 is in the past here, whereas the entry takes it to mean never.
         if (applies)
@@ -75,30 +115,10 @@ internal static class ExpiryCommands
         context.Reply.Integer(applies);
     }
 
-    private static Conditions ParseConditions(CommandArguments arguments)
-    {
-        Conditions conditions = Conditions.None;
-        for (int i = 3; i < arguments.Count; i++)
-        {
-            conditions |= arguments.Is(i, "NX"u8) ? Conditions.IfPersistent
-                : arguments.Is(i, "XX"u8) ? Conditions.IfExpiring
-                : arguments.Is(i, "GT"u8) ? Conditions.IfLater
-                : arguments.Is(i, "LT"u8) ? Conditions.IfEarlier
-                : throw new CommandException($"ERR Unsupported option {CommandException.Quote(arguments[i])}");
-        }
-
-        if (conditions.HasFlag(Conditions.IfPersistent) && conditions != Conditions.IfPersistent)
-            throw new CommandException("ERR NX and XX, GT or LT options at the same time are not compatible");
-        if (conditions.HasFlag(Conditions.IfLater | Conditions.IfEarlier))
-            throw new CommandException("ERR GT and LT options at the same time are not compatible");
-        return conditions;
-    }
-
     private static void Read(CommandContext context, CommandArguments arguments, ExpiryUnit unit)
     {
         Entry entry = context.Open(arguments[1]);
-        (long whole, long rest) = Math.DivRem(Math.Max(0, entry.ExpiresAtMs - OriginOf(unit, context)), ScaleOf(unit));
-        context.Reply.Integer(!entry.Exists ? -2 : entry.ExpiresAtMs == 0 ? -1 : whole + (rest >= 500 ? 1 : 0));
+        context.Reply.Integer(entry.Exists ? Express(context, entry.ExpiresAtMs, unit) : -2);
     }
 
     private static long ScaleOf(ExpiryUnit unit) => unit is ExpiryUnit.Seconds or ExpiryUnit.UnixSeconds ? 1000 : 1;

@@ -1,3 +1,4 @@
+using Grid.Commands.Streams;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
@@ -145,11 +146,15 @@ internal static class KeyCommands
 
     private static void Inspect(CommandContext context, CommandArguments arguments)
     {
-        bool isEncoding = arguments.Is(1, "ENCODING"u8);
-        if (!isEncoding && !arguments.Is(1, "REFCOUNT"u8))
+        if (arguments.IsSubcommand("HELP"u8, 2))
+        {
+            context.Reply.Help("OBJECT <subcommand> [<arg> ...]. Subcommands are:", "ENCODING <key>", "REFCOUNT <key>", "HELP");
+            return;
+        }
+
+        bool isEncoding = arguments.IsSubcommand("ENCODING"u8, 3);
+        if (!isEncoding && !arguments.IsSubcommand("REFCOUNT"u8, 3))
             throw new CommandException($"ERR unknown subcommand '{CommandException.Quote(arguments[1])}'. Try OBJECT ENCODING or REFCOUNT.");
-        if (arguments.Count != 3)
-            throw CommandException.WrongArity(isEncoding ? "object|encoding" : "object|refcount");
         Entry entry = context.Open(arguments[2]);
         if (!entry.Exists)
             context.Reply.Null();
@@ -190,6 +195,7 @@ internal static class KeyCommands
         {
             (EntryType.Stream, _) => "stream"u8,
             (EntryType.Set, false) when HasOnlyIntegers(items) => "intset"u8,
+            (ExpiringHashLayout.Type, false) => "listpackex"u8,
             (_, false) => "listpack"u8,
             (EntryType.List, _) => "quicklist"u8,
             (EntryType.SortedSet, _) => "skiplist"u8,

@@ -1,3 +1,4 @@
+using Grid.Commands.Hashes;
 using Grid.Commands.SortedSets;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
@@ -178,7 +179,7 @@ internal sealed class SortCommand
         Entry entry = _context.Open(key);
         return field.IsEmpty
             ? entry.Type == EntryType.String && entry.TryGetString(out value)
-            : entry.Type == EntryType.Hash && entry.Find(EntryType.Hash)!.TryGet(field, out value);
+            : entry.Type?.Visible() == EntryType.Hash && new Hash(_context, entry).TryGet(field, out value);
     }
 
     private void Store(Entry destination, ReadOnlySpan<byte> result)

@@ -10,7 +10,7 @@ internal static class TypeNames
     public static ReadOnlySpan<byte> Of(EntryType? type) => type switch
     {
         EntryType.String => "string"u8,
-        EntryType.Hash => "hash"u8,
+        EntryType.Hash or ExpiringHashLayout.Type => "hash"u8,
         EntryType.List => "list"u8,
         EntryType.Set => "set"u8,
         EntryType.SortedSet => "zset"u8,

@@ -35,7 +35,7 @@ internal static class QueryCommands
         RowCollector rows = Begin(arguments[2], after: [], bound: []);
         Entry entry = context.Transaction.OpenLocal(context.Keyspace, arguments[1]);
         if (entry.StoredState == EntryState.Live)
-            rows.Visit(entry.Key, entry.LookUp(), context.Transaction.ScannedCollection);
+            rows.Visit(entry.Key, entry.LookUp(), context.Transaction.ScannedCollection, context.Transaction.FromWall(context.NowMs));
         Reply(context, rows, new QuerySlice(SliceEnd.Done, [], "", rows.TakeRows(1)));
     }
 

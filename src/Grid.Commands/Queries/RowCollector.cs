@@ -74,11 +74,13 @@ internal sealed class RowCollector
     /// <param name="key">The key.</param>
     /// <param name="entry">The entry.</param>
     /// <param name="hash">A working copy for reading hashes.</param>
+    /// <param name="clockMs">The time that determines which fields have expired.</param>
     /// <exception cref="CommandException">The entry is not JSON, or a term has no value for it.</exception>
-    public void Visit(ReadOnlySpan<byte> key, in EntryView entry, OpenCollection hash)
+    public void Visit(ReadOnlySpan<byte> key, in EntryView entry, OpenCollection hash, long clockMs)
     {
         if (!Query.Considers(key))
             return;
+        hash.ClockMs = clockMs;
         bool? isRead = entry.ReadFields(key, _evaluator, hash);
         if (isRead == false)
             throw NotJson(key);
@@ -131,7 +133,7 @@ internal sealed class RowCollector
         ReadOnlySpan<byte> position = PositionOf(key);
         if (position.SequenceCompareTo(After) <= 0 || (Bound.Length > 0 && position.SequenceCompareTo(Bound) > 0))
             return;
-        _rows.Add(new QueryRow(position.ToArray(), key.ToArray(), entry.Version, entry.Type, BodyOf(key, entry, hash)));
+        _rows.Add(new QueryRow(position.ToArray(), key.ToArray(), entry.Version, entry.Type.Visible(), BodyOf(key, entry, hash)));
         _bytes += position.Length + key.Length + _rows[^1].Body.Length;
     }
 
@@ -165,7 +167,11 @@ internal sealed class RowCollector
         if (Query.Output == QueryOutput.Values && entry.ValueBytes > MaxHashBytes)
             throw CommandException.Limit($"the hash '{CommandException.Quote(key)}' is too large to return from a query; select some of its fields");
         for (long rank = 0; Query.Output == QueryOutput.Values && rank < hash.Count; rank++)
-            hash.At(rank).Write(_body.Buffer);
+        {
+            if (hash.TryGetFieldAt(rank, out Item field))
+                field.Write(_body.Buffer);
+        }
+
         return _body.Buffer.Span.ToArray();
     }
 

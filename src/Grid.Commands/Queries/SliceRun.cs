@@ -74,7 +74,7 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
         return (chosen?.Items.Count ?? keyspace.Entries) <= maxVisits && Start(chosen, maxVisits) is { End: SliceEnd.Done } all ? all : null;
     }
 
-    void IEntrySink.OnEntry(ReadOnlySpan<byte> key, in EntryView entry) => rows.Visit(key, entry, hash);
+    void IEntrySink.OnEntry(ReadOnlySpan<byte> key, in EntryView entry) => rows.Visit(key, entry, hash, clockMs);
 
     private bool IsSorted(in IndexRange? source) => !IsGrouped && (source?.Plan.IsSorted ?? Query.Order.Count == 0);
 
@@ -210,13 +210,16 @@ internal sealed class SliceRun(Keyspace keyspace, OpenCollection hash, RowCollec
         if (keyspace.Lookup(item.Value, keyHash, clockMs, out EntryView entry) != EntryState.Live)
             return;
         if (!range.Plan.RepeatsEntries || IsFirstItem(range, item, keyHash, entry))
-            rows.Visit(item.Value, entry, hash);
+            rows.Visit(item.Value, entry, hash, clockMs);
     }
 
     /// <summary>Returns whether an item is its entry's first in a range, so that an entry with several matching elements counts once.</summary>
     private bool IsFirstItem(in IndexRange range, Item item, ulong keyHash, in EntryView entry)
     {
         (_items ??= new()).Clear();
+
+        // An index has the fields that are stored, even expired ones.
+        hash.ClockMs = 0;
         range.Index.Items.Write(_items.Buffer, item.Value, keyHash, entry, hash);
         for (SpanReader others = new(_items.Buffer.Span); others.Remaining > 0;)
         {

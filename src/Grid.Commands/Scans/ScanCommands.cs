@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
+using Grid.Commands.Hashes;
 using Grid.Commands.Keys;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
@@ -37,28 +38,28 @@ internal static class ScanCommands
         if (!Utf8Parser.TryParse(arguments[2], out ulong cursor, out int read) || read != arguments[2].Length)
             throw new CommandException("ERR invalid cursor");
         Entry entry = context.Open(arguments[1]);
-        Collection? items = entry.Find(type);
-        (long length, long first, long end, long next) = (LengthOf(items, type), 0, 0, 0);
-        (long count, int pattern, bool withValues) = items is null ? default : ParseOptions(arguments, type);
-        if (items is not null)
+        Elements elements = new(context, entry, type);
+        (long length, long first, long end, long next) = (elements.End, 0, 0, 0);
+        (long count, int pattern, bool withValues) = elements.Items is null ? default : ParseOptions(arguments, type);
+        if (elements.Items is { } items)
         {
-            first = ScanCursor.Resume(context.Transaction, entry, items, length, (long)cursor);
-            end = EndOfPage(items, first, length, length <= MaxSinglePage ? length : ScanCursor.Align(first + count) - first);
+            long start = elements.Start;
+            first = Math.Max(start, ScanCursor.Resume(context.Transaction, entry, items, length, (long)cursor));
+            end = EndOfPage(items, first, length, length - start <= MaxSinglePage ? length : ScanCursor.Align(first + count) - first);
             next = end < length ? ScanCursor.Save(context.Transaction, entry, items, end) : 0;
         }
 
         RespWriter reply = context.Reply;
         reply.Array(2);
         reply.Bulk(next);
-        (int start, long elements) = (reply.BeginAggregate(), 0);
+        (int page, long values) = (reply.BeginAggregate(), 0);
         for (long rank = first; rank < end; rank++)
         {
-            Item item = items![rank];
-            if (pattern == 0 || IsMatch(context.Transaction, arguments[pattern], NameOf(item, type)))
-                elements += Write(reply, item, type, withValues);
+            if (elements.TryGet(rank, out Item item) && (pattern == 0 || IsMatch(context.Transaction, arguments[pattern], NameOf(item, type))))
+                values += Write(reply, item, type, withValues);
         }
 
-        reply.EndArray(start, elements);
+        reply.EndArray(page, values);
     }
 
     private static (long Count, int PatternIndex, bool WithValues) ParseOptions(CommandArguments arguments, EntryType type)
@@ -90,22 +91,20 @@ internal static class ScanCommands
         EntryType type = TypeNames.Parse(arguments[2]);
         if (arguments.Count > 5 || type is not (EntryType.Hash or EntryType.Set or EntryType.SortedSet))
             throw CommandException.Syntax();
-        long count = ParseCount(arguments, 3), first = 0;
-        Collection? items = context.Open(arguments[1]).Find(type);
-        if (items is not null && arguments.Count == 5)
-        {
-            ReadOnlySpan<byte> after = arguments[4];
-            if (type == EntryType.SortedSet)
-                after = SortedSetLayout.MemberKey(context.Transaction.Scratch.Key(SortedSetLayout.MemberPrefixBytes + after.Length), after);
-            first = items.Find(after, out long rank) ? rank + 1 : rank;
-        }
+        long count = ParseCount(arguments, 3), values = 0;
+        Elements elements = new(context, context.Open(arguments[1]), type);
+        (long first, long length) = (arguments.Count == 5 ? elements.RankAfter(arguments[4]) : elements.Start, elements.End);
 
-        long length = LengthOf(items, type), end = items is null ? 0 : EndOfPage(items, first, length, count);
+        // The caller continues after the page's last element, so only the last page can be empty.
+        for (; first < length && !elements.TryGet(first, out _); first++)
+            context.Transaction.Spend(1);
+        long end = elements.Items is { } items ? EndOfPage(items, first, length, count) : 0;
         context.Reply.Array(2);
         context.Reply.Integer(end < length);
-        context.Reply.Array((end - first) * (type == EntryType.Set ? 1 : 2));
+        int page = context.Reply.BeginAggregate();
         for (long rank = first; rank < end; rank++)
-            Write(context.Reply, items![rank], type, withValues: true);
+            values += elements.TryGet(rank, out Item item) ? Write(context.Reply, item, type, withValues: true) : 0;
+        context.Reply.EndArray(page, values);
     }
 
     /// <summary>
@@ -131,9 +130,6 @@ internal static class ScanCommands
 
     private static int ParseCount(CommandArguments arguments, int index) =>
         arguments.Integer(index) is >= 1 and var count ? (int)Math.Min(count, MaxPageElements) : throw CommandException.Syntax();
-
-    /// <summary>Returns the number of elements. They are the first items, because a sorted set starts with its member items.</summary>
-    private static long LengthOf(Collection? items, EntryType type) => (items?.Count ?? 0) / (type == EntryType.SortedSet ? 2 : 1);
 
     private static long EndOfPage(Collection items, long first, long length, long count)
     {
@@ -162,13 +158,51 @@ internal static class ScanCommands
         return isMatch;
     }
 
+    /// <summary>The consecutive items that are the elements of a hash, set or sorted set, in byte order.</summary>
+    private readonly struct Elements
+    {
+        private readonly Scratch _scratch;
+        private readonly EntryType _type;
+        private readonly Hash _hash;
+
+        public Elements(CommandContext context, Entry entry, EntryType type)
+        {
+            (_scratch, _type, _hash) = (context.Transaction.Scratch, type, type == EntryType.Hash ? new Hash(context, entry) : default);
+            Items = type == EntryType.Hash ? _hash.Items : entry.Find(type);
+        }
+
+        public Collection? Items { get; }
+
+        public long Start => _hash.FirstRank;
+
+        /// <summary>A sorted set starts with its member items.</summary>
+        public long End => (Items?.Count ?? 0) / (_type == EntryType.SortedSet ? 2 : 1);
+
+        /// <summary>Returns the rank of the first element above a field or member.</summary>
+        public long RankAfter(ReadOnlySpan<byte> name)
+        {
+            if (_type == EntryType.Hash && _hash.Find(name) is var slot)
+                return slot.IsStored ? slot.Rank + 1 : slot.Rank;
+            if (_type == EntryType.SortedSet)
+                name = SortedSetLayout.MemberKey(_scratch.Key(SortedSetLayout.MemberPrefixBytes + name.Length), name);
+            return Items is null ? 0 : Items.Find(name, out long rank) ? rank + 1 : rank;
+        }
+
+        /// <returns>False if the element is an expired field.</returns>
+        public bool TryGet(long rank, out Item item)
+        {
+            item = _type == EntryType.Hash ? _hash.At(rank) : Items![rank];
+            return !_hash.HasExpiredAt(rank);
+        }
+    }
+
     private sealed class KeySink(Transaction transaction, RespWriter page, byte[] pattern, EntryType? type) : IEntrySink
     {
         public int Count { get; private set; }
 
         public void OnEntry(ReadOnlySpan<byte> key, in EntryView entry)
         {
-            if ((type is not null && entry.Type != type) || !IsMatch(transaction, pattern, key))
+            if ((type is not null && entry.Type.Visible() != type) || !IsMatch(transaction, pattern, key))
                 return;
             page.Bulk(key);
             Count++;

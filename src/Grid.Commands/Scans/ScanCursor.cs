@@ -36,7 +36,7 @@ internal static class ScanCursor
         long cursor = CursorOf(rank, key);
 
         // The shortest prefix of the next key that is above the last one returned.
-        transaction.Bookmarks.Add(entry.Hash, cursor, key[..(key.CommonPrefixLength(items[rank - 1].Key) + 1)]);
+        transaction.Bookmarks.Add(IdOf(entry), cursor, key[..(key.CommonPrefixLength(items[rank - 1].Key) + 1)]);
         return cursor;
     }
 
@@ -46,11 +46,14 @@ internal static class ScanCursor
         if (cursor <= 0)
             return 0;
         long code = cursor >> HashBits, rank = code < ExactRanks ? code : ExactRanks + ((code - ExactRanks) * RankStep);
-        if (!transaction.Bookmarks.TryTake(entry.Hash, cursor, out byte[]? key))
+        if (!transaction.Bookmarks.TryTake(IdOf(entry), cursor, out byte[]? key))
             return rank < length && CursorOf(rank, items[rank].Key) == cursor ? rank : 0;
         items.Find(key, out rank);
         return Math.Min(rank, length);
     }
+
+    /// <summary>The keys of a hash's items change with its layout, so a bookmark is valid for one stored type.</summary>
+    private static ulong IdOf(Entry entry) => entry.Hash + (ulong)entry.Type.GetValueOrDefault();
 
     private static long CursorOf(long rank, ReadOnlySpan<byte> key)
     {

@@ -13,7 +13,7 @@ internal enum SetCondition
     IfEqual,
 }
 
-/// <summary>The options of <c>SET</c> and <c>GETEX</c>. An option can repeat, but cannot be combined with its alternatives.</summary>
+/// <summary>The options of <c>SET</c>, <c>MSETEX</c> and <c>GETEX</c>. An option can repeat, but cannot be combined with its alternatives.</summary>
 internal struct SetOptions
 {
     private ExpiryUnit? _unit;
@@ -31,12 +31,12 @@ internal struct SetOptions
     public bool Persists { get; private set; }
 
     /// <exception cref="CommandException">An option is unknown or conflicts with another.</exception>
-    public static SetOptions Parse(CommandArguments arguments, bool isSet)
+    public static SetOptions Parse(CommandArguments arguments, int first, bool isSet)
     {
         SetOptions options = default;
-        for (int i = isSet ? 3 : 2; i < arguments.Count; i++)
+        for (int i = first; i < arguments.Count; i++)
         {
-            if (UnitOf(arguments, i) is { } unit && (options._unit ?? unit) == unit)
+            if (ExpiryCommands.UnitOf(arguments, i) is { } unit && (options._unit ?? unit) == unit)
                 (options._unit, options._expiryIndex) = (unit, ++i);
             else if (isSet && ConditionOf(arguments, i) is { } condition && options.Allows(condition))
                 (options.Condition, options.ComparandIndex) = (condition, condition == SetCondition.IfEqual ? ++i : 0);
@@ -55,13 +55,6 @@ internal struct SetOptions
     /// <exception cref="CommandException">The expiry is invalid.</exception>
     public readonly long ParseExpiry(CommandContext context, CommandArguments arguments) =>
         _unit is { } unit ? ExpiryCommands.Parse(context, arguments, _expiryIndex, unit, min: 1) : 0;
-
-    private static ExpiryUnit? UnitOf(CommandArguments arguments, int index) =>
-        arguments.IsOption(index, "EX"u8) ? ExpiryUnit.Seconds
-        : arguments.IsOption(index, "PX"u8) ? ExpiryUnit.Milliseconds
-        : arguments.IsOption(index, "EXAT"u8) ? ExpiryUnit.UnixSeconds
-        : arguments.IsOption(index, "PXAT"u8) ? ExpiryUnit.UnixMilliseconds
-        : null;
 
     private static SetCondition? ConditionOf(CommandArguments arguments, int index) =>
         arguments.Is(index, "NX"u8) ? SetCondition.IfAbsent

@@ -28,6 +28,8 @@ internal static class StringCommands
         new("PSETEX", 4, KeyAccess.Write, static (c, a) => SetExpiring(c, a, ExpiryUnit.Milliseconds)),
         new("MSET", -3, KeyAccess.Write, SetMany) { Keys = (1, -1, 2) },
         new("MSETNX", -3, KeyAccess.Write, SetManyIfAbsent) { Keys = (1, -1, 2) },
+        new("MSETEX", -4, KeyAccess.Write, SetManyExpiring) { KeyFinder = ArgumentParsing.CountedKeys(1, step: 2) },
+        new("DELIFEQ", 3, KeyAccess.Read | KeyAccess.Delete, DeleteIfEqual),
         new("STRLEN", 2, KeyAccess.Read, static (c, a) => c.Reply.Integer(c.Open(a[1]).StringLength)),
         new("GETRANGE", 4, KeyAccess.Read, GetRange),
         new("SUBSTR", 4, KeyAccess.Read, GetRange),
@@ -84,7 +86,7 @@ internal static class StringCommands
 
     private static void GetAndExpire(CommandContext context, CommandArguments arguments)
     {
-        SetOptions options = SetOptions.Parse(arguments, isSet: false);
+        SetOptions options = SetOptions.Parse(arguments, first: 2, isSet: false);
         long expiry = options.ParseExpiry(context, arguments);
         Entry entry = context.Open(arguments[1]);
         ReplyWithValue(context, entry);
@@ -115,7 +117,7 @@ internal static class StringCommands
 
     private static void Set(CommandContext context, CommandArguments arguments)
     {
-        SetOptions options = SetOptions.Parse(arguments, isSet: true);
+        SetOptions options = SetOptions.Parse(arguments, first: 3, isSet: true);
         long expiry = options.ParseExpiry(context, arguments);
         if (options.ReturnsOld || options.Condition == SetCondition.IfEqual)
             context.Demand(context.Keyspace, KeyAccess.Read);
@@ -162,6 +164,39 @@ internal static class StringCommands
         if (areAbsent)
             SetPairs(context, arguments);
         context.Reply.Integer(areAbsent);
+    }
+
+    /// <summary><c>MSETEX count key value ... [NX | XX] [expiry]</c> writes all keys or none.</summary>
+    private static void SetManyExpiring(CommandContext context, CommandArguments arguments)
+    {
+        long count = arguments.Integer(1, min: 1, "ERR invalid numkeys value or out of range");
+        int end = count <= (arguments.Count - 2) / 2 ? 2 + (2 * (int)count) : throw CommandException.Syntax();
+        SetOptions options = SetOptions.Parse(arguments, first: end, isSet: true);
+        if (options.ReturnsOld || options.Condition == SetCondition.IfEqual)
+            throw CommandException.Syntax();
+        long expiry = options.ParseExpiry(context, arguments);
+        bool writes = true;
+        for (int i = 2; i < end; i += 2)
+        {
+            Entry entry = context.Open(arguments[i]);
+            writes &= options.Condition == SetCondition.Always || entry.Exists == (options.Condition == SetCondition.IfPresent);
+        }
+
+        for (int i = 2; writes && i < end; i += 2)
+        {
+            Entry entry = context.Open(arguments[i]);
+            entry.SetString(arguments[i + 1], options.KeepsExpiry);
+            if (expiry != 0)
+                entry.SetExpiry(expiry);
+        }
+
+        context.Reply.Integer(writes);
+    }
+
+    private static void DeleteIfEqual(CommandContext context, CommandArguments arguments)
+    {
+        Entry entry = context.Open(arguments[1]);
+        context.Reply.Integer(entry.TryGetString(out ReadOnlySpan<byte> value) && value.SequenceEqual(arguments[2]) && entry.Delete());
     }
 
     /// <summary>Validates pairs of keys and values, and returns how many of the keys exist if it reads them.</summary>

@@ -43,6 +43,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     {
         EntryType.Stream => Item.MaxKeyBytes,
         EntryType.SortedSet => Item.MaxMemberBytes + SortedSetLayout.ScorePrefixBytes,
+        ExpiringHashLayout.Type => Item.MaxMemberBytes + ExpiringHashLayout.MaxPrefixBytes,
         _ => Item.MaxMemberBytes,
     };
 

@@ -1,3 +1,4 @@
+using Grid.Commands.Hashes;
 using Grid.Commands.Streams;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
@@ -22,6 +23,8 @@ internal static class CollectionLoader
     /// <exception cref="MalformedException">An item is invalid or exists already. Other items may have been added.</exception>
     public static void Add(CommandContext context, Collection collection, EntryType type, ReadOnlySpan<byte> packed)
     {
+        if (type == ExpiringHashLayout.Type)
+            Hash.DemandExpiry(context);
         for (SpanReader items = new(packed); items.Remaining > 0;)
         {
             Item item = Item.Read(ref items);
@@ -29,6 +32,8 @@ internal static class CollectionLoader
                 AddToStream(new StreamView(collection), item);
             else if (type == EntryType.SortedSet)
                 AddMember(context.Transaction.Scratch, collection, item);
+            else if (type == ExpiringHashLayout.Type)
+                AddField(context.Transaction, collection, item);
             else if (type == EntryType.List)
                 collection.Insert(collection.Count, [], Require(item.Key.IsEmpty, item).Value);
             else
@@ -46,6 +51,18 @@ internal static class CollectionLoader
         if (collection.Find(item.Key, out long rank))
             throw new MalformedException("A field, member or ID occurs twice.");
         collection.Insert(rank, item.Key, item.Value);
+    }
+
+    private static void AddField(Transaction transaction, Collection hash, Item item)
+    {
+        if (ExpiringHashLayout.IsTimeItem(item))
+            return;
+        Item field = ExpiringHashLayout.ToPlain(Require(ExpiringHashLayout.IsFieldItem(item) && ExpiringHashLayout.ExpiryOf(item) >= 0, item));
+        long expiry = transaction.FromWall(ExpiringHashLayout.ExpiryOf(item));
+        Span<byte> buffer = transaction.Scratch.Key(item.Key.Length + item.Value.Length);
+        Insert(hash, ExpiringHashLayout.FieldItem(buffer, field.Key, field.Value, expiry));
+        if (expiry != 0)
+            Insert(hash, new Item(ExpiringHashLayout.TimeKey(buffer, expiry, field.Key), []));
     }
 
     private static void AddMember(Scratch scratch, Collection set, Item item)

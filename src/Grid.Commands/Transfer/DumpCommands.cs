@@ -1,3 +1,4 @@
+using Grid.Commands.Hashes;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -12,14 +13,18 @@ internal static class DumpCommands
 {
     public static CommandSpec[] All =>
     [
-        new("DUMP", 2, KeyAccess.Read, Dump),
+        new("DUMP", -2, KeyAccess.Read, Dump),
         new("RESTORE", -4, KeyAccess.Write, Restore),
     ];
 
+    /// <summary><c>DUMP key [VALKEY]</c>. The option selects Valkey's encoding of expiring fields instead of that of Redis.</summary>
     private static void Dump(CommandContext context, CommandArguments arguments)
     {
+        bool isForValkey = arguments.Count == 3 && arguments.Is(2, "VALKEY"u8);
+        if (arguments.Count > 2 && !isForValkey)
+            throw CommandException.WrongArity("dump");
         Entry entry = context.Open(arguments[1]);
-        if (entry.Type is not { } type)
+        if (entry.Type is not { } type || HasOnlyExpiredFields(context, entry))
         {
             context.Reply.Null();
             return;
@@ -27,11 +32,15 @@ internal static class DumpCommands
 
         PooledBuffer payload = context.Transaction.Scratch.Buffer();
         RdbWriter rdb = new(payload);
-        RdbCollectionWriter collections = new(rdb, ListpackDialect.Revised);
-        rdb.WriteByte(RdbCollectionWriter.TypeOf(type));
+        long clockMs = context.Transaction.FromWall(context.NowMs);
+        RdbCollectionWriter collections = new(rdb, ListpackDialect.Revised)
+        {
+            FieldExpiry = new(isForValkey ? FieldExpiryEncoding.Valkey : FieldExpiryEncoding.Redis, clockMs, context.NowMs - clockMs),
+        };
         if (type == EntryType.String)
         {
             entry.TryGetString(out ReadOnlySpan<byte> value);
+            rdb.WriteByte(RdbFormat.StringType);
             rdb.WriteString(value);
         }
         else
@@ -91,13 +100,18 @@ internal static class DumpCommands
     {
         EntryType type = DumpPayload.TypeOf(payload) ?? throw BadFormat();
         PooledBuffer items = context.Transaction.Scratch.Buffer();
-        DumpPayload.Read(payload, context.Transaction.Store.Options.ValueBytesMax, new ItemPacker(items));
+        DumpPayload.Read(payload, context.Transaction.Store.Options.ValueBytesMax, new ItemPacker(items, type));
         SpanReader packed = new(items.Length > 0 ? items.Span : throw BadFormat());
         if (type == EntryType.String)
             entry.SetString(Item.Read(ref packed).Value);
         else
             CollectionLoader.Add(context, CollectionLoader.Create(entry, type), type, items.Span);
+        if (HasOnlyExpiredFields(context, entry))
+            entry.Delete();
     }
+
+    private static bool HasOnlyExpiredFields(CommandContext context, Entry entry) =>
+        entry.Type == ExpiringHashLayout.Type && new Hash(context, entry).Count == 0;
 
     private static CommandException BadFormat() => new("ERR Bad data format");
 
@@ -125,12 +139,12 @@ internal static class DumpCommands
     }
 
     /// <summary>Collects the decoded items, so that a corrupt payload is rejected before the first write.</summary>
-    private sealed class ItemPacker(PooledBuffer items) : IRdbItemHandler
+    private sealed class ItemPacker(PooledBuffer items, EntryType type) : IRdbItemHandler
     {
         public void OnItem(Item item, long expiryUnixMs)
         {
-            if (expiryUnixMs != 0)
-                throw new CommandException("ERR the payload has fields or members with their own expiry, which Grid does not support");
+            if (expiryUnixMs != 0 && type == EntryType.Set)
+                throw new CommandException("ERR the payload has set members with their own expiry, which Grid does not support");
             if (items.Length > Transaction.MaxCreatedBytes)
                 throw CommandException.ResultTooLarge();
             item.Write(items);

@@ -46,7 +46,7 @@ internal static class PieceCommands
             IsFirst = first == 0,
             IsLast = end == collection.Count,
             Items = items.Span,
-        }.ToArray());
+        }.ToArray(wallAheadMs: context.NowMs - context.Transaction.FromWall(context.NowMs)));
     }
 
     /// <summary>

@@ -54,7 +54,7 @@ public readonly ref struct CollectionPiece
             TotalItems = reader.ReadVarLong(),
             Items = reader.Read(reader.Remaining),
         };
-        return type is EntryType.String or > EntryType.Stream || flags > (FirstBit | LastBit) || piece.Items.IsEmpty || piece.Key.IsEmpty
+        return type is EntryType.String or > ExpiringHashLayout.Type || flags > (FirstBit | LastBit) || piece.Items.IsEmpty || piece.Key.IsEmpty
             ? throw new MalformedException($"A collection piece of type {(byte)type} with flags {flags:x2} is empty or not known to this version.")
             : piece;
     }
@@ -68,10 +68,13 @@ public readonly ref struct CollectionPiece
         return count;
     }
 
-    internal byte[] ToArray()
+    /// <param name="wallAheadMs">The amount by which to move the expiries of fields, but not that of the entry.</param>
+    internal byte[] ToArray(long wallAheadMs = 0)
     {
         PooledBuffer buffer = PooledBuffer.Rent(Key.Length + Items.Length + 64);
         Write(buffer);
+        if (Type == ExpiringHashLayout.Type)
+            ExpiringHashLayout.Shift(buffer.WritableSpan[^Items.Length..], wallAheadMs);
         byte[] bytes = buffer.Span.ToArray();
         buffer.Release();
         return bytes;

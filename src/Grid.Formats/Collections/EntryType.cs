@@ -21,4 +21,6 @@ public enum EntryType : byte
 
     /// <summary>An append-only log with consumer groups.</summary>
     Stream = 5,
+
+    // 6 is ExpiringHashLayout.Type.
 }

@@ -24,6 +24,9 @@ internal sealed class PieceBuilder(PieceHandler onPiece)
 
     public ReadOnlySpan<byte> Key => _key.Buffer.Span;
 
+    /// <summary>How far the wall clock, which pieces use, is ahead of the clock of the added fields' expiries.</summary>
+    public long WallAheadMs { get; set; }
+
     /// <summary>Whether pieces of the current collection have been passed on, but not its last.</summary>
     public bool IsIncomplete { get; private set; }
 
@@ -32,6 +35,7 @@ internal sealed class PieceBuilder(PieceHandler onPiece)
     public static int StoredItems(EntryType type, Item item) => (type, item.Key.IsEmpty ? default : (StreamSection)item.Key[0]) switch
     {
         (EntryType.SortedSet, _) => item.Key.IsEmpty || SortedSetLayout.IsMemberItem(item) ? 2 : 0,
+        (ExpiringHashLayout.Type, _) => !ExpiringHashLayout.IsFieldItem(item) ? 0 : ExpiringHashLayout.ExpiryOf(item) == 0 ? 1 : 2,
         (EntryType.Stream, StreamSection.Header or StreamSection.Owned) => 0,
         (EntryType.Stream, StreamSection.Pending) => 2,
         _ => 1,
@@ -69,6 +73,8 @@ internal sealed class PieceBuilder(PieceHandler onPiece)
 
     private void Flush(bool isLast)
     {
+        if (_type == ExpiringHashLayout.Type)
+            ExpiringHashLayout.Shift(_items.Buffer.WritableSpan, WallAheadMs);
         onPiece(new CollectionPiece
         {
             Key = Key,

@@ -72,7 +72,7 @@ internal readonly ref struct KeyChange
             ExpiryUnixMs = HasExpiry(kind) ? reader.ReadVarLong() : 0,
             Body = HasBody(kind) ? reader.ReadBytes() : default,
         };
-        return kind == KeyChangeKind.Create && change.Type is EntryType.String or > EntryType.Stream
+        return kind == KeyChangeKind.Create && change.Type is EntryType.String or > ExpiringHashLayout.Type
             ? throw new MalformedException($"Collection type {(byte)change.Type} is not known to this version.")
             : change;
     }

@@ -11,7 +11,7 @@ internal static class DumpPayload
     public const int FooterBytes = sizeof(ushort) + RdbFormat.ChecksumBytes;
 
     /// <summary>The oldest versions that have the types that Grid writes. A server rejects a version above its own.</summary>
-    private const ushort Version = 9, StreamVersion = 10;
+    private const ushort Version = 9, StreamVersion = 10, ExpiringHashVersion = 12;
 
     /// <summary>The version of Redis 8.8. Every server of the original listpack dialect rejects it, and so does not crash.</summary>
     private const ushort RevisedDialectVersion = 14;
@@ -21,7 +21,13 @@ internal static class DumpPayload
     /// <param name="needsRevisedDialect">Whether the value can be read only in <see cref="ListpackDialect.Revised"/>.</param>
     public static void Seal(PooledBuffer payload, bool needsRevisedDialect)
     {
-        ushort version = needsRevisedDialect ? RevisedDialectVersion : payload.Span[0] == RdbFormat.StreamType ? StreamVersion : Version;
+        ushort version = payload.Span[0] switch
+        {
+            RdbFormat.StreamType => needsRevisedDialect ? RevisedDialectVersion : StreamVersion,
+            RdbFormat.RedisExpiringHashType => ExpiringHashVersion,
+            RdbFormat.ValkeyExpiringHashType => RdbFormat.OldestValkeyVersion,
+            _ => Version,
+        };
         Seal(payload, version);
     }
 

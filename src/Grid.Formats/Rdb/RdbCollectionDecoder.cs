@@ -15,7 +15,7 @@ internal sealed class RdbCollectionDecoder(RdbFieldReader input, IRdbItemHandler
 
     private readonly PackedValues _packed = new();
     private readonly ArrayBufferWriter<byte> _name = new();
-    private readonly ArrayBufferWriter<byte> _memberKey = new();
+    private readonly ArrayBufferWriter<byte> _built = new();
     private readonly Dictionary<ulong, List<byte[]>> _templates = [];
     private long _templateBytes;
     private EntryType _type;
@@ -41,9 +41,11 @@ internal sealed class RdbCollectionDecoder(RdbFieldReader input, IRdbItemHandler
         1 or 10 or 14 or 18 => EntryType.List,
         2 or 11 or 20 => EntryType.Set,
         3 or 5 or 12 or 17 => EntryType.SortedSet,
-        4 or 9 or 13 or 16 or 22 => EntryType.Hash,
+        4 or 9 or 13 or 16 => EntryType.Hash,
+        22 => ExpiringHashLayout.Type,
         15 or 19 or 21 => EntryType.Stream,
-        23 or 24 or 25 or 30 or 32 when !isValkey => EntryType.Hash,
+        23 or 24 or 25 when !isValkey => ExpiringHashLayout.Type,
+        30 or 32 when !isValkey => EntryType.Hash,
         26 or 27 when !isValkey => EntryType.Stream,
         34 or 35 when !isValkey => EntryType.Set,
         _ => null,
@@ -114,7 +116,7 @@ internal sealed class RdbCollectionDecoder(RdbFieldReader input, IRdbItemHandler
             }
 
             yield return RdbField.String;
-            if (_type != EntryType.Hash)
+            if (_type.Visible() != EntryType.Hash)
             {
                 Emit(input.Text, [], expiry);
                 continue;
@@ -201,7 +203,7 @@ internal sealed class RdbCollectionDecoder(RdbFieldReader input, IRdbItemHandler
         if (input.OversizedBytes > 0)
             return;
         _packed.Decode(encoding, input.Text);
-        int width = _type is EntryType.Hash or EntryType.SortedSet ? 2 : 1;
+        int width = _type.Visible() is EntryType.Hash or EntryType.SortedSet ? 2 : 1;
         for (int i = 0; i < _packed.Count; i += width + (hasExpiries ? 1 : 0))
         {
             if (_type == EntryType.SortedSet)
@@ -215,8 +217,17 @@ internal sealed class RdbCollectionDecoder(RdbFieldReader input, IRdbItemHandler
     private void Emit(ReadOnlySpan<byte> element, ReadOnlySpan<byte> value, long expiryUnixMs)
     {
         Item item = _type == EntryType.List ? new Item([], element) : new Item(element, value);
-        if (Fits(item.Key.Length, Item.MaxMemberBytes) && Fits(item.Value.Length, Item.MaxValueBytes))
-            handler.OnItem(item, Math.Max(expiryUnixMs, 0));
+        expiryUnixMs = Math.Max(expiryUnixMs, 0);
+        if (!Fits(item.Key.Length, Item.MaxMemberBytes))
+            return;
+        if (_type == ExpiringHashLayout.Type)
+        {
+            Span<byte> buffer = _built.GetSpan(ExpiringHashLayout.MaxPrefixBytes + element.Length + value.Length);
+            item = ExpiringHashLayout.FieldItem(buffer, element, value, expiryUnixMs);
+        }
+
+        if (Fits(item.Value.Length, Item.MaxValueBytes))
+            handler.OnItem(item, expiryUnixMs);
     }
 
     private void EmitMember(ReadOnlySpan<byte> member, double score)
@@ -225,7 +236,7 @@ internal sealed class RdbCollectionDecoder(RdbFieldReader input, IRdbItemHandler
             throw new MalformedException("a score is not a number");
         if (!Fits(member.Length, Item.MaxMemberBytes))
             return;
-        ReadOnlySpan<byte> key = SortedSetLayout.MemberKey(_memberKey.GetSpan(SortedSetLayout.MemberPrefixBytes + member.Length), member);
+        ReadOnlySpan<byte> key = SortedSetLayout.MemberKey(_built.GetSpan(SortedSetLayout.MemberPrefixBytes + member.Length), member);
         handler.OnItem(new Item(key, SortedSetLayout.WriteScore(stackalloc byte[SortedSetLayout.ScoreBytes], score)), expiryUnixMs: 0);
     }
 

@@ -6,57 +6,56 @@ namespace Grid.Formats.Rdb;
 internal sealed class RdbCollectionWriter(RdbWriter rdb, ListpackDialect dialect = ListpackDialect.Original)
 {
     private RdbStreamWriter? _stream;
+    private RdbHashWriter? _hash;
     private EntryType _type;
+
+    public FieldExpirySettings FieldExpiry { get; set; }
+
+    /// <summary>Whether the last value was left out, because all of its fields have expired.</summary>
+    public bool WasEmpty => _hash is { HasBegun: false };
+
+    /// <summary>Whether the last value had fields with an expiry.</summary>
+    public bool HadFieldExpiries => _hash is { HasExpiries: true };
 
     /// <summary>Whether only the servers of the dialect can read the last value.</summary>
     public bool DependsOnDialect => _stream?.DependsOnDialect == true;
 
-    public static byte TypeOf(EntryType type) => type switch
-    {
-        EntryType.String => RdbFormat.StringType,
-        EntryType.Hash => RdbFormat.HashType,
-        EntryType.List => RdbFormat.ListType,
-        EntryType.Set => RdbFormat.SetType,
-        EntryType.SortedSet => RdbFormat.SortedSetType,
-        _ => RdbFormat.StreamType,
-    };
-
     /// <summary>Writes the next piece of an entry, with its key if it is the first.</summary>
     public void Write(in CollectionPiece piece)
     {
-        if (piece.IsFirst && piece.Type == EntryType.Stream)
-        {
-            _stream = new RdbStreamWriter(rdb, piece.TotalItems, dialect, (piece.Key.ToArray(), piece.ExpiryUnixMs));
-        }
-        else if (piece.IsFirst)
-        {
-            rdb.WriteKey(TypeOf(piece.Type), piece.Key, piece.ExpiryUnixMs);
-            Begin(piece.Type, piece.TotalItems);
-        }
-
+        if (piece.IsFirst)
+            Begin(piece.Type, piece.TotalItems, piece.Key, piece.ExpiryUnixMs);
         for (Binary.SpanReader items = new(piece.Items); items.Remaining > 0;)
             Add(Item.Read(ref items));
         if (piece.IsLast)
             End();
     }
 
-    /// <summary>Starts a value. All of its stored items must follow in order.</summary>
-    public void Begin(EntryType type, long totalItems)
+    /// <summary>Starts a value with its type. All of its stored items must follow in order.</summary>
+    /// <param name="type">The type.</param>
+    /// <param name="totalItems">The number of stored items.</param>
+    /// <param name="key">The key, which is empty in a DUMP payload.</param>
+    /// <param name="expiryUnixMs">The key's expiry, or 0.</param>
+    public void Begin(EntryType type, long totalItems, ReadOnlySpan<byte> key = default, long expiryUnixMs = 0)
     {
+        // These two writers must see some items before they can write the key.
+        bool isDeferred = type is EntryType.Stream or ExpiringHashLayout.Type;
+        (byte[], long)? deferredKey = isDeferred && !key.IsEmpty ? (key.ToArray(), expiryUnixMs) : null;
         _type = type;
-        _stream = type == EntryType.Stream ? new RdbStreamWriter(rdb, totalItems, dialect, key: null) : null;
-        if (_stream is null)
+        _stream = type == EntryType.Stream ? new RdbStreamWriter(rdb, totalItems, dialect, deferredKey) : null;
+        _hash = type == ExpiringHashLayout.Type ? new RdbHashWriter(rdb, totalItems, FieldExpiry, deferredKey) : null;
+        if (key.IsEmpty && _hash is null)
+            rdb.WriteByte(TypeOf(type));
+        else if (!isDeferred)
+            rdb.WriteKey(TypeOf(type), key, expiryUnixMs);
+        if (!isDeferred)
             rdb.WriteLength((ulong)(type == EntryType.SortedSet ? totalItems / 2 : totalItems));
     }
 
     public void Add(Item item)
     {
-        if (_stream is not null)
-        {
-            _stream.Add(item);
-            return;
-        }
-
+        _stream?.Add(item);
+        _hash?.Add(item);
         if (_type is EntryType.Hash or EntryType.Set)
             rdb.WriteString(item.Key);
         if (_type is EntryType.Hash or EntryType.List)
@@ -69,4 +68,13 @@ internal sealed class RdbCollectionWriter(RdbWriter rdb, ListpackDialect dialect
     }
 
     public void End() => _stream?.End();
+
+    private static byte TypeOf(EntryType type) => type switch
+    {
+        EntryType.Hash => RdbFormat.HashType,
+        EntryType.List => RdbFormat.ListType,
+        EntryType.Set => RdbFormat.SetType,
+        EntryType.SortedSet => RdbFormat.SortedSetType,
+        _ => RdbFormat.StreamType,
+    };
 }

@@ -40,6 +40,9 @@ internal static class RdbFormat
     /// <summary>The types that Grid writes. Redis 7.0 is the first to read this stream type, and Redis 5 reads the others.</summary>
     public const byte ListType = 1, SetType = 2, HashType = 4, SortedSetType = 5, StreamType = 19;
 
+    /// <summary>The types that Grid writes for a hash with expiring fields.</summary>
+    public const byte RedisExpiringHashType = 24, ValkeyExpiringHashType = 22;
+
     /// <summary>The flags of an entry in a stream's node.</summary>
     public const int StreamDeleted = 1, StreamSameFields = 2;
 

@@ -44,6 +44,9 @@ public sealed class RdbWriter
     /// <summary>Writes <c>REDIS0009</c>, the header of exports, so that Redis 5 and later can read them.</summary>
     public void WriteExportHeader() => WriteRaw("REDIS0009"u8);
 
+    /// <summary>Writes <c>VALKEY080</c>, the header of a file with the types of Valkey 9.</summary>
+    internal void WriteValkeyHeader() => WriteRaw("VALKEY080"u8);
+
     /// <summary>Writes an AUX field. Readers that do not know its name skip it.</summary>
     public void WriteAux(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {

@@ -125,7 +125,7 @@ internal sealed class ExportGrain(
         {
             if (!AcceptsCollections)
                 throw new InvalidOperationException($"Keyspace '{_keyspace}' has collections, which need a newer version of the grid tool.");
-            byte[] encoded = (piece with { ExpiryUnixMs = now.ToWall(piece.ExpiryUnixMs) }).ToArray();
+            byte[] encoded = (piece with { ExpiryUnixMs = now.ToWall(piece.ExpiryUnixMs) }).ToArray(now.WallAheadMs);
             Add(piece.Type, key: [], encoded, piece.ExpiryUnixMs, piece.Version);
             _isInsideCollection = !piece.IsLast;
         }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
@@ -14,6 +15,7 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
 {
     private readonly PackedItems _packed = new();
     private readonly byte[] _handle = new byte[StoredCollection.TreeLength];
+    private readonly ArrayBufferWriter<byte> _fieldKey = new();
     private Tree _tree;
     private TreeReader _reader;
 
@@ -22,6 +24,9 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
     public bool IsTree { get; private set; }
 
     public Tree Tree => _tree;
+
+    /// <summary>The time up to which <see cref="IHashFields"/> treats fields as expired. With 0, it shows all stored fields.</summary>
+    public long ClockMs { get; set; }
 
     public long Count => IsTree ? _tree.Count : _packed.Count;
 
@@ -67,9 +72,25 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
 
     bool IHashFields.TryGetField(scoped ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
     {
-        bool isFound = Find(name, out long rank);
-        value = isFound ? At(rank).Value : default;
-        return isFound;
+        value = default;
+        if (Type == ExpiringHashLayout.Type)
+            name = ExpiringHashLayout.FieldKey(_fieldKey.GetSpan(1 + name.Length), name);
+        if (!Find(name, out long rank) || !TryGetFieldAt(rank, out Item field))
+            return false;
+        value = field.Value;
+        return true;
+    }
+
+    /// <summary>Gets the field and value at a rank of a hash in either layout. Returns false if the item is not a live field.</summary>
+    public bool TryGetFieldAt(long rank, out Item field)
+    {
+        field = At(rank);
+        if (Type != ExpiringHashLayout.Type)
+            return true;
+        if (!ExpiringHashLayout.IsFieldItem(field) || ExpiringHashLayout.HasExpired(field, ClockMs))
+            return false;
+        field = ExpiringHashLayout.ToPlain(field);
+        return true;
     }
 
     /// <summary>Allocates the memory that an edit of a tree needs, so that <see cref="Apply"/> cannot fail.</summary>

@@ -32,7 +32,7 @@ internal sealed unsafe partial class RecordHeap
     /// <summary>Continues the walk, skipping pages that cannot contain expired records.</summary>
     /// <param name="nowMs">Unix milliseconds.</param>
     /// <param name="budget">The maximum number of slots to visit. It can be exceeded by one page.</param>
-    /// <param name="visit">Called for each expired record; false ends the walk.</param>
+    /// <param name="visit">Called for each record that has expired or has an expired field; false ends the walk.</param>
     /// <returns>True if the walk completed; false if the budget or the visitor stopped it.</returns>
     public bool WalkExpired<TVisitor>(long nowMs, ref int budget, ref TVisitor visit)
         where TVisitor : IRecordVisitor, allows ref struct
@@ -81,10 +81,12 @@ internal sealed unsafe partial class RecordHeap
         byte* slot = pool.At(p.Address);
         for (byte* end = slot + (p.Bump * bytes); slot < end; slot += bytes)
         {
-            const uint Both = Record.LiveFlag | Record.ExpiryFlag;
-            if ((*(uint*)(slot + Record.MetaOffset) & Both) != Both)
+            uint meta = *(uint*)(slot + Record.MetaOffset);
+            if ((meta & Record.LiveFlag) == 0 || (meta & (Record.ExpiryFlag | Record.CollectionFlag)) == 0)
                 continue;
-            long expiry = Unsafe.ReadUnaligned<long>(slot + Record.SmallHeaderBytes);
+            long expiry = (meta & Record.CollectionFlag) != 0
+                ? visit.FirstExpiryOf(new Record(ref *slot))
+                : Unsafe.ReadUnaligned<long>(slot + Record.SmallHeaderBytes);
             earliest = Math.Min(earliest, expiry);
             if (expiry <= nowMs && !visit.Visit(new Record(ref *slot)))
                 return false;
@@ -98,6 +100,9 @@ internal sealed unsafe partial class RecordHeap
 /// <summary>Visits records one at a time.</summary>
 internal interface IRecordVisitor
 {
+    /// <summary>Returns when a collection or one of its fields expires, or <see cref="long.MaxValue"/> for never.</summary>
+    long FirstExpiryOf(Record collection);
+
     /// <summary>Visits a record, which is valid only during the call. Returns false to stop the walk.</summary>
     bool Visit(Record record);
 }

@@ -35,6 +35,10 @@ public sealed class CommandTests : IDisposable
     [InlineData("SADD k 1 2; OBJECT ENCODING k", "intset")]
     [InlineData("SADD k 1 a; OBJECT ENCODING k", "listpack")]
     [InlineData("OBJECT REFCOUNT k", "nil")]
+    [InlineData("MSETEX 2 a 1 b 2 NX EX 10; MSETEX 2 a 3 c 4 XX; MGET a b c", "[1 2 nil]")]
+    [InlineData("MSETEX 1 a 1 EX 10; MSETEX 1 a 2 KEEPTTL; TTL a", "10")]
+    [InlineData("MSETEX 2 a 1 b", "ERR syntax error")]
+    [InlineData("SET k v; DELIFEQ k w; DELIFEQ k v", "1")]
     [InlineData("HSET k f v; COPY k k KEYSPACE other; GRID.MOVE k other", "0")]
     [InlineData("HSET k f v; GRID.MOVE k other; EXISTS k", "0")]
     public void The_last_of_some_commands_replies(string commands, string expected) => Assert.Equal(expected, Run(commands));

@@ -50,6 +50,20 @@ public sealed class KeyspaceEventTests : IDisposable
             $"{command}: {string.Join(' ', events.OrderBy(static one => one.Key, StringComparer.Ordinal))}";
     }
 
+    /// <summary>The expected events are those of Valkey 9.1, each after the letter of its class.</summary>
+    [Theory]
+    [InlineData("HEXPIRE h 9 FIELDS 2 a b", "hhexpire")]
+    [InlineData("HEXPIRE h 0 FIELDS 2 a b", "hhexpired gdel")]
+    [InlineData("HSETEX h EX 9 FIELDS 1 a 1", "hhset hhexpire")]
+    [InlineData("HGETEX h PERSIST FIELDS 1 a", "hhpersist")]
+    [InlineData("HGETDEL h FIELDS 1 a", "hhdel")]
+    [InlineData("MSETEX 1 k v EX 9", "$set gexpire")]
+    public void A_newer_command_has_its_events(string command, string expected)
+    {
+        _rig.Run("HSETEX", "h", "EX", "5", "FIELDS", "2", "a", "1", "b", "2");
+        Assert.Equal(expected, string.Join(' ', EventsOf(command).Select(static one => one.Event)));
+    }
+
     [Fact]
     public void The_logged_form_is_golden()
     {

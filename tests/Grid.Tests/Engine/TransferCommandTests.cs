@@ -47,7 +47,7 @@ public sealed class TransferCommandTests : IDisposable
             (Payload(2, [0]), "ERR Bad data format"),
             (Payload(2, [2, 1, 97, 1, 97]), "ERR Bad data format"),
             (Payload(7, [0]), "ERR Bad data format"),
-            (Payload(25, RdbCollectionSamples.WithExpiries["Redis 25"].Value), "ERR the payload has fields"),
+            (Payload(34, RdbCollectionSamples.WithExpiries["Redis 34"].Value), "ERR the payload has set members"),
         ];
         foreach ((byte[] payload, string error) in cases)
             Assert.StartsWith(error, Run("RESTORE", "k", "0", Text(payload), "REPLACE"), StringComparison.Ordinal);

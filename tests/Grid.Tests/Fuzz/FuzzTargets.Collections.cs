@@ -23,7 +23,8 @@ internal static partial class FuzzTargets
 
     /// <summary>Returns payloads without their footer, which the target adds so that the corruption gets past the checksum.</summary>
     private static byte[][] DumpedValues() =>
-        [.. RdbCollectionSamples.All.Values.Where(static sample => sample.Type < 30).Select(static sample => (byte[])[sample.Type, .. sample.Value])];
+        [.. RdbCollectionSamples.All.Values.Where(static sample => sample.Type < 30).Select(static sample => (byte[])[sample.Type, .. sample.Value]),
+            [24, .. RdbCollectionSamples.WithExpiries["Redis 24"].Value]];
 
     private static byte[][] Pieces() => [.. DumpedValues().Select(static value =>
     {
@@ -52,7 +53,7 @@ internal static partial class FuzzTargets
     {
         string reply = TransferRig.Run(command);
         Assert.DoesNotContain("internal error", reply, StringComparison.Ordinal);
-        foreach (string read in reply[0] == '-' ? [] : new[] { "DUMP k", "XINFO STREAM k FULL", "ZRANGE k 0 -1 WITHSCORES" })
+        foreach (string read in reply[0] == '-' ? [] : new[] { "DUMP k", "XINFO STREAM k FULL", "ZRANGE k 0 -1 WITHSCORES", "HGETALL k" })
             Assert.DoesNotMatch("^-ERR (internal error|the command is malformed)", TransferRig.Run(read.Split(' ')));
     }
 

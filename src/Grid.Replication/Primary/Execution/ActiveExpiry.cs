@@ -4,10 +4,11 @@ using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
 
-/// <summary>Deletes expired and idle entries in the background. Only the primary does this, and it replicates each expiry as a delete.</summary>
+/// <summary>Deletes expired and idle entries, and expired fields, in the background. Only the primary does this, and it logs each change.</summary>
 internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, EntryWriter entries) : IExpiredSink
 {
-    private readonly List<(Keyspace Keyspace, byte[] Key)> _found = [];
+    private readonly List<(Keyspace Keyspace, byte[] Key, bool IsWhole)> _found = [];
+    private readonly ExpiredFieldRemover _fields = new(term, entries);
 
     /// <summary>Runs one bounded slice.</summary>
     /// <param name="now">The current time.</param>
@@ -16,25 +17,37 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
     public bool ExpireSlice(Instant now, out bool isDone)
     {
         _found.Clear();
+        _fields.BeginSlice();
         isDone = term.Copy.Store.FindExpired(now.UnixMs, term.Options.ExpirySliceEntries, this);
         foreach (PrimaryKeyspace keyspace in keyspaces.Idling)
             keyspace.Data.FindIdle(now.MonotonicMs, now.UnixMs, this);
-        foreach ((Keyspace data, byte[] key) in _found)
+        foreach ((Keyspace data, byte[] key, bool isWhole) in _found)
         {
             if (keyspaces.All.FirstOrDefault(keyspace => keyspace.Data == data) is not { } keyspace)
                 continue;
-            if (entries.AppendDelete(keyspace, key, KeyHash.Compute(key), why: EntryRemoval.Expired) == PrimaryTerm.NoMemory)
+            bool hadMemory = isWhole
+                ? entries.AppendDelete(keyspace, key, KeyHash.Compute(key), why: EntryRemoval.Expired) != PrimaryTerm.NoMemory
+                : _fields.Remove(keyspace, key, now.UnixMs);
+            if (!hadMemory)
                 break;
         }
 
+        isDone &= !_fields.IsSliceFull;
         return _found.Count > 0;
     }
 
     bool IExpiredSink.OnExpired(Keyspace keyspace, ReadOnlySpan<byte> key, ulong version)
     {
-        // A transaction may have read the entry before it expired.
-        if (!term.Locks.IsInUse || !term.Locks.IsClaimed(keyspace.Name, KeyHash.Compute(key)))
-            _found.Add((keyspace, key.ToArray()));
+        Add(keyspace, key, isWhole: true);
         return true;
+    }
+
+    void IExpiredSink.OnFieldsExpired(Keyspace keyspace, ReadOnlySpan<byte> key) => Add(keyspace, key, isWhole: false);
+
+    private void Add(Keyspace keyspace, ReadOnlySpan<byte> key, bool isWhole)
+    {
+        // A transaction may have read the entry before it expired, and its edits depend on the ranks of the fields.
+        if (!term.Locks.IsInUse || !term.Locks.IsClaimed(keyspace.Name, KeyHash.Compute(key)))
+            _found.Add((keyspace, key.ToArray(), isWhole));
     }
 }

@@ -1,4 +1,5 @@
 using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Time;
@@ -105,7 +106,7 @@ internal sealed partial class BatchExecutor
         public void OnEntry(ReadOnlySpan<byte> key, in EntryView entry)
         {
             if (key.StartsWith(prefix))
-                page.Add(entry.Type, key, entry.Value, entry.Version, now.ToWall(entry.ExpiryUnixMs));
+                page.Add(entry.Type.Visible(), key, entry.Value, entry.Version, now.ToWall(entry.ExpiryUnixMs));
         }
     }
 }

@@ -201,6 +201,7 @@ internal sealed class ShardBackupReader(BackupFileReader files)
             if (NameOf(keyspace) == StagingKeyspace.Name)
                 return null;
             _destination = keyspace;
+            Pieces.WallAheadMs = shard.WallAheadMs;
             Pieces.Begin(key, type, ToWall(changed.ExpiryUnixMs));
             return new EditedItemsReader(changed.Edits ?? Unedited, Pieces);
         }

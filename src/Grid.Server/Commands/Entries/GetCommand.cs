@@ -82,6 +82,13 @@ internal static class GetCommand
 
     private static void Print(EntryType type, Item item, bool hex, bool json)
     {
+        if (type == ExpiringHashLayout.Type)
+        {
+            if (ExpiringHashLayout.IsFieldItem(item) && !ExpiringHashLayout.HasExpired(item, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()))
+                Print(EntryType.Hash, ExpiringHashLayout.ToPlain(item), hex, json);
+            return;
+        }
+
         if (!CollectionText.IsElement(type, item))
             return;
         if (json)

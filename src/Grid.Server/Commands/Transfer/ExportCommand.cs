@@ -37,13 +37,20 @@ internal static class ExportCommand
             Description = "Write streams for Redis 8.8, Valkey 9.1 and later. This matters only for a few sizes of values, and a warning " +
                 "is printed if the file has one.",
         };
+        Option<FieldExpiryEncoding> fieldExpiry = new("--field-expiry")
+        {
+            Description = "How to write the expiry of hash fields. redis: for Redis 7.4 and later. valkey: for Valkey 9 and later, the only " +
+                "servers that load such a file. none: leave it out, for older servers. grid import reads all three.",
+            HelpName = "redis|valkey|none",
+            DefaultValueFactory = _ => FieldExpiryEncoding.Redis,
+        };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command export = new("export",
             "Export keyspaces to an RDB file, reading from in-sync replicas where possible. Every transaction is included " +
             "completely or not at all.")
-        { file, compression, keyspace, newListpacks, perShard, json };
+        { file, compression, keyspace, newListpacks, fieldExpiry, perShard, json };
         connect.AddTo(export);
         export.SetAction(async (parsed, cancellation) =>
         {
@@ -60,7 +67,8 @@ internal static class ExportCommand
                 new DatabaseNumbers(
                     chosen.Length > 0 ? chosen : known.Keyspaces.Select(static one => one.Name),
                     await ReadRespDatabasesAsync(cluster.Operator, cancellation)),
-                await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? []);
+                await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? [])
+            { FieldExpiry = parsed.GetValue(fieldExpiry) };
             ConsistentCut<ExportRead> cut = new(
                 perShard.SourceOf(parsed, cluster.Operator, status),
                 status.Shards.Count,
@@ -95,6 +103,14 @@ internal static class ExportCommand
         foreach (string keyspace in settings.Databases.Renumbered)
             Terminal.Note($"warning: keyspace '{keyspace}' was not listed when the export began, and its database number was taken. It " +
                 $"is database {report.Databases[keyspace]} in the file. Export again to keep its number.");
+        if (report.HashesWithFieldExpiry > 0 && settings.FieldExpiry != FieldExpiryEncoding.Valkey)
+        {
+            Terminal.Note($"warning: {Amounts.Count(report.HashesWithFieldExpiry)} hashes have fields with an expiry. " +
+                (settings.FieldExpiry == FieldExpiryEncoding.None
+                    ? "In this file, those fields no longer expire."
+                    : "Only Grid and Redis 7.4 or later can load this file; for other servers, choose another --field-expiry."));
+        }
+
         if (report.DialectDependentKey is { } key)
         {
             Terminal.Note($"warning: stream {key} has a value of a size that servers encode differently. " +

@@ -43,7 +43,7 @@ internal static class ImportCommand
         ConnectOptions connect = new(timeoutSeconds: 20);
         Command import = new("import",
             "Import the strings, hashes, lists, sets, sorted sets and streams of an RDB file or append-only log. Absolute expiry times " +
-            "are preserved. Expired entries, other types and the expiry of single fields are skipped and counted. Safe to repeat.")
+            "are preserved. Expired entries, other types and the expiry of set members are skipped and counted. Safe to repeat.")
         { file, map, baseOnly, dryRun, listSkipped, json };
         writing.AddTo(import);
         connect.AddTo(import);
@@ -227,12 +227,12 @@ internal static class ImportCommand
         if (report.SkippedByType.Where(static one => one.Key != SkippedKeys.FieldExpiry).ToDictionary() is { Count: > 0 } types)
             Terminal.Note($"warning: types that Grid does not have were skipped: {List(types)}.");
         if (report.SkippedByType.TryGetValue(SkippedKeys.FieldExpiry, out long keys))
-            Terminal.Note($"warning: {Amounts.Count(keys)} entries had fields or members with their own expiry. Those are imported, but " +
+            Terminal.Note($"warning: {Amounts.Count(keys)} sets had members with their own expiry. Those are imported, but " +
                 $"no longer expire; --list-skipped names the keys.");
         if (report.Commands > 0)
             output.WriteLine($"{Amounts.Count(report.Commands)} commands from the log were applied.");
         if (report.SkippedCommands.Count > 0)
-            Terminal.Note($"warning: commands for other types or for the expiry of single fields were skipped: {List(report.SkippedCommands)}.");
+            Terminal.Note($"warning: commands for other types or for the expiry of set members were skipped: {List(report.SkippedCommands)}.");
         if (report.UnappliedCommands.Count > 0)
             Terminal.Note($"warning: these commands may have changed entries but are not supported: {List(report.UnappliedCommands)}. " +
                 $"Their keys keep their previous values. For a complete import, load the log into a redis-server and import the RDB file " +

@@ -47,10 +47,10 @@ internal sealed record ImportReport
     /// <summary>Whether a file has a newer RDB version than this release knows.</summary>
     public bool IsNewer { get; set; }
 
-    /// <summary>The number of keys of types that Grid lacks, by type, and of keys that lost the expiry of single fields.</summary>
+    /// <summary>The number of keys of types that Grid lacks, by type, and of keys that lost the expiry of set members.</summary>
     public SortedDictionary<string, long> SkippedByType { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The number of commands for types that Grid lacks or for the expiry of single fields, by name.</summary>
+    /// <summary>The number of commands for types that Grid lacks or for the expiry of set members, by name.</summary>
     public SortedDictionary<string, long> SkippedCommands { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The number of commands that may have changed entries but could not be applied, by name.</summary>

@@ -31,7 +31,8 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
     private string _keyspace;
     private int _database;
     private Destination _collectionDestination;
-    private bool _hasFieldExpiry;
+    private bool _isSet;
+    private bool _losesExpiry;
     private StreamActiveTimes? _activeTimes;
 
     /// <summary>The name that the file gives to the current keyspace, or null.</summary>
@@ -169,7 +170,11 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
 
     void IRdbCollectionHandler.OnCollection(ReadOnlySpan<byte> key, EntryType type, long? expiryUnixMs)
     {
-        (_collectionDestination, _hasFieldExpiry) = (Route(key, expiryUnixMs), false);
+        (_collectionDestination, _isSet, _losesExpiry) = (Route(key, expiryUnixMs), type == EntryType.Set, false);
+
+        // The cluster would remove overdue fields before the log extends their expiry.
+        if (type == ExpiringHashLayout.Type && _replayer is not null && _collectionDestination == Destination.Cluster)
+            _collectionDestination = Destination.Store;
         _pieces.Begin(key, type, ToStored(expiryUnixMs));
     }
 
@@ -178,7 +183,7 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
         // In a log, a later command may extend a field's expiry, and one that deletes the field follows if it did expire.
         if (_collectionDestination == Destination.Nowhere || (expiryUnixMs != 0 && expiryUnixMs <= NowMs && _replayer is null))
             return;
-        _hasFieldExpiry |= expiryUnixMs != 0;
+        _losesExpiry |= _isSet && expiryUnixMs != 0;
         _pieces.Add(_activeTimes is null ? item : _activeTimes.Apply(item));
     }
 
@@ -194,7 +199,7 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
         }
 
         _pieces.End();
-        if (_hasFieldExpiry)
+        if (_losesExpiry)
             Skip(SkippedKeys.FieldExpiry, _pieces.Key);
     }
 

@@ -7,7 +7,7 @@ namespace Grid.Server.Commands.Transfer;
 /// <remarks>A log records effects: conditions were met, and scripts and transactions appear as the commands that they ran.</remarks>
 internal static class LogDialect
 {
-    private static readonly ReadOnlyMemory<byte> Set = "SET"u8.ToArray(), Delete = "DEL"u8.ToArray(), HashSet = "HSET"u8.ToArray();
+    private static readonly ReadOnlyMemory<byte> Set = "SET"u8.ToArray(), Delete = "DEL"u8.ToArray();
 
     /// <summary>Returns the commands to run for a logged one, or none if it is invalid. Keys are split, so a bad one does not affect others.</summary>
     /// <param name="name">The command's name in uppercase.</param>
@@ -17,10 +17,9 @@ internal static class LogDialect
         "SET" when words.Length >= 3 => [[Set, words[1], words[2], .. WithoutConditions(words[3..])]],
         "SETNX" or "GETSET" when words.Length == 3 => [[Set, words[1], words[2]]],
         "MSET" or "MSETNX" when words.Length % 2 == 1 => SetEach(words[1..], options: []),
-        "MSETEX" => CountAt(words, 1, width: 2) is { } end ? SetEach(words[2..end], WithoutConditions(words[end..])) : [],
+        "MSETEX" => EndOfPairs(words, 1) is { } end ? SetEach(words[2..end], WithoutConditions(words[end..])) : [],
         "DEL" or "UNLINK" => words.Skip(1).Select(static key => new[] { Delete, key }),
         "GETDEL" or "DELEX" or "DELIFEQ" when words.Length >= 2 => [[Delete, words[1]]],
-        "HSETEX" => SetFields(words),
         "XADD" or "XTRIM" => [WithoutLoggedTrimOptions(words)],
 
         // A pattern refers to keys that are not known in advance, so they would not be in the engine.
@@ -39,14 +38,10 @@ internal static class LogDialect
         return stores && option > 1 && option + 1 < words.Length ? option + 1 : null;
     }
 
-    /// <summary>Returns whether a command changes only what Grid does not have: a module's type, or the expiry of single fields.</summary>
+    /// <summary>Returns whether a command changes only what Grid does not have: a module's type, or the expiry of set members.</summary>
     public static bool IsOfSkippedType(string name) =>
         (name.Contains('.', StringComparison.Ordinal) && !name.StartsWith("KEYDB.", StringComparison.Ordinal))
-        || name is "HEXPIRE" or "HPEXPIRE" or "HEXPIREAT" or "HPEXPIREAT" or "HPERSIST" or "SPEXPIREAT" or "SPERSIST" or "FUNCTION" or "SCRIPT";
-
-    /// <summary>Returns whether a command that sets fields also gives them an expiry.</summary>
-    public static bool SetsFieldExpiry(string name, ReadOnlyMemory<byte>[] words) => name == "HSETEX"
-        && words.Skip(2).TakeWhile(static word => !Is(word, "FIELDS")).Any(static word => Is(word, "PXAT") || Is(word, "EXAT") || Is(word, "PX") || Is(word, "EX"));
+        || name is "SPEXPIREAT" or "SPERSIST" or "FUNCTION" or "SCRIPT";
 
     public static bool Is(ReadOnlyMemory<byte> word, string keyword) => Ascii.EqualsIgnoreCase(word.Span, keyword);
 
@@ -56,17 +51,10 @@ internal static class LogDialect
     private static IEnumerable<ReadOnlyMemory<byte>[]> SetEach(ReadOnlyMemory<byte>[] pairs, List<ReadOnlyMemory<byte>> options) =>
         pairs.Chunk(2).Select(ReadOnlyMemory<byte>[] (pair) => [Set, .. pair, .. options]);
 
-    /// <summary>Translates <c>HSETEX key [options] FIELDS count field value ...</c>, without the expiry.</summary>
-    private static ReadOnlyMemory<byte>[][] SetFields(ReadOnlyMemory<byte>[] words)
-    {
-        int fields = words.Length < 2 ? -1 : Array.FindIndex(words, 2, static word => Is(word, "FIELDS"));
-        return fields > 0 && CountAt(words, fields + 1, width: 2) is { } end ? [[HashSet, words[1], .. words[(fields + 2)..end]]] : [];
-    }
-
-    /// <summary>Returns the index after the elements that follow a count, or null if the count is invalid.</summary>
-    private static int? CountAt(ReadOnlyMemory<byte>[] words, int index, int width) =>
-        index < words.Length && NumberText.TryParse(words[index].Span, out long count) && count > 0 && count <= (words.Length - index - 1) / width
-            ? index + 1 + ((int)count * width)
+    /// <summary>Returns the index after the pairs that follow a count, or null if the count is invalid.</summary>
+    private static int? EndOfPairs(ReadOnlyMemory<byte>[] words, int index) =>
+        index < words.Length && NumberText.TryParse(words[index].Span, out long count) && count > 0 && count <= (words.Length - index - 1) / 2
+            ? index + 1 + ((int)count * 2)
             : null;
 
     private static List<ReadOnlyMemory<byte>> WithoutConditions(ReadOnlyMemory<byte>[] options)

@@ -32,8 +32,6 @@ internal sealed class LogReplayer(ReplayStore store, Func<int, string> keyspaceO
             report.Commands++;
         else
             Skip(command, report.UnappliedCommands);
-        if (LogDialect.SetsFieldExpiry(name, words))
-            Skip(command, report.SkippedCommands);
     }
 
     private static int? DatabaseAt(ReadOnlyMemory<byte>[] words, int index) =>

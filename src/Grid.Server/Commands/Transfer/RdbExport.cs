@@ -40,6 +40,9 @@ internal sealed record ExportReport
 
     /// <summary>The first stream that only the servers of the chosen listpack dialect can read, or null.</summary>
     public string? DialectDependentKey { get; set; }
+
+    /// <summary>The number of hashes that have fields with an expiry.</summary>
+    public long HashesWithFieldExpiry { get; set; }
 }
 
 /// <summary>The settings of an export.</summary>
@@ -55,6 +58,8 @@ internal sealed record ExportSettings(
     DatabaseNumbers Databases,
     IReadOnlyList<KeyspaceDefinition> Definitions)
 {
+    public FieldExpiryEncoding FieldExpiry { get; init; }
+
     public bool Includes(string keyspace) => Keyspaces.Count == 0 || Keyspaces.Contains(keyspace);
 }
 
@@ -159,7 +164,10 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
         PooledBuffer plain = PooledBuffer.Rent(2 << 20);
         RdbWriter rdb = new(plain);
         RdbCollectionWriter collections = new(rdb, settings.Dialect);
-        rdb.WriteExportHeader();
+        if (settings.FieldExpiry == FieldExpiryEncoding.Valkey)
+            rdb.WriteValkeyHeader();
+        else
+            rdb.WriteExportHeader();
         rdb.WriteAux("grid-export", time.GetUtcNow().ToString("O", CultureInfo.InvariantCulture));
         string? keyspace = null;
         await foreach (ExportPage page in pages.ReadAllAsync(cancellation))
@@ -195,6 +203,7 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
 
         long now = time.GetUtcNow().ToUnixTimeMilliseconds();
         long written = 0;
+        collections.FieldExpiry = new FieldExpirySettings(settings.FieldExpiry, now);
         ScanPageReader entries = new(page.Entries!.Span);
         while (entries.TryRead(out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out _, out long expiryUnixMs))
         {
@@ -207,6 +216,8 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
                     collections.Write(piece);
                 if (!piece.IsLast)
                     continue;
+                isExpired |= collections.WasEmpty;
+                _report.HashesWithFieldExpiry += !isExpired && collections.HadFieldExpiries ? 1 : 0;
                 if (!isExpired && collections.DependsOnDialect)
                     _report.DialectDependentKey ??= $"'{EntryText.Line(piece.Key)}' in keyspace '{keyspace}'";
             }

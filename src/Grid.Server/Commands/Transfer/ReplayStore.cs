@@ -214,9 +214,10 @@ internal sealed class ReplayStore(EntryWriter writer, Func<int, string> keyspace
             writer.Set(keyspace, key, entry.Value, entry.ExpiryUnixMs == 0 ? null : entry.ExpiryUnixMs);
         long bytes = entry.Value.Length;
         byte[]? first = type == EntryType.String ? null : Engine.ReadPiece(database, key, rank: 0);
-        if (!isLast && first is not null && !CollectionPiece.Read(first).IsLast)
+        if (!isLast && first is not null && (type == ExpiringHashLayout.Type || !CollectionPiece.Read(first).IsLast))
         {
             // Writing a large collection in every round, and reading it back for the next command, would take quadratic time.
+            // The cluster would also remove overdue fields before a later command extends their expiry.
             keys.Kept[key] = 0;
             return;
         }

@@ -9,7 +9,7 @@ internal sealed class SkippedKeys(TextWriter output)
     public const string EmptyKey = "empty-key";
     public const string TooLong = "too-long";
 
-    /// <summary>The key is imported, but the expiry of its single fields or members is not.</summary>
+    /// <summary>The key is imported, but the expiry of its single set members is not.</summary>
     public const string FieldExpiry = "field-expiry";
 
     /// <summary>Lists a key.</summary>

@@ -34,6 +34,8 @@ internal static class CommandTemplates
         SETEX|PSETEX $string 900000000 $value
         MGET $key { $string }
         MSET|MSETNX $string $value [ $string $value ]
+        !MSETEX 2|2|2|3|0 $string $value $string $value [ NX|XX ] [ PXAT 5000000000000 ] [ KEEPTTL ]
+        DELIFEQ $string $value
         GETRANGE|SUBSTR $string $index $index
         SETRANGE $string $count $value
         INCRBY|DECRBY $string $integer
@@ -55,6 +57,13 @@ internal static class CommandTemplates
         !HINCRBYFLOAT floats a|b 1.5|-0.25|3|1e3|x|inf
         HRANDFIELD $hash [ $index [ WITHVALUES ] ]
         !HSCAN $hash 0|0|0|x COUNT 100000|100000|100000|0 [ MATCH $pattern ] [ NOVALUES ]
+        !HEXPIRE|HPEXPIRE $hash 900000000|900000000|0|-5|x [ NX|XX ] FIELDS 2|2|2|3 $member $member
+        !HEXPIREAT $hash 5000000000|5000000001|5000000002|1 [ NX|XX|GT|LT ] FIELDS 3 $member $member $member
+        !HPEXPIREAT $hash 5000000000000|5000000001000 [ NX|XX|GT|LT ] FIELDS 1 $member
+        !HTTL|HPTTL|HEXPIRETIME|HPEXPIRETIME|HPERSIST|HGETDEL $hash FIELDS 2|2|2|1 $member $member
+        !HGETEX $hash [ EXAT 5000000000|1 ] [ PERSIST ] FIELDS 2 $member $member
+        !HSETEX $hash [ NX|XX ] [ FNX|FXX ] [ KEEPTTL ] FIELDS 2 $member $value $member $value
+        !HSETEX $hash [ FNX|FXX ] PXAT 5000000000000|5000000002000|1 FIELDS 2 $member $value $member $value
         LPUSH|RPUSH $list $member { $member }
         LPUSH|RPUSH|LPUSHX|RPUSHX $list $member [ $index ]
         LPOP|RPOP $list [ $count ]

@@ -119,9 +119,10 @@ public sealed class DifferentialTests
         "HGETALL" => Sort(reply, 2),
         "HSCAN" or "SSCAN" or "ZSCAN" when reply.Items is [var cursor, var page] => reply with { Items = [cursor, Sort(page.Map(Score), 1)] },
         "SPOP" or "SRANDMEMBER" or "HRANDFIELD" or "ZRANDMEMBER" => reply.Map(static _ => "any"),
-        "TTL" or "PTTL" => reply.Map(static text => text[0] == '-' ? text : "positive"),
-        "EXPIRETIME" => reply.Map(static text => long.Parse(text) is > 0 and < FirstAbsoluteSeconds ? "relative" : text),
-        "PEXPIRETIME" => reply.Map(static text => long.Parse(text) is > 0 and < FirstAbsoluteSeconds * 1000 ? "relative" : text),
+        "TTL" or "PTTL" or "HTTL" or "HPTTL" => reply.Map(static text => text[0] == '-' ? text : "positive"),
+        "EXPIRETIME" or "HEXPIRETIME" => reply.Map(static text => long.Parse(text) is > 0 and < FirstAbsoluteSeconds ? "relative" : text),
+        "PEXPIRETIME" or "HPEXPIRETIME" =>
+            reply.Map(static text => long.Parse(text) is > 0 and < FirstAbsoluteSeconds * 1000 ? "relative" : text),
         ['Z', ..] or ['B', 'Z', ..] or ['G', 'E', 'O', ..] => reply.Map(Score),
         _ => reply,
     };

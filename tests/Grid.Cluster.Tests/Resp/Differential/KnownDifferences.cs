@@ -14,11 +14,13 @@ internal static class KnownDifferences
     public static bool Lacks(RespConnection server, string[] command) => command switch
     {
         _ when command.Contains("ALPHA") => Collation is not (null or "C" or "POSIX" or "C.UTF-8"),
+        _ when server.Send("COMMAND", "INFO", command[0]).Items![0].Items is null => true,
 
         // A negative offset selects nothing in Redis and in Grid, but not always in Valkey 9.
         _ when server.IsValkey =>
             command[0][0] == 'Z' && command.SkipWhile(static word => word != "LIMIT").Skip(1).FirstOrDefault() is ['-', ..],
         ["BITCOUNT", _, _] or ["GEOSEARCH", _, "BYPOLYGON", ..] => true,
+        ["HSETEX", _, "NX" or "XX", ..] => true,
         ["ZRANK" or "ZREVRANK", _, _, _, ..] => server.Version.Major < 8,
         _ => command.Contains("IFEQ") || command.Contains("NOSCORES") || (command.Contains("NOVALUES") && server.Version.Major < 8),
     };
@@ -36,6 +38,9 @@ internal static class KnownDifferences
 
         // Redis does not name the missing member.
         ['G', 'E', 'O', ..] => error.Contains("does not exist"),
+
+        // Redis words these errors differently.
+        _ when command.Contains("FIELDS") || command[0] == "MSETEX" => !error.Contains("WRONGTYPE"),
 
         // Redis validates these arguments in another order.
         "GETEX" => error.Contains("invalid expire time") || error.Contains("not an integer"),

@@ -34,13 +34,15 @@ public sealed class ImportCollectionsTests
 
     [Theory]
     [MemberData(nameof(EncodingsWithExpiries))]
-    public async Task Expired_fields_are_dropped_and_the_lost_expiry_of_the_others_is_reported(string name)
+    public async Task Expired_elements_are_dropped_and_only_set_members_lose_their_expiry(string name)
     {
         (string header, byte type, byte[] value) = WithExpiries[name];
         MemoryTarget target = new();
         ImportReport report = await ImportAsync(target, isLog: false, File(header, type, value));
         Assert.Equal("[kept later]", target.Run(type >= 34 ? "SMEMBERS k" : "HKEYS k"));
-        Assert.Equal([KeyValuePair.Create("field-expiry", 1L)], report.SkippedByType);
+        Assert.Equal(type >= 34 ? [KeyValuePair.Create("field-expiry", 1L)] : [], report.SkippedByType);
+        if (type < 34)
+            Assert.Matches(@"^\[-1 41024448\d{5}\]$", target.Run("HPEXPIRETIME k FIELDS 2 kept later"));
     }
 
     [Theory]
@@ -95,16 +97,17 @@ public sealed class ImportCollectionsTests
             .Raw(0xFC).Raw(BitConverter.GetBytes(1000L)).Key(2, "expired").Length(1).String("a").End();
         byte[] log = Log(
             "RPUSH list end", "LMOVE list other LEFT LEFT", "RENAME list renamed", "SADD revived b", $"PEXPIREAT revived {Later}",
-            "XADD s MAXLEN = 1 LIMIT 10 1-1 f v", "XADD s KEEPREF MINID = 2 2-1 f w", $"HSETEX h PXAT {Later} FIELDS 1 f v", "HPERSIST h FIELDS 1 f");
+            "XADD s MAXLEN = 1 LIMIT 10 1-1 f v", "XADD s KEEPREF MINID = 2 2-1 f w", "HSETEX h PXAT 1000 FIELDS 2 f v g v",
+            $"HPEXPIREAT h {Later} FIELDS 1 f");
         MemoryTarget target = new() { Refused = 30 };
         for (int time = 0; time < 2; time++)
         {
             ImportSettings settings = new() { Keyspaces = new Dictionary<int, string>(), BytesOutstandingMax = roundBytes };
             ImportReport report = await ImportAsync(target, isLog: true, settings, basis, log);
-            string[] reads = ["EXISTS list expired", "LLEN renamed", "LINDEX renamed -1", "LRANGE other 0 9", "SMEMBERS revived", "XRANGE s - +", "HGET h f"];
-            Assert.Equal(["0", "2000", "end", "[0]", "[a b]", "[[2-1 [f w]]]", "v"], reads.Select(target.Run));
+            string[] reads = ["EXISTS list expired", "LLEN renamed", "LINDEX renamed -1", "LRANGE other 0 9", "SMEMBERS revived", "XRANGE s - +", "HGETALL h"];
+            Assert.Equal(["0", "2000", "end", "[0]", "[a b]", "[[2-1 [f w]]]", "[f v]"], reads.Select(target.Run));
             Assert.Equal((5, 1), (report.Written, report.Expired));
-            Assert.Equal(["hpersist", "hsetex"], report.SkippedCommands.Keys);
+            Assert.Empty(report.SkippedCommands);
             Assert.Empty(report.UnappliedCommands);
         }
     }
