@@ -74,12 +74,7 @@ internal sealed class FunctionStore : ICodeSource
             FunctionCatalog changed = change(keepsOld ? await ParseAsync(session, stored).ConfigureAwait(false) : FunctionCatalog.Empty);
             if (changed.Payload.AsSpan().SequenceEqual(stored ?? FunctionCatalog.Empty.Payload))
                 return;
-            byte[] reply = await CallAsync(session, Key, isWrite: true, set =>
-            {
-                set.Add("SET").Add(Key).Add(changed.Payload);
-                _ = stored is null ? set.Add("NX") : set.Add("IFEQ").Add(stored);
-            }).ConfigureAwait(false);
-            if (TextOf(reply) is null)
+            if (!await TryReplaceAsync(session, stored, changed).ConfigureAwait(false))
                 continue;
             Keep(new Copy(changed, startedAt));
 
@@ -113,6 +108,18 @@ internal sealed class FunctionStore : ICodeSource
 
     private static async Task<byte[]?> GetAsync(RespSession session) =>
         TextOf(await CallAsync(session, Key, isWrite: false, static get => get.Add("GET").Add(Key)).ConfigureAwait(false));
+
+    /// <summary>Writes the libraries unless the entry has changed. Without libraries there is no entry, so the cluster can be empty.</summary>
+    private static async Task<bool> TryReplaceAsync(RespSession session, byte[]? stored, FunctionCatalog changed)
+    {
+        byte[] reply = await CallAsync(session, Key, isWrite: true, command => _ = (stored, changed.Libraries.Count) switch
+        {
+            (null, _) => command.Add("SET").Add(Key).Add(changed.Payload).Add("NX"),
+            (_, 0) => command.Add("DELIFEQ").Add(Key).Add(stored),
+            _ => command.Add("SET").Add(Key).Add(changed.Payload).Add("IFEQ").Add(stored),
+        }).ConfigureAwait(false);
+        return new RespReader(RespErrors.ThrowIfError(reply)).Read() is { Type: RespType.Status } or { Number: 1 };
+    }
 
     private static List<byte[]> Split(byte[] payload)
     {
