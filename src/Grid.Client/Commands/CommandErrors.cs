@@ -22,9 +22,7 @@ internal static class CommandErrors
             { Keyspace = keyspace },
             "NOPERM" => new GridAccessDeniedException($"{failed}: {reason}. An administrator can grant it with `grid user grant`.")
             { Keyspace = keyspace },
-            "CROSSSLOT" => new GridCrossShardException(
-                $"{failed}: its keys are on different shards, which needs version 0.3.0 on all silos. Finish the upgrade, or give the keys " +
-                $"a common hash tag, as in {{order:1}}:lines and {{order:1}}:total. The silo replied: {reason}.")
+            "CROSSSLOT" => new GridCrossShardException($"{failed}: {reason}. Keys of different shards need version 0.3.0 on all silos.")
             { Keyspace = keyspace },
             "OOM" => new GridOverloadedException($"{failed}: {reason}. Retry later, or give the silos more memory.") { Keyspace = keyspace },
             "TRYAGAIN" => new GridUnavailableException($"{failed}: {reason}.") { Keyspace = keyspace },

@@ -13,6 +13,12 @@ internal static class Checks
             ThrowKey(key);
     }
 
+    public static void Command(ReadOnlySpan<byte> command)
+    {
+        if (command.Length > GridLimits.ValueBytesMax)
+            throw new ArgumentException($"A call of {command.Length} bytes is over the limit of 64 MiB. Split it into several.", nameof(command));
+    }
+
     public static void Value(ReadOnlySpan<byte> value)
     {
         if (value.Length > GridLimits.ValueBytesMax)

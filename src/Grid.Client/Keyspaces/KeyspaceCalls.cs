@@ -186,7 +186,7 @@ internal sealed class KeyspaceCalls
         ReadOnlySpan<byte> key, Operation command, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
         int formatLevel = 0, IRecipient? recipient = null, CallKey[]? keys = null)
     {
-        Checks.Value(command.Value);
+        Checks.Command(command.Value);
         return Call(key, ref command, reader, state, options, token, formatLevel, recipient, keys);
     }
 

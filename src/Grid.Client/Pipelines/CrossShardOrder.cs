@@ -174,7 +174,7 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
 
         while (_claims.Granted.TryDequeue(out KeyClaims.Claim? claim))
         {
-            if (claim.Waiter is { } held)
+            if (claim.Waiter is HeldCall held)
                 StartOrAwait(held);
         }
     }

@@ -98,8 +98,8 @@ internal sealed class KeyClaims(int shards)
     /// <summary>One call's position in the lines of its places.</summary>
     internal sealed class Claim(int footprints)
     {
-        /// <summary>The call that waits for the claim, or null.</summary>
-        public HeldCall? Waiter { get; set; }
+        /// <summary>The owner's state for the call that waits for the claim, or null.</summary>
+        public object? Waiter { get; set; }
 
         public bool IsGranted => WaitingParts == 0;
 

@@ -40,7 +40,11 @@ internal sealed class BufferedWrites(List<RecordedCommand> commands)
     /// <summary>Cancels a write. The others keep their positions until <see cref="RemoveDropped"/>.</summary>
     public void Drop(int position) => commands[position] = commands[position] with { Keys = [] };
 
-    public void RemoveDropped() => commands.RemoveAll(static command => command.Keys.Length == 0);
+    public void RemoveDropped()
+    {
+        commands.RemoveAll(static command => command.Keys.Length == 0);
+        _indexed = 0;
+    }
 
     /// <exception cref="InvalidOperationException">The command can have another result at the commit, although its key is unchanged.</exception>
     public static void CheckRepeatable(RecordedCommand command)

@@ -12,7 +12,8 @@ namespace Grid.Client.Transactions;
 /// <param name="owner">Identifies the transaction to the shards.</param>
 internal sealed class KeyReservation(Func<string, ClusterChannel> session, long owner)
 {
-    private const int MaxKeys = 1000;
+    public const int MaxKeys = 1000;
+
     private const int MinDurationMs = 200;
 
     /// <summary>The shards allow no more.</summary>
@@ -25,12 +26,12 @@ internal sealed class KeyReservation(Func<string, ClusterChannel> session, long 
 
     /// <summary>Reserves the keys of all attempts so far.</summary>
     /// <param name="entries">The keys that the last attempt read.</param>
-    /// <param name="attemptMs">The duration of that attempt.</param>
+    /// <param name="attemptTime">The duration of that attempt.</param>
     /// <param name="token">Cancels the wait.</param>
-    public async Task RenewAsync(IEnumerable<EntryName> entries, long attemptMs, CancellationToken token)
+    public async Task RenewAsync(IEnumerable<EntryName> entries, TimeSpan attemptTime, CancellationToken token)
     {
         _entries.UnionWith(entries.Where(entry => !_entries.Contains(entry)).Take(MaxKeys - _entries.Count).ToArray());
-        long durationMs = Math.Clamp(4 * attemptMs, MinDurationMs, MaxDurationMs);
+        long durationMs = Math.Clamp(4 * (long)attemptTime.TotalMilliseconds, MinDurationMs, MaxDurationMs);
         long[] times = await Task.WhenAll(_entries.Select(entry => ReserveAsync(entry, durationMs))).WaitAsync(token).ConfigureAwait(false);
         if (_startedMs == 0)
             _startedMs = times.Where(static time => time != 0).DefaultIfEmpty().Min();

@@ -51,8 +51,10 @@ internal sealed class TransactionAttempt : IGridTransaction
     /// <summary>An entry that was changed after this attempt had read it, or null.</summary>
     public EntryName? Conflict { get; private set; }
 
-    /// <summary>The entries that were read. Use this only after <see cref="End"/>.</summary>
-    public IEnumerable<EntryName> Reads => _reads.Keys;
+    /// <summary>The keys that were read, and whether they are also written. Use this only after <see cref="End"/>.</summary>
+    public IEnumerable<CallKey> Reads => _reads.Keys.Select(entry => new CallKey(entry.Keyspace, entry.Key, _writes.Change(entry)));
+
+    public bool HasWrites => Commands.Count > 0;
 
     private List<RecordedCommand> Commands => _batch.Recorder.Commands;
 

@@ -59,6 +59,9 @@ internal sealed class CrossShardCall : LockOwner
     /// <summary>Whether the client expects all of its later operations to wait for this one.</summary>
     public bool IsWide { get; }
 
+    /// <summary>Whether the client holds back all of its operations that conflict with this one.</summary>
+    public bool IsIndependent => Operation.Scope == OperationScope.Independent;
+
     public int Bytes => _operation.Length;
 
     public ReadOnlySpan<byte> Key => _operation.AsSpan(_keyspaceLength, _keyLength);

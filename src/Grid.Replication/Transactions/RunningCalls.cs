@@ -45,7 +45,8 @@ internal sealed class RunningCalls(PrimaryTerm term)
 
     /// <summary>
     /// Returns whether an operation may run. Otherwise makes the batch wait. A retry waits for its first execution, whose outcome the session
-    /// then has (invariant T7). An operation whose keys its client doesn't know is ordered with all calls of that client.
+    /// then has (invariant T7). An operation whose keys its client doesn't know is ordered with the calls of that client,
+    /// except for those that the client has ordered itself.
     /// </summary>
     public bool TryPass(ref BatchRun run, in Operation operation)
     {
@@ -55,7 +56,8 @@ internal sealed class RunningCalls(PrimaryTerm term)
         foreach (CrossShardCall call in _calls.Values)
         {
             bool isRetry = run.Header.Repeats && call.Number == operation.Number;
-            if (call.Run.Header.Client == run.Header.Client && (isRetry || isWide || call.IsWide))
+            bool isOrdered = (isWide || call.IsWide) && !call.IsIndependent && operation.Scope != OperationScope.Independent;
+            if (call.Run.Header.Client == run.Header.Client && (isRetry || isOrdered))
                 return Wait(ref run);
         }
 

@@ -174,6 +174,28 @@ public sealed class TransactionTests : InProcessTest
     }
 
     [Fact]
+    public async Task Rivals_in_one_client_take_turns()
+    {
+        // The outer transaction has the turn from its first commit on. The inner one waits for it, but not forever.
+        int inner = 0;
+        await Grid.RunTransactionAsync(async tx =>
+        {
+            await IncrementAsync(tx);
+            if (tx.Attempt == 1)
+                await Numbers.IncrementAsync("a");
+            else if (tx.Attempt == 2)
+                inner = await Grid.RunTransactionAsync(IncrementAsync);
+        });
+        Assert.Equal((2, Found(3L)), (inner, await Numbers.GetAsync("a")));
+
+        async Task<int> IncrementAsync(IGridTransaction tx)
+        {
+            tx.Set(Numbers, "a", (await tx.GetAsync(Numbers, "a")).OrElse(0) + 1);
+            return tx.Attempt;
+        }
+    }
+
+    [Fact]
     public async Task A_reservation_ends_even_if_its_transaction_does_not()
     {
         GridTransactionOptions options = new() { MaxAttempts = TransactionRunner.OptimisticAttempts + 1 };

@@ -78,9 +78,9 @@ internal sealed class CommandRig : IShardRules, IDisposable
     }
 
     /// <summary>Begins the transaction, which the caller must end.</summary>
-    public Transaction Begin()
+    public Transaction Begin(bool isReadOnly = false)
     {
-        _context.Transaction.Begin(NowMs, wallAheadMs: 0, isReadOnly: false);
+        _context.Transaction.Begin(NowMs, wallAheadMs: 0, isReadOnly);
         return _context.Transaction;
     }
 
