@@ -39,6 +39,7 @@ internal readonly ref struct DeltaEntry
             buffer.WriteBytes(new StoredCollection(entry.Stored).PackedItems);
     }
 
+    /// <summary>Reads an entry. Any collection type is accepted, because all are compared and stored as items.</summary>
     /// <exception cref="MalformedException">The entry is incomplete or invalid.</exception>
     public static DeltaEntry Read(scoped ref SpanReader reader)
     {
@@ -46,7 +47,7 @@ internal readonly ref struct DeltaEntry
         ReadOnlySpan<byte> key = reader.ReadBytes();
         EntryHeader header = new((EntryType)(first & ~LargeBit), reader.ReadUInt64(), reader.ReadVarLong(), reader.ReadVarLong());
         bool isString = header.Type == EntryType.String, isLarge = (first & LargeBit) != 0;
-        if (!Enum.IsDefined(header.Type) || key.IsEmpty || (isString ? header.Size > Array.MaxLength : header.Size == 0))
+        if (key.IsEmpty || (isString ? header.Size > Array.MaxLength : header.Size == 0))
             throw new MalformedException($"An entry with a key of {key.Length} bytes is invalid: {header}.");
         return new DeltaEntry
         {

@@ -74,7 +74,7 @@ internal sealed partial class SimReplica
 /// <content>Runs the primary's side of a delta sync, with writes between any two steps.</content>
 internal sealed partial class SimPrimary
 {
-    /// <summary>Often drops the whole backlog, because the few writes of a simulation rarely fill even one chunk of the log.</summary>
+    /// <summary>Often drops the backlog just before an attach, because the few writes of a simulation rarely exceed its limits.</summary>
     private void ExpireBacklog()
     {
         if (_world.Plan.Delta && _world.Happens(0.8))

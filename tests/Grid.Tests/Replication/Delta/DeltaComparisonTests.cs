@@ -145,6 +145,16 @@ public sealed class DeltaComparisonTests
     }
 
     [Fact]
+    public void A_stored_type_without_a_public_name_is_preserved()
+    {
+        using DeltaRig rig = new() { Options = AtAnyCost };
+        rig.Share(static store => store.SetField("hash", "f", [1]));
+        rig.Source.Edit("hash", (EntryType)6, ItemEdit.Insert(0, new Item([1, (byte)'f'], new byte[9])));
+
+        Assert.Equal(1, rig.Sync().Written);
+    }
+
+    [Fact]
     public void A_comparison_ends_after_a_sample_when_most_entries_have_changed()
     {
         const int Entries = 20_000, ValueBytes = 200;
