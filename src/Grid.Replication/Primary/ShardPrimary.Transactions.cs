@@ -19,11 +19,12 @@ public sealed partial class ShardPrimary
     /// <summary>Lets commands use the keys of other shards. Call this before <see cref="Start"/>.</summary>
     internal void ConnectShards(IShardMessenger messenger) => Transactions.Connect(messenger);
 
-    /// <summary>Handles another shard's message, and needs no <see cref="Flush"/>. A primary that must not append drops it.</summary>
-    internal void OnMessage(ReadOnlySpan<byte> message, Instant now)
+    /// <summary>Handles another shard's message. A primary that must not append drops it, and the sender repeats it.</summary>
+    /// <returns>Whether the caller must <see cref="Flush"/> after its last message.</returns>
+    internal bool OnMessage(ReadOnlySpan<byte> message, Instant now)
     {
         if (!IsStillPrimary() || !MayAdvanceTransactions(now))
-            return;
+            return false;
         TransactionMessage read = TransactionMessage.Read(message);
         (long end, int replies) = (LogEnd, RepliesWaiting);
         Transactions.OnMessage(read, now);
@@ -33,8 +34,7 @@ public sealed partial class ShardPrimary
         Transactions.Continue(now);
         bool needsReplicas = LogEnd != end || RepliesWaiting != replies;
         AdvanceCommitted(now);
-        if (needsReplicas)
-            Flush(now);
+        return needsReplicas;
     }
 
     private bool MayAdvanceTransactions(Instant now) => !_down && (!IsSealed || IsFinishingTransactions(now)) && !IsUnconfirmed(now);

@@ -28,7 +28,7 @@ internal sealed partial class ServedSilo(
         else if (request.Kind == FrameKind.SnapshotItem)
             _ = TakeSnapshotItemAsync(request.Id, PairFrames.ReadShard(request.Payload), request.Keep());
         else if (request.Kind == FrameKind.ShardMessage)
-            messenger.Deliver(request.Id, request.Payload);
+            messenger.Receive(request.Id, request.Payload);
         else
             base.Handle(request);
     }

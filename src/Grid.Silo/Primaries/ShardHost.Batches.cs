@@ -8,17 +8,16 @@ namespace Grid.Silo.Primaries;
 /// <content>Executes batches and the messages of other shards, inline or from the inbox.</content>
 internal sealed partial class ShardHost
 {
-    /// <summary>Delivers a message from another shard's primary, on the calling thread if the shard is free.</summary>
-    public void Receive(ReadOnlySpan<byte> message)
-    {
-        if (!_inbox.IsEmpty || !TryInline(Deliver, message))
-            _inbox.Add(new ShardWork(null, null, Message: message.ToArray()));
+    /// <summary>Delivers a message from another shard's primary.</summary>
+    public void Receive(ReadOnlySpan<byte> message) => Receive(message, [Range.All]);
 
-        static bool Deliver(ShardPrimary primary, ReadOnlySpan<byte> message, Instant now)
-        {
-            primary.OnMessage(message, now);
-            return true;
-        }
+    /// <summary>Delivers messages from other shards' primaries, on the calling thread if the shard is free.</summary>
+    public void Receive(ReadOnlySpan<byte> bytes, ReadOnlySpan<Range> messages)
+    {
+        if (_inbox.IsEmpty && TryInline(static (primary, received, now) => received.DeliverTo(primary, now), new Messages(bytes, messages)))
+            return;
+        foreach (Range message in messages)
+            _inbox.Add(new ShardWork(null, null, Message: bytes[message].ToArray()));
     }
 
     private bool ExecuteInline(ReplyToken token, PooledBuffer request, Instant now)
@@ -116,5 +115,21 @@ internal sealed partial class ShardHost
     {
         if (!token.IsAnswered)
             _owner.Reply(token, ReplyHeader.Refusal(BatchStatus.Indeterminate, 0, $"Shard {Copy.Shard} lost its primary during the request."));
+    }
+
+    private readonly ref struct Messages(ReadOnlySpan<byte> bytes, ReadOnlySpan<Range> ranges)
+    {
+        private readonly ReadOnlySpan<byte> _bytes = bytes;
+        private readonly ReadOnlySpan<Range> _ranges = ranges;
+
+        public bool DeliverTo(ShardPrimary primary, Instant now)
+        {
+            bool needsFlush = false;
+            foreach (Range range in _ranges)
+                needsFlush |= primary.OnMessage(_bytes[range], now);
+            if (needsFlush)
+                primary.Flush(now);
+            return true;
+        }
     }
 }

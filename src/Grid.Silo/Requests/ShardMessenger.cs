@@ -1,5 +1,3 @@
-using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 using Grid.Replication.Transactions;
 using Grid.Silo.Contracts;
 using Grid.Silo.Primaries;
@@ -13,83 +11,58 @@ namespace Grid.Silo.Requests;
 /// Carries the messages of transactions: in this process, on the direct connection to the primary's silo, or else as a grain call.
 /// </summary>
 /// <remarks>
-/// Thread-safe. The messages of one read leave together when its <see cref="FlushScope"/> ends, without a thread switch. A message that
-/// cannot be delivered is dropped, because the protocol repeats it.
+/// Thread-safe. The messages of one read are delivered or leave together when its <see cref="FlushScope"/> ends, without a thread switch. A
+/// message that cannot be delivered is dropped, because the protocol repeats it.
 /// </remarks>
-internal sealed class ShardMessenger(LocalShards shards, PrimaryMap primaries, ISiloConnections connections, IGrainFactory grains)
-    : IShardMessenger, IFlushable, IThreadPoolWorkItem
+internal sealed class ShardMessenger : IShardMessenger
 {
-    /// <summary>The size of the queued messages, and of those in grain calls, from which further ones are dropped.</summary>
-    private const int MaxWaitingBytes = 128 << 20;
+    /// <summary>The size of the messages in grain calls from which further ones are dropped.</summary>
+    private const int MaxCallBytes = 128 << 20;
 
     /// <summary>Each grain call counts as at least this size, which limits their number.</summary>
     private const int MinCallBytes = 16 << 10;
 
-    /// <summary>How often one thread delivers the local messages that the previous ones have caused, before it returns to its own work.</summary>
-    private const int MaxRounds = 8;
+    private readonly LocalShards _shards;
+    private readonly PrimaryMap _primaries;
+    private readonly ISiloConnections _connections;
+    private readonly IGrainFactory _grains;
 
-    private readonly Lock _lock = new();
-    private PooledBuffer? _local;
-    private bool _isFlushDue;
+    /// <summary>A thread always uses the same queue, and threads rarely share one, so that they deliver in parallel.</summary>
+    private readonly MessageQueue[] _queues;
     private long _callBytes;
+
+    public ShardMessenger(LocalShards shards, PrimaryMap primaries, ISiloConnections connections, IGrainFactory grains)
+    {
+        (_shards, _primaries, _connections, _grains) = (shards, primaries, connections, grains);
+        _queues = [.. Enumerable.Range(0, 4 * Environment.ProcessorCount).Select(_ => new MessageQueue(Deliver, ThreadPoolWorkQueue.Instance))];
+    }
 
     public void Send(int shard, ReadOnlySpan<byte> message)
     {
-        if (shards.Find(shard) is null && Connection(shard)?.TryPost(FrameKind.ShardMessage, shard, message) is true)
+        if (_shards.Find(shard) is not null || Connection(shard)?.TryPost(FrameKind.ShardMessage, shard, message) is not true)
+            Receive(shard, message);
+    }
+
+    /// <summary>Queues a message for a primary that is probably on this silo. It never uses a connection, so messages cannot circle.</summary>
+    public void Receive(int shard, ReadOnlySpan<byte> message) => _queues[Environment.CurrentManagedThreadId % _queues.Length].Add(shard, message);
+
+    /// <summary>The grain call finds a primary that is elsewhere, and starts one that is missing.</summary>
+    private void Deliver(int shard, ReadOnlySpan<byte> bytes, ReadOnlySpan<Range> messages)
+    {
+        if (_shards.Find(shard) is { } host)
+        {
+            host.Receive(bytes, messages);
             return;
-        lock (_lock)
-        {
-            if ((_local ??= PooledBuffer.Rent(1024)).Length > MaxWaitingBytes)
-                return;
-            _local.WriteVarInt(shard);
-            _local.WriteBytes(message);
-            if (_isFlushDue)
-                return;
-            _isFlushDue = true;
         }
 
-        if (!FlushScope.TryDefer(this))
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
-    }
-
-    /// <summary>Passes a message to its primary. The grain call finds one that is elsewhere, and starts one that is missing.</summary>
-    public void Deliver(int shard, ReadOnlySpan<byte> message)
-    {
-        if (shards.Find(shard) is { } host)
-            host.Receive(message);
-        else if (Volatile.Read(ref _callBytes) <= MaxWaitingBytes)
-            _ = CallAsync(shard, message.ToArray());
-    }
-
-    /// <summary>Delivers the queued messages.</summary>
-    public void Flush()
-    {
-        using FlushScope scope = FlushScope.Begin();
-        for (int round = 0; round < MaxRounds; round++)
+        foreach (Range message in messages)
         {
-            if (Take() is not { } messages)
-                return;
-            for (SpanReader reader = new(messages.Span); reader.Remaining > 0;)
-                Deliver(reader.ReadVarInt(), reader.ReadBytes());
-            messages.Release();
-        }
-
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-    }
-
-    void IThreadPoolWorkItem.Execute() => Flush();
-
-    private RequestConnection? Connection(int shard) => primaries.SiloOf(shard) is { } silo ? connections.Find(silo) : null;
-
-    private PooledBuffer? Take()
-    {
-        lock (_lock)
-        {
-            PooledBuffer? messages = _local;
-            (_local, _isFlushDue) = (null, messages is not null);
-            return messages;
+            if (Volatile.Read(ref _callBytes) <= MaxCallBytes)
+                _ = CallAsync(shard, bytes[message].ToArray());
         }
     }
+
+    private RequestConnection? Connection(int shard) => _primaries.SiloOf(shard) is { } silo ? _connections.Find(silo) : null;
 
     private async Task CallAsync(int shard, byte[] message)
     {
@@ -98,9 +71,9 @@ internal sealed class ShardMessenger(LocalShards shards, PrimaryMap primaries, I
         try
         {
             // Replication opens connections only between the silos that share a shard.
-            if (primaries.SiloOf(shard) is { } silo && shards.Find(shard) is null)
-                _ = connections.Want(silo);
-            await grains.GetGrain<IShardReplicationGrain>(shard).ReceiveAsync(message).ConfigureAwait(false);
+            if (_primaries.SiloOf(shard) is { } silo && _shards.Find(shard) is null)
+                _ = _connections.Want(silo);
+            await _grains.GetGrain<IShardReplicationGrain>(shard).ReceiveAsync(message).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {

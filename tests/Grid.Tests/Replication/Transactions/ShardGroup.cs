@@ -94,7 +94,8 @@ internal sealed class ShardGroup : IShardMessenger
         Envelope envelope = InFlight[index];
         InFlight.RemoveAt(index);
         PrimaryRig rig = this[envelope.Shard];
-        rig.Core.OnMessage(envelope.Bytes, rig.Now);
+        if (rig.Core.OnMessage(envelope.Bytes, rig.Now))
+            rig.Core.Flush(rig.Now);
     }
 
     /// <summary>Lets time pass on all shards, and after each tick delivers the messages that are not lost.</summary>
