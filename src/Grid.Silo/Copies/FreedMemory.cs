@@ -26,8 +26,12 @@ internal sealed class FreedMemory(PagePool pages, TimeProvider time, ILogger<Fre
     /// <summary>How long pages in partly used slabs must be idle before they are released.</summary>
     private const int IdleSeconds = 10;
 
+    /// <summary>Growth at this rate indicates that data is being loaded.</summary>
+    private const long LoadBytesPerSecond = 16 << 20;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
+    private long _rentedBytes;
     private long _garbageBytes;
     private int _collectionsSeen;
     private int _collectionsToCome;
@@ -43,7 +47,7 @@ internal sealed class FreedMemory(PagePool pages, TimeProvider time, ILogger<Fre
         {
             if (second % IdleSeconds == 0)
                 pages.GiveBackIdle();
-            pages.UseHugePages();
+            UseHugePagesUnlessLoading();
             NoteCollections();
             long slabBytes = pages.GiveBack();
             _garbageBytes += slabBytes + pages.Memory.TakeDropped();
@@ -54,6 +58,14 @@ internal sealed class FreedMemory(PagePool pages, TimeProvider time, ILogger<Fre
             _collectionsToCome--;
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
+    }
+
+    /// <summary>Moving pages would compete with a load for CPU time, and be repeated as their slabs fill.</summary>
+    private void UseHugePagesUnlessLoading()
+    {
+        (long before, _rentedBytes) = (_rentedBytes, pages.RentedBytes);
+        if (_rentedBytes - before < LoadBytesPerSecond)
+            pages.UseHugePages();
     }
 
     private void NoteCollections()

@@ -32,7 +32,6 @@ internal sealed partial class ReplicaGrain
     private Task<bool> QueueSnapshotItem(PooledBuffer buffer, int start)
     {
         const TaskContinuationOptions Options = TaskContinuationOptions.DenyChildAttach;
-        TieringPause.OfProcess.Extend();
         lock (_itemOrder)
         {
             return _lastItem = buffer.Span[start..] is [_, (byte)LinkItemKind.SnapshotChunk, ..]
@@ -69,6 +68,7 @@ internal sealed partial class ReplicaGrain
         {
             Task written = checkpoint?.AppendAsync(buffer, start + LinkItem.HeadLength) ?? Task.CompletedTask;
             piece.Load(buffer.Span[start..]);
+            TieringPause.OfProcess.OnChunk(piece.Of.Announcement, piece.Of.RawBytes, piece.Of.CollectionBytes);
             await written;
             RunOffTurn(hosted, (replica, now) => replica.EndPiece(piece, now));
         }

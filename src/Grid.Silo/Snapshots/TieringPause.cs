@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using Grid.Formats.Vcs;
+using Grid.Replication.Links;
 
 namespace Grid.Silo.Snapshots;
 
@@ -6,7 +8,7 @@ namespace Grid.Silo.Snapshots;
 /// <remarks>
 /// <para>
 /// A silo's first sync makes thousands of methods hot at once, and optimizing them takes more CPU time than the sync itself. The loops that
-/// move the data are optimized from their first call, so they gain nothing from it.
+/// move strings are optimized from their first call, so they gain nothing from it.
 /// </para>
 /// <para>
 /// The runtime considers a process to be starting, and recompiles nothing, until no method has been called for the first time for 100 ms.
@@ -15,18 +17,27 @@ namespace Grid.Silo.Snapshots;
 /// <para>Thread-safe. All pauses together take at most <see cref="MaxSteps"/> periods, so a long sync still gets optimized code.</para>
 /// </remarks>
 /// <param name="time">The clock.</param>
-/// <param name="callNewMethod">Calls a method that has never been called.</param>
-internal sealed class TieringPause(TimeProvider time, Action callNewMethod) : IDisposable
+/// <param name="callNewMethod">Calls a method that has never been called, given the number of the step.</param>
+internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod) : IDisposable
 {
     /// <summary>The number of periods for which a process can be paused.</summary>
-    public const int MaxSteps = 100;
+    public const int MaxSteps = 256;
 
     /// <summary>The number of periods for which the pause outlasts the last <see cref="Extend"/>.</summary>
     public const int StepsPerExtension = 8;
 
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(40);
 
-    private static Type _lastType = typeof(int);
+    /// <summary>With this many CPUs, the runtime's one compiling thread does not slow down a sync.</summary>
+    private const int AmpleCpus = 8;
+    private const int MinBytesPerCollectionByte = 8;
+
+    /// <summary>Their pairs are the type arguments of <see cref="MaxSteps"/> methods. Each instantiation over value types has its own code.</summary>
+    private static readonly Type[] Arguments =
+    [
+        typeof(bool), typeof(char), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint),
+        typeof(long), typeof(ulong), typeof(nint), typeof(nuint), typeof(float), typeof(double), typeof(decimal), typeof(Guid),
+    ];
 
     private readonly Lock _lock = new();
     private int _steps;
@@ -39,9 +50,20 @@ internal sealed class TieringPause(TimeProvider time, Action callNewMethod) : ID
     }
 
     /// <summary>The instance for this process. It uses the system clock, as the runtime does.</summary>
-    public static TieringPause OfProcess { get; } = new(TimeProvider.System, CallNewMethod);
+    public static TieringPause OfProcess { get; } =
+        new(TimeProvider.System, Environment.ProcessorCount < AmpleCpus ? CallNewMethod : static _ => { });
 
-    /// <summary>Starts or prolongs the pause. Call this for each item of a snapshot.</summary>
+    /// <summary>Starts or prolongs the pause, unless the snapshot depends on code that only recompilation makes fast.</summary>
+    /// <param name="snapshot">The snapshot. Zstandard is such code.</param>
+    /// <param name="rawBytes">Its uncompressed size so far.</param>
+    /// <param name="collectionBytes">The part of that which is in collections, whose code is too.</param>
+    public void OnChunk(SyncAnnouncement snapshot, long rawBytes, long collectionBytes)
+    {
+        if (snapshot is not { Compressed: true, Codec: VcsCodec.Zstd } && collectionBytes <= rawBytes / MinBytesPerCollectionByte)
+            Extend();
+    }
+
+    /// <summary>Starts or prolongs the pause.</summary>
     public void Extend()
     {
         lock (_lock)
@@ -62,11 +84,11 @@ internal sealed class TieringPause(TimeProvider time, Action callNewMethod) : ID
         }
     }
 
-    /// <summary>Each instantiation over a value type has its own code.</summary>
-    private static void CallNewMethod()
+    /// <summary>Calls a different method for each step below <see cref="MaxSteps"/>.</summary>
+    internal static void CallNewMethod(int step)
     {
-        _lastType = typeof(Fresh<>).MakeGenericType(_lastType);
-        ((IFresh)RuntimeHelpers.GetUninitializedObject(_lastType)).Call();
+        Type fresh = typeof(Fresh<,>).MakeGenericType(Arguments[step / Arguments.Length], Arguments[step % Arguments.Length]);
+        ((IFresh)RuntimeHelpers.GetUninitializedObject(fresh)).Call();
     }
 
     private void Step()
@@ -79,13 +101,12 @@ internal sealed class TieringPause(TimeProvider time, Action callNewMethod) : ID
                 return;
             }
 
-            _steps++;
-            callNewMethod();
+            callNewMethod(_steps++);
         }
     }
 
-    private readonly struct Fresh<T> : IFresh
+    private readonly struct Fresh<TFirst, TSecond> : IFresh
     {
-        public void Call() => GC.KeepAlive(typeof(T));
+        public void Call() => GC.KeepAlive(typeof(Fresh<TFirst, TSecond>));
     }
 }

@@ -272,6 +272,7 @@ internal sealed unsafe partial class HashIndex
         return slots;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int Collect(ulong* page, int from, Span<ulong> slots)
     {
         int count = 0;

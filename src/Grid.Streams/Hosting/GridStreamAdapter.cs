@@ -34,7 +34,10 @@ internal sealed partial class GridStreamAdapter :
             name,
             new StreamSetting(options, time, _instruments, faults, OnFailed) { DirectRoutes = directRoutes },
             Balancer.OnLanesAdded);
-        _streams.AddLanesAhead();
+
+        // Starting agents delays a new silo, and a provider with direct routes might never need one.
+        if (directRoutes is null)
+            _streams.AddLanesAhead();
 
         TimeSpan least = options.IdleTimeMax < options.DeliveryTimeMax ? options.IdleTimeMax : options.DeliveryTimeMax;
         TimeSpan period = least / 8;

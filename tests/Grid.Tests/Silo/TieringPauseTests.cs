@@ -1,3 +1,5 @@
+using Grid.Formats.Vcs;
+using Grid.Replication.Links;
 using Grid.Silo.Snapshots;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -12,7 +14,7 @@ public sealed class TieringPauseTests
     [Fact]
     public void A_pause_ends_soon_after_the_last_item_and_can_start_again()
     {
-        using TieringPause pause = new(_time, () => _calls++);
+        using TieringPause pause = new(_time, _ => _calls++);
 
         pause.Extend();
         Advance(periods: 3 * TieringPause.StepsPerExtension, static () => { });
@@ -26,11 +28,29 @@ public sealed class TieringPauseTests
     [Fact]
     public void An_endless_sync_does_not_keep_the_process_from_being_optimized()
     {
-        using TieringPause pause = new(_time, () => _calls++);
+        using TieringPause pause = new(_time, step =>
+        {
+            Assert.Equal(_calls++, step);
+            TieringPause.CallNewMethod(step);
+        });
 
         Advance(periods: 2 * TieringPause.MaxSteps, pause.Extend);
 
         Assert.Equal(TieringPause.MaxSteps, _calls);
+    }
+
+    [Theory]
+    [InlineData(VcsCodec.Lz4, 10, true)]
+    [InlineData(VcsCodec.Lz4, 500, false)]
+    [InlineData(VcsCodec.Zstd, 0, false)]
+    public void Only_snapshots_that_do_not_need_recompiled_code_cause_a_pause(VcsCodec codec, long collectionBytes, bool pauses)
+    {
+        using TieringPause pause = new(_time, _ => _calls++);
+
+        pause.OnChunk(new SyncAnnouncement(1, 0, Compressed: true, Guid.Empty, []) { Codec = codec }, rawBytes: 1000, collectionBytes);
+        Advance(periods: 1, static () => { });
+
+        Assert.Equal(pauses, _calls > 0);
     }
 
     private void Advance(int periods, Action each)
