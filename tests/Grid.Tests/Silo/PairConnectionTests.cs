@@ -62,6 +62,7 @@ public sealed class PairConnectionTests : IDisposable
             new PairReceiver(_host),
             new SiloFront(farShards, _calls, reads: null!, Options.Create(new GridOptions()), NullLogger<SiloFront>.Instance),
             new SiloTransport(new InProcessShards(farShards, reads: null!), _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions()), TimeProvider.System),
+            null!,
             _farConnections,
             new SiloMembership(_members, There),
             NullLogger<PairListener>.Instance)
