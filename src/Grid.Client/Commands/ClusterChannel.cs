@@ -42,7 +42,8 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             return KeyWaiter.WaitAsync(calls, wait with { Line = line, Request = XxHash3.HashToUInt64(encoded) }, AttemptAsync, token);
 
             ValueTask<GridValue<T>> AttemptAsync(WaitTicket ticket) => calls.Command(
-                wait.Keys[0], new() { Kind = kind, Flags = flags, Value = encoded }, parser.ResultReader, state, options, default, level, ticket, keys);
+                wait.Keys[0], new() { Kind = kind, Flags = flags, Value = encoded }, parser.ResultReader, state, options, default, level, ticket,
+                keys);
         }
 
         static ArgumentOutOfRangeException InvalidTimeout(TimeSpan timeout) =>

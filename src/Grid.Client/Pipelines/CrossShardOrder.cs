@@ -120,7 +120,8 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
             claim = _claims.Add(footprints);
             if (!claim.IsGranted || FindBusyShard(operation, footprints, closesGates: true) is not null)
             {
-                QueuedCall call = QueuedCall.Of(operation, data) with { FirstIndex = index, Shard = operation.IsShardBound ? pipelines[shard] : null };
+                ShardPipeline? chosen = operation.IsShardBound ? pipelines[shard] : null;
+                QueuedCall call = QueuedCall.Of(operation, data) with { FirstIndex = index, Shard = chosen };
                 Hold(new HeldCall(call, pipelines[shard], claim, crossesShards ? keys : null) { HasClosedGates = claim.IsGranted });
                 return true;
             }

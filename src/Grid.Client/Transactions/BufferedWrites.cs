@@ -19,7 +19,7 @@ internal sealed class BufferedWrites(List<RecordedCommand> commands)
         return _written.Contains(entry);
     }
 
-    /// <summary>Returns the positions of the writes that affect some entries, directly or through other entries, and adds those to the set.</summary>
+    /// <summary>Returns the positions of the writes that affect a set of entries, also indirectly, and adds their entries to it.</summary>
     /// <param name="entries">The entries.</param>
     /// <param name="end">The position of the first write to ignore.</param>
     public List<int> Affecting(HashSet<EntryName> entries, int end)

@@ -167,7 +167,8 @@ internal sealed class TransactionAttempt : IGridTransaction
     {
         try
         {
-            GridEntry<byte[]> found = await origin.Calls.Read(OperationKind.Get, entry.Key, Readers.Entry, null, Linearizable, _token).ConfigureAwait(false);
+            GridEntry<byte[]> found =
+                await origin.Calls.Read(OperationKind.Get, entry.Key, Readers.Entry, null, Linearizable, _token).ConfigureAwait(false);
             lock (_lock)
                 Observe(origin, entry, found.Version);
             return found.Found ? new(true, Deserialize<T>(origin, found.Value!)) : default;

@@ -85,7 +85,8 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
         token.ThrowIfCancellationRequested();
         return failure is not null || isComplete
             ? (result, failure)
-            : throw new InvalidOperationException("The transaction's delegate completed before its operations, so nothing was written. Await them all.");
+            : throw new InvalidOperationException(
+                "The transaction's delegate completed before its operations, so nothing was written. Await them all.");
     }
 
     /// <summary>Takes a place among the rivals, and keeps it for all later attempts.</summary>

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
+using Grid.Commands.Hashes;
 using Grid.Commands.Transactions;
+using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
@@ -96,7 +98,7 @@ internal static class BatchCommands
                 }
 
                 context.Demand(keyspace, KeyAccess.Read);
-                WriteVersion(reply, context.Transaction.Open(keyspace, arguments[next + 1]).Version);
+                WriteVersion(reply, StateOf(context, context.Transaction.Open(keyspace, arguments[next + 1])));
             }
         }
         finally
@@ -148,6 +150,11 @@ internal static class BatchCommands
         ulong version = condition[2].Length == sizeof(ulong)
             ? BinaryPrimitives.ReadUInt64LittleEndian(condition[2])
             : throw new CommandException("ERR a version must have 8 bytes");
-        return entry.HasVersion(version);
+        return entry.HasVersion(version) || StateOf(context, entry) == version;
     }
+
+    /// <summary>Returns a version that also changes when a hash field expires. The stored one changes only when the field is removed.</summary>
+    private static ulong StateOf(CommandContext context, Entry entry) => entry.Type == ExpiringHashLayout.Type
+        ? entry.Version ^ ((ulong)(new Hash(context, entry).Count + 1) * 0x9E3779B97F4A7C15)
+        : entry.Version;
 }

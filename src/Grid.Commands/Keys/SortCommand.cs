@@ -8,7 +8,7 @@ using Grid.Formats.Commands;
 
 namespace Grid.Commands.Keys;
 
-/// <summary>One run of <c>SORT</c> or <c>SORT_RO</c>. The keys that its patterns name must be in the same shard.</summary>
+/// <summary>One run of <c>SORT</c> or <c>SORT_RO</c>.</summary>
 internal sealed class SortCommand
 {
     /// <summary>The cost of sorting one element, in the steps of <see cref="Transaction.Spend"/>.</summary>

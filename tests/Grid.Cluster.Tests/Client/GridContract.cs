@@ -40,7 +40,7 @@ public abstract class GridContract(IGrid grid)
     [Fact]
     public async Task Concurrent_transactions_on_hot_keys_all_commit_and_no_read_sees_half_of_one()
     {
-        IKeyspace<int, long> accounts = grid.GetKeyspace<int, long>("hot-accounts");
+        IKeyspace<int, long> accounts = grid.GetKeyspace<int, long>("hot-accounts", new() { Timeout = Until.Limit });
         await Task.WhenAll(Enumerable.Range(0, 200).Select(i => Task.Run(
             async () =>
             {

@@ -62,6 +62,21 @@ public sealed class NestedCommandTests : IDisposable
     }
 
     [Fact]
+    public void The_version_from_a_trial_ends_when_a_hash_field_expires()
+    {
+        _rig.Run("HSET", "h", "brief", "1", "lasting", "2");
+        _rig.Run("HPEXPIRE", "h", "100", "FIELDS", "1", "brief");
+        Transaction transaction = _rig.Begin(isReadOnly: true);
+        string version = Encoding.Latin1.GetString(_rig.Evaluate(CommandRig.Encode("GRID.TRY", "1", "default", "h")))[^10..^2];
+        transaction.End();
+
+        string[] commit = ["GRID.BATCH", "ATOMIC", "1", "default", "h", "VERSION", version];
+        Assert.Equal("*0\r\n", _rig.Run(commit));
+        _rig.NowMs += 100;
+        Assert.Equal(":0\r\n", _rig.Run(commit));
+    }
+
+    [Fact]
     public void A_trial_cannot_drop_the_writes_of_a_batch() =>
         Assert.StartsWith("-ERR a trial", _rig.Run("GRID.TRY", "1", "default", "s"), StringComparison.Ordinal);
 

@@ -52,7 +52,7 @@ internal static class KeyspaceCommand
         };
         Option<bool?> singleShard = new("--single-shard")
         {
-            Description = "Keep the whole keyspace in one shard, so that any of its keys can be combined atomically; false to spread it " +
+            Description = "Keep the whole keyspace in one shard, which makes transactions on its keys faster; false to spread it " +
                 "again. The keyspace must be empty.",
         };
         ConnectOptions connect = new();
