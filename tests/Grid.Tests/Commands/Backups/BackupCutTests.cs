@@ -82,6 +82,18 @@ public sealed class BackupCutTests
         Assert.Empty(new BackupDirectory(folder).Numbers());
     }
 
+    [Fact]
+    public async Task A_read_waits_until_its_replica_has_reached_the_cut()
+    {
+        using MemoryCluster cluster = new(shards: 1);
+        IBackupGrain replica = await cluster.OpenAsync(0, again: false, TestContext.Current.CancellationToken);
+
+        Task<BackupStart> start = replica.BeginAsync(new BackupRequest { MinOffset = 3 });
+        cluster.Set(0, "a", "1");
+
+        Assert.Equal(3, (await start).Point.Offset);
+    }
+
     /// <summary>Returns null if the backup failed. A restored prepare would be a line that is no balance.</summary>
     private static async Task<long?> SumOfBackupAsync(TransferringCluster cluster, SimFolder folder)
     {
