@@ -94,6 +94,18 @@ public sealed class BackupCutTests
         Assert.Equal(3, (await start).Point.Offset);
     }
 
+    [Fact]
+    public async Task A_new_primary_voids_the_cut_because_it_cannot_count_the_decisions_of_the_old_one()
+    {
+        using TransferringCluster cluster = new(Shards, seed: 1) { IdleCalls = int.MaxValue };
+        CutPoint point = new(cluster, Shards, new CutSettings(), TimeProvider.System);
+        await point.SetAsync(TestContext.Current.CancellationToken);
+        IReadOnlyList<ShardMark> marks = (await cluster.GetMarksAsync(TestContext.Current.CancellationToken))!;
+
+        point.Confirm(marks);
+        Assert.Throws<CutException>(() => point.Confirm([marks[0] with { Epoch = 2 }, .. marks.Skip(1)]));
+    }
+
     /// <summary>Returns null if the backup failed. A restored prepare would be a line that is no balance.</summary>
     private static async Task<long?> SumOfBackupAsync(TransferringCluster cluster, SimFolder folder)
     {
