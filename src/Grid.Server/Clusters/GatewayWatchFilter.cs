@@ -14,7 +14,7 @@ internal sealed class GatewayWatchFilter(GatewayWatch watch, ConnectPlan plan) :
         Type target = context.Request.GetInterfaceType();
         if (target.Namespace == typeof(IFrontGrain).Namespace)
             return context.Invoke();
-        string? silo = target == typeof(IBackupGrain) || target == typeof(IExportGrain)
+        string? silo = target == typeof(IBackupGrain) || target == typeof(IExportGrain) || target == typeof(ICopyReaderGrain)
             ? SiloBoundKey.Parse(context.TargetId.Key.ToString()!).Silo.ToParsableString()
             : null;
         return watch.WaitAsync(context.Invoke(), silo: silo, maxSilence: plan.Timeout);

@@ -5,6 +5,7 @@ using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Replication.Transactions;
 using Grid.Silo.Copies;
+using Grid.Silo.Operators;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -19,7 +20,8 @@ public sealed partial class UserTests
     public async Task Permissions_limits_and_the_audit_log_cover_every_shard_of_a_transaction()
     {
         await AddAsync("boss", "*=all", "boss's");
-        await ChangeAsync(new UserRecord { Name = "teller", Password = PasswordHash.Of("teller's"), Grants = ["bank*=data", "*=view"] }, isNew: true);
+        string password = PasswordHash.Of("teller's");
+        await ChangeAsync(new UserRecord { Name = "teller", Password = password, Grants = ["bank*=data", "*=view"] }, isNew: true);
         await EmbeddedHost.GridOf(_first).ConfigureKeyspaceAsync("bank-small", new KeyspaceSettings { EntriesMax = 3 }, Token);
         using IHost host = await StartClientAsync("Security:User=teller", "Security:UserPassword=teller's");
         IGrid grid = EmbeddedHost.GridOf(host);
@@ -34,7 +36,8 @@ public sealed partial class UserTests
         foreach (string untouched in (string[])["vault", "bank-small"])
             Assert.Equal(0, (await EmbeddedHost.GridOf(_first).GetKeyspace(untouched).GetStatisticsAsync(cancellationToken: Token)).Entries);
 
-        IGridOperatorGrain cluster = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0);
+        IGrainFactory grains = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>();
+        IGridOperatorGrain cluster = grains.GetGrain<IGridOperatorGrain>(0);
         ReportedKey[] keys = [];
         await Until.AnswersAsync("the conflicts are reported", async () =>
         {
@@ -46,6 +49,19 @@ public sealed partial class UserTests
         });
         Assert.Superset(new HashSet<ReportedKey> { new("bank", "hot", null), new("vault", null, null) }, keys.ToHashSet());
         await DeniedAsync(() => cluster.PauseTransactionsAsync(true));
+        ICopyReaderGrain reader = grains.GetGrain<IBackupGrain>(BackupGrain.NewKey(0, Silos()[0])).AsReference<ICopyReaderGrain>();
+        await DeniedAsync(reader.KeepAliveAsync);
+
+        await ChangeAsync(new UserRecord { Name = "teller", Password = password, Grants = ["*=export"] }, isNew: false);
+        Func<Task>[] cut = [reader.KeepAliveAsync, cluster.GetMarksAsync, () => cluster.PauseTransactionsAsync(false), reader.AbandonAsync];
+        foreach (Func<Task> call in cut)
+        {
+            Exception? failure = null;
+            await Until.AnswersAsync("the user is known", async () => (failure = await Record.ExceptionAsync(call)) is not GridUnavailableException);
+            Assert.Null(failure);
+        }
+
+        Assert.Contains("User 'teller' requested an export: PauseTransactionsAsync(False)", _log);
 
         bool AddConflicts(ConflictCounts? counts)
         {
