@@ -70,7 +70,7 @@ public sealed partial class UserTests
             return true;
         }
 
-        // The home is the shard of the first key, and the other keys are on many shards.
+        // The keys are on all shards.
         async Task SpreadAsync(string keyspace)
         {
             GridBatch batch = new();

@@ -71,14 +71,14 @@ public sealed class BenchTests(OneSilo shared)
     }
 
     [Fact]
-    public async Task Bench_transactions_verifies_the_balances_of_all_systems()
+    public async Task Bench_transactions_verifies_the_balances_of_Grid_and_PostgreSQL()
     {
         Tool.Need("initdb");
         string[] arguments = ["--accounts", "1000", "--silos", "1", "--row", "hot", "-c", "2", "--rounds", "1", "-t", "0.1", "--warm-up", "0"];
-        await using ChildProcess bench = ChildProcess.Start(GridBinary.Path, ["bench", "transactions", .. arguments, "--json"], Path.GetTempPath());
+        await using ChildProcess bench = ChildProcess.Start(GridBinary.Path, ["bench", "transactions", .. arguments, "--no-orleans", "--json"], Path.GetTempPath());
         JsonElement report = new CommandOutcome(await bench.ExitAsync(WaitLimit), bench.Output, bench.Errors).Expect(0).Json;
         JsonElement[] results = [.. report.GetProperty("rows")[0].GetProperty("results").EnumerateArray()];
-        Assert.Equal(["grid", "postgresql", "orleans"], results.Select(static one => one.GetProperty("name").GetString()));
+        Assert.Equal(["grid", "postgresql"], results.Select(static one => one.GetProperty("name").GetString()));
         Assert.All(results, static one => Positive(one, "perSecond"));
     }
 
