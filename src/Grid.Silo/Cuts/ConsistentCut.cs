@@ -35,6 +35,9 @@ internal sealed class ConsistentCut<TRead>(
     private readonly Task<TRead>?[] _waiting = new Task<TRead>?[shards];
     private bool _isFixedInAdvance;
 
+    /// <summary>Whether the cluster is known to be able to run transactions, so that the cut restricts the reads.</summary>
+    public bool IsNeeded => _point is { HasMarks: true };
+
     /// <summary>Runs the consumer, again if it throws <see cref="CutException"/>.</summary>
     /// <param name="consume">Takes and reads every shard, and calls <see cref="ConfirmAsync"/> before it publishes its result.</param>
     /// <param name="cancellation">Cancels the run.</param>
@@ -187,7 +190,7 @@ internal sealed class ConsistentCut<TRead>(
         Array.Clear(_waiting);
 
         // Without marks, the silos may be too old to know the call.
-        if (_point is { HasMarks: true })
+        if (IsNeeded)
             await Task.WhenAll(reads.Select(static read => IgnoreFailureAsync(read.AbandonAsync)));
     }
 }

@@ -129,11 +129,11 @@ internal static class ExportCommand
             return await Terminal.ProgressAsync($"export {target.Name}", shards, bytes: false, progress => target.WriteAsync(
                 stream => cut.RunAsync(() => RunAsync(stream, progress), cancellation), cancellation));
         }
-        catch (CutException failure)
+        catch (CutException failure) when (cut.IsNeeded)
         {
             throw new CommandException(ExitCode.Failed, $"the export failed and {target.AfterFailure}: {failure.Message} {CutOption.Hint}", failure);
         }
-        catch (Exception failure) when (failure is NotSupportedException || CutPoint.IsTransient(failure))
+        catch (Exception failure) when (failure is CutException or NotSupportedException || CutPoint.IsTransient(failure))
         {
             throw new CommandException(ExitCode.Failed, $"the export failed and {target.AfterFailure}: {failure.Message}", failure);
         }
