@@ -46,6 +46,7 @@ internal sealed class SyncBench
     {
         SyncRound joined;
         List<SyncRound> rounds = [];
+        DeltaBenchReport? delta = null;
         double loadSeconds;
         bool equal;
         await using (AnsweringProcess primary = await StartSiloAsync("primary", _options.Address, _ports[0], _ports[1], [], cancellation))
@@ -71,6 +72,8 @@ internal sealed class SyncBench
             }
 
             foreground.Dispose();
+            if (_options.ChangedPercent > 0)
+                delta = await new DeltaBench(_options, cluster, keyspace, primary, replica, shards).RunAsync(_progress, cancellation);
             equal = await AreEqualAsync(cluster.Operator, cancellation);
         }
 
@@ -78,6 +81,7 @@ internal sealed class SyncBench
         return new SyncBenchReport(_options.Data.Name, _options.Records, _dataBytes, _options.Compression.ToString(), link, loadSeconds, joined, rounds, equal, redis)
         {
             Replicas = _options.Replicas,
+            Delta = delta,
         };
     }
 
@@ -87,6 +91,8 @@ internal sealed class SyncBench
     private Task<AnsweringProcess> StartSiloAsync(string name, IPAddress address, int siloPort, int gatewayPort, IReadOnlyList<string> within, CancellationToken cancellation)
     {
         string[] settings = ["Grid:BootstrapSilos=1", $"Grid:Replicas={_options.Replicas}", "Grid:MinInSync=0", "Grid:Rebalance=false", "Grid:DrainMs=0", $"Grid:Compression={_options.Compression}", .. _options.Settings];
+        if (_options.ChangedPercent > 0)
+            settings = [$"Grid:BacklogMsMax={DeltaBench.BacklogMs}", .. settings];
         string? log = _options.Logs is { } folder ? Path.Combine(folder, $"{name}-{_siloStarts++}.log") : null;
         return SyncBenchSilo.StartAsync(name, address, siloPort, gatewayPort, new IPEndPoint(_options.Address, _ports[0]), settings, within, log, cancellation);
     }

@@ -21,6 +21,7 @@ internal static class SyncBenchCommand
         Option<double> before = new("--before") { Description = "How long to measure the write load before each sync, in seconds.", DefaultValueFactory = _ => defaults.Before.TotalSeconds };
         Option<int> rounds = new("--rounds") { Description = "The number of later syncs, after that of the newly joined silo. The median is reported.", DefaultValueFactory = _ => defaults.Rounds };
         Option<int> replicas = new("--replicas") { Description = "The number of replica silos, which form a cohort. redis-server always has one replica.", DefaultValueFactory = _ => defaults.Replicas };
+        Option<double> changed = new("--changed") { Description = "Also measure delta syncs: pause the replica silo while this percentage of the records changes.", HelpName = "PERCENT" };
         Option<bool> noRedis = new("--no-redis") { Description = "Do not measure redis-server." };
         Option<bool> account = new("--account") { Description = "Split a new silo's sync into its fixed cost and its costs per shard, entry and byte." };
         Option<string?> link = new("--link") { Description = "Connect the two sides through network namespaces at this rate, such as 1gbit or 200mbit. Requires root.", HelpName = "RATE" };
@@ -29,12 +30,13 @@ internal static class SyncBenchCommand
         Option<string?> logs = new("--logs") { Description = "The directory for the silos' logs.", HelpName = "FOLDER" };
         Option<string?> within = new("--replica-within") { Hidden = true };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Command sync = new("sync", "Measure a full sync between two local silo processes under write load, and compare it with redis-server.") { data, scale, compression, foreground, before, rounds, replicas, noRedis, account, link, port, set, logs, within, json };
+        Command sync = new("sync", "Measure a full sync between two local silo processes under write load, and compare it with redis-server.") { data, scale, compression, foreground, before, rounds, replicas, changed, noRedis, account, link, port, set, logs, within, json };
         scale.Limit(0.0001, 10);
         before.Limit(0.1, 60);
         foreground.Limit(0, 1_000_000);
         rounds.Limit(1, 100);
         replicas.Limit(1, 6);
+        changed.Limit(0, 100);
         port.Limit(1, 65_530);
         sync.SetAction((parsed, cancellation) =>
         {
@@ -47,11 +49,14 @@ internal static class SyncBenchCommand
                 Before = TimeSpan.FromSeconds(parsed.GetValue(before)),
                 Rounds = parsed.GetValue(rounds),
                 Replicas = parsed.GetValue(replicas),
+                ChangedPercent = parsed.GetValue(changed),
                 Redis = !parsed.GetValue(noRedis) && !parsed.GetValue(account),
                 Account = parsed.GetValue(account),
                 Settings = parsed.GetValue(set) ?? [],
                 Logs = parsed.GetValue(logs) is { } folder ? RunFolder.Make("--logs", folder) : null,
             };
+            if (options.ChangedPercent > 0 && (options.Replicas > 1 || options.Account || OperatingSystem.IsWindows()))
+                throw new CommandException(ExitCode.Usage, "--changed needs --replicas 1 and Linux or macOS, and cannot be combined with --account.");
             if (options.Redis && !RedisServer.IsInstalled)
                 throw new CommandException(ExitCode.Failed, "redis-server is not installed. Install it (Debian: apt-get install redis-server), or skip the comparison with --no-redis.");
             if (parsed.GetValue(link) is { } rate && parsed.GetValue(within) is null)
@@ -72,7 +77,7 @@ internal static class SyncBenchCommand
         if (options.Account)
             Show(await SyncAccount.MeasureAsync(options, MeasureAsync), static account => account.Show());
         else
-            Show(await MeasureAsync(options), SyncBenchTable.Show);
+            Show(await MeasureAsync(options), ShowTables);
         return areCopiesEqual ? ExitCode.Done : ExitCode.Failed;
 
         async Task<SyncBenchReport> MeasureAsync(SyncBenchOptions run)
@@ -96,6 +101,12 @@ internal static class SyncBenchCommand
             else
                 showTable(result);
         }
+    }
+
+    private static void ShowTables(SyncBenchReport report)
+    {
+        SyncBenchTable.Show(report);
+        report.Delta?.Show(report.Joined, report.Median);
     }
 
     /// <summary>Reruns this command in the primary's network namespace.</summary>

@@ -27,6 +27,9 @@ internal sealed record SyncBenchOptions
     /// <summary>The number of replica silos, which form a cohort. Default: 1.</summary>
     public int Replicas { get; init; } = 1;
 
+    /// <summary>The percentage of the records that changes while the replica silo is paused, or 0 to measure no delta syncs.</summary>
+    public double ChangedPercent { get; init; }
+
     /// <summary>Whether to also measure redis-server.</summary>
     public bool Redis { get; init; } = true;
 

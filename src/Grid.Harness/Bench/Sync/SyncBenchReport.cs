@@ -41,6 +41,9 @@ internal sealed record SyncBenchReport(
     /// <summary>The number of Grid's replica silos.</summary>
     public int Replicas { get; init; } = 1;
 
+    /// <summary>The delta syncs, or null if none were measured.</summary>
+    public DeltaBenchReport? Delta { get; init; }
+
     /// <summary>The duration of the newly joined silo's sync divided by that of redis-server, or null if redis-server was skipped.</summary>
     public double? JoinedRatio => Redis is null ? null : Joined.Seconds / Redis.Seconds;
 

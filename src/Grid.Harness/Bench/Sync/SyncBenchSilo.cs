@@ -26,6 +26,9 @@ internal static class SyncBenchSilo
     /// <summary>The request for the number of complete copies.</summary>
     public const string CopiesRequest = "copies";
 
+    /// <summary>The request for the <see cref="DeltaCounts"/>.</summary>
+    public const string DeltasRequest = "deltas";
+
     /// <summary>Starts a silo process.</summary>
     /// <param name="name">The silo's name.</param>
     /// <param name="address">The address to listen on.</param>
@@ -66,19 +69,28 @@ internal static class SyncBenchSilo
         using IHost host = silo;
         await host.StartAsync();
         using SyncSiloMeter meter = new(host.Services);
-        await AnsweringProcess.ServeAsync(question => Answer(meter, question));
+        using DeltaMeter deltas = new(host.Services);
+        await AnsweringProcess.ServeAsync(question => Answer(meter, deltas, question));
         await host.StopAsync();
         return ExitCode.Done;
     }
 
-    private static string Answer(SyncSiloMeter meter, string question)
+    private static string Answer(SyncSiloMeter meter, DeltaMeter deltas, string question)
     {
         if (question == CopiesRequest)
             return meter.CompleteCopies.ToString(CultureInfo.InvariantCulture);
+        if (question == DeltasRequest)
+            return JsonSerializer.Serialize(deltas.Counts);
         if (question == BeginRequest)
+        {
             meter.Begin();
+            deltas.Begin();
+        }
         else
+        {
             meter.UntilAllIsCounted();
+        }
+
         return JsonSerializer.Serialize(meter.Report());
     }
 }
