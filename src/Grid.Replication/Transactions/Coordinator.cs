@@ -92,7 +92,7 @@ internal sealed class Coordinator(
         call.Run.Now = now;
         switch (answer.Kind)
         {
-            case TransactionMessageKind.Fetched when !answer.Body.IsEmpty:
+            case TransactionMessageKind.Fetched when !answer.Body.IsEmpty && calls.TryGrow(call, answer.Body.Length):
                 call.View!.Accept(answer.Sender, answer.Body);
                 break;
             case TransactionMessageKind.Conflict:
@@ -219,8 +219,10 @@ internal sealed class Coordinator(
         call.Batch.ReplyBytes += evaluation.Reply.Length - (call.Outcome.Reply?.Length ?? 0);
         long result = CommandExecutor.ResultOf(transaction, call.Keyspace, KeyHash.Compute(call.Key), evaluation.Reply);
         ulong version = transaction.Entries is [var first, ..] ? first.Version : 0;
+        long before = call.Outcome.Bytes;
         call.Outcome = new CallOutcome(parts, changes.ToArray(), evaluation.Reply.ToArray(), result, version);
-        Request(call, changesOthers ? CallPhase.Preparing : CallPhase.Validating, run.Now);
+        if (calls.TryGrow(call, call.Outcome.Bytes - before))
+            Request(call, changesOthers ? CallPhase.Preparing : CallPhase.Validating, run.Now);
     }
 
     /// <summary>Returns whether an outcome may be proposed now. Otherwise the call is rejected or must wait.</summary>

@@ -45,6 +45,7 @@ internal sealed class CrossShardCall : LockOwner
         (Run, Keyspace, Number, Kind, IsWide) = (run, keyspace, operation.Number, operation.Kind, HasWideScope(operation));
         _operation = [.. operation.Keyspace, .. operation.Key, .. operation.Value];
         (_keyspaceLength, _keyLength, _flags, _principal) = (operation.Keyspace.Length, operation.Key.Length, operation.Flags, operation.Principal);
+        Bytes = _operation.Length;
     }
 
     public required OpenBatch Batch { get; init; }
@@ -62,7 +63,8 @@ internal sealed class CrossShardCall : LockOwner
     /// <summary>Whether the client holds back all of its operations that conflict with this one.</summary>
     public bool IsIndependent => Operation.Scope == OperationScope.Independent;
 
-    public int Bytes => _operation.Length;
+    /// <summary>The size of the operation, of everything that the call has fetched, and of its current outcome.</summary>
+    public long Bytes { get; set; }
 
     public ReadOnlySpan<byte> Key => _operation.AsSpan(_keyspaceLength, _keyLength);
 
@@ -107,4 +109,8 @@ internal sealed class CrossShardCall : LockOwner
 /// <param name="Reply">The command's reply.</param>
 /// <param name="Result">What the session records in place of the reply, or besides it.</param>
 /// <param name="Version">The version that a call without changes returns.</param>
-internal readonly record struct CallOutcome(List<ShardPart> Parts, byte[] Changes, byte[] Reply, long Result, ulong Version);
+internal readonly record struct CallOutcome(List<ShardPart> Parts, byte[] Changes, byte[] Reply, long Result, ulong Version)
+{
+    /// <summary>The memory that the outcome holds. It is 0 before the first one.</summary>
+    public long Bytes { get; } = Changes.Length + Reply.Length + Parts.Sum(static part => (long)part.Bytes.Length);
+}

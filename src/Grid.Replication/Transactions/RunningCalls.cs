@@ -11,6 +11,9 @@ internal sealed class RunningCalls(PrimaryTerm term)
     /// <summary>Further calls wait in their batches.</summary>
     public const int MaxCalls = 1024;
 
+    /// <summary>How many times the size at which no more calls start the running ones may grow to.</summary>
+    private const int MaxGrowth = 8;
+
     private readonly Dictionary<TransactionId, CrossShardCall> _calls = [];
     private long _bytes;
     private int _wideCalls;
@@ -38,6 +41,16 @@ internal sealed class RunningCalls(PrimaryTerm term)
         _bytes -= call.Bytes;
         _wideCalls -= call.IsWide ? 1 : 0;
         (WakesBatches, _isAwaited) = (WakesBatches || _isAwaited, false);
+    }
+
+    /// <summary>Counts memory that a call holds. If the other calls already hold too much, writes a rejection and returns false.</summary>
+    public bool TryGrow(CrossShardCall call, long bytes)
+    {
+        (call.Bytes, _bytes) = (call.Bytes + bytes, _bytes + bytes);
+        if (_bytes - call.Bytes <= MaxGrowth * term.Options.UncommittedBytesMax)
+            return true;
+        call.Run.AnswerOverloaded($"the transactions of shard {term.Copy.Shard} hold {_bytes >> 20} MiB: retry later, or run fewer at a time");
+        return false;
     }
 
     /// <summary>Returns whether another call may start. Otherwise makes the batch wait.</summary>

@@ -224,6 +224,33 @@ public sealed class CommitTests
     }
 
     [Fact]
+    public void Calls_are_rejected_without_effect_while_the_others_hold_too_much_memory()
+    {
+        ShardGroup shards = new(new() { Replicas = 0, UncommittedBytesMax = 4096 });
+        for (int i = 0; i < 10; i++)
+            shards.Do(Op.Set($"1big{i}", new string('x', 10_000)));
+        Ticket[] tickets = [.. Enumerable.Range(0, 10).Select(i => shards.Begin(Batch($"SET 0key{i} 1", $"GET 1big{i}")))];
+        shards.Deliver();
+        int committed = tickets.Count(static ticket => ticket.Done.Only.Status == OperationStatus.Ok);
+        Assert.InRange(committed, 1, 4);
+        Assert.Equal(committed, shards[0].Copy.Store.Entries);
+        Assert.Contains("run fewer at a time", tickets[^1].Done.Only.Value);
+        shards.AssertNothingRemains();
+    }
+
+    [Fact]
+    public void A_call_whose_key_the_participant_does_not_serve_yet_is_repeated()
+    {
+        _shards[1].Core.ServeOnlyOwnKeys(3, static (_, _) => 2);
+        Ticket ticket = _shards.Begin(Batch("SET 0a 1", "SET 1b 1"));
+        _shards.Deliver();
+        Assert.Equal((true, OperationStatus.NotFound), (_shards.Sent.Exists(static envelope => envelope.Kind == Misrouted), _shards.ReadDirectly("0a")));
+        _shards[1].Core.ServeOnlyOwnKeys(3, static (key, _) => key[0] - '0');
+        _shards.Wait(50);
+        Assert.Equal((OperationStatus.Ok, "1"), (ticket.Done.Only.Status, _shards.Get("1b")));
+    }
+
+    [Fact]
     public void A_pause_holds_calls_before_they_lock_anything()
     {
         _shards[0].Core.Transactions.PauseUntilMs = _shards[0].Ms + 500;
