@@ -99,7 +99,8 @@ internal sealed class CallPeers
     }
 
     private void Send(CrossShardCall call, Outbox outbox, Peer peer) => outbox.Send(
-        peer.Shard, new TransactionMessage(peer.Kind, call.Id) { Round = Round, Flags = call.Flags, Argument = (ulong)call.StartedMs, Body = peer.Request });
+        peer.Shard,
+        new TransactionMessage(peer.Kind, call.Id) { Round = Round, Flags = call.Flags, Argument = (ulong)call.StartedMs, Body = peer.Request });
 
     private Peer? Find(int shard)
     {

@@ -34,7 +34,8 @@ internal sealed class Coordinator(
         if (!calls.HasCapacity(ref batch))
             return;
         WriteDurability durability = batch.Durability == WriteDurability.Primary ? WriteDurability.Replicated : batch.Durability;
-        BatchRun run = new(PooledBuffer.Rent(OperationResult.OverheadMax), batch.Header with { Durability = durability }, term.Copy.Name.Silo, batch.Now);
+        BatchRun run = new(
+            PooledBuffer.Rent(OperationResult.OverheadMax), batch.Header with { Durability = durability }, term.Copy.Name.Silo, batch.Now);
         (TransactionId id, long startedMs) = Locks.NextOwner(batch.Now);
         startedMs = evaluation.Transaction.PriorityMs ?? startedMs;
         CrossShardCall call = new(id, startedMs, run, operation, keyspace) { Batch = batch.Open ??= new OpenBatch() };
@@ -285,7 +286,8 @@ internal sealed class Coordinator(
     {
         ref BatchRun run = ref call.Run;
         CallOutcome outcome = call.Outcome;
-        ReadOnlySpan<byte> recorded = call.Number != 0 && (outcome.Result == ShortReply.None || OtherKeys.IsFilter(outcome.Result)) ? outcome.Reply : [];
+        ReadOnlySpan<byte> recorded =
+            call.Number != 0 && (outcome.Result == ShortReply.None || OtherKeys.IsFilter(outcome.Result)) ? outcome.Reply : [];
         run.Session = call.Number == 0 ? null : term.Copy.Sessions.Find(run.Header.Client);
         if (!executor.Sessions.TryRemember(ref run, call.Number, recorded.Length, out MutationOrigin origin))
             return false;

@@ -58,7 +58,11 @@ internal sealed class TransactionLog(PrimaryTerm term, KeyspaceTable keyspaces, 
             (record with { Reads = _reads.Buffer.Span }).Write(_record.Buffer);
         _reads.Clear();
         if (!fits)
-            throw CommandException.Limit($"a call on several shards can have at most {MaxPreparedBytes >> 20} MiB of keys and changes in each; split it");
+        {
+            throw CommandException.Limit(
+                $"a call on several shards can have at most {MaxPreparedBytes >> 20} MiB of keys and changes in each; split it");
+        }
+
         AddChange(KeyChangeKind.Set, TransactionRecordKind.Prepare, id);
         return Append(default);
     }
