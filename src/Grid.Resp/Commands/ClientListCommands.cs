@@ -158,7 +158,7 @@ internal static class ClientListCommands
     private static string FlagsOf(ClientState state)
     {
         string flags = $"{(state.Monitor is null ? "" : "O")}{(state.Blocked is { IsWaiting: true } ? "b" : "")}" +
-            $"{(state.IsSubscribed ? "P" : "")}{(state.Transaction is null ? "" : "x")}";
+            $"{(state.IsSubscribed ? "P" : "")}{(state.Transaction is null ? "" : "x")}{(state.Tracker is null ? "" : "t")}";
         return flags.Length > 0 ? flags : "N";
     }
 
@@ -172,7 +172,7 @@ internal static class ClientListCommands
             $"flags={FlagsOf(state)} db={state.Database} sub={state.Subscriptions?.Count(SubscriptionKind.Channel) ?? 0} " +
             $"psub={state.Subscriptions?.Count(SubscriptionKind.Pattern) ?? 0} ssub={state.Subscriptions?.Count(SubscriptionKind.Shard) ?? 0} " +
             $"multi={state.Transaction?.Commands.Count ?? -1} watch={state.Watched?.Versions.Count ?? 0} omem={session.Replies.Bytes} " +
-            $"cmd={state.LastCommand} user={state.DisplayedUser} resp={(state.IsResp3 ? 3 : 2)} lib-name={state.LibraryName} " +
-            $"lib-ver={state.LibraryVersion} tot-cmds={state.Commands}\n");
+            $"cmd={state.LastCommand} user={state.DisplayedUser} redir={state.Tracker?.Options.Redirect ?? -1} resp={(state.IsResp3 ? 3 : 2)} " +
+            $"lib-name={state.LibraryName} lib-ver={state.LibraryVersion} tot-cmds={state.Commands}\n");
     }
 }

@@ -131,6 +131,7 @@ internal static class ConnectionCommands
     {
         ClientState state = session.State;
         state.Subscriptions?.Dispose();
+        session.Server.Tracking.Stop(state);
         (state.Subscriptions, state.Transaction, state.Watched, state.Monitor) = (null, null, null, null);
         (state.Database, state.Keyspace) = (0, session.Server.Databases[0]);
         (state.IsResp3, state.Name, state.User, state.ReplyMode) = (false, "", "", ReplyMode.On);

@@ -28,7 +28,7 @@ internal static class InfoCommand
     [
         new("Server", static (session, _) => Server(session)) { IsOnSentinel = true },
         new("Clients", static (_, sums) => Pick(sums,
-            "connected_clients", "maxclients", "blocked_clients", "pubsub_clients", "watching_clients", "total_watched_keys"))
+            "connected_clients", "maxclients", "blocked_clients", "tracking_clients", "pubsub_clients", "watching_clients", "total_watched_keys"))
         { NeedsSums = true },
         new("Memory", Memory) { NeedsSums = true },
         new("Persistence", static (session, _) => [("loading", 0), ("aof_enabled", session.Server.Options.DataDirectory.Length > 0 ? 1 : 0)]),

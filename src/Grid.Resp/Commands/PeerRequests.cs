@@ -100,6 +100,9 @@ internal static class PeerRequests
                 server.Scripts.Clear();
                 reply.Ok();
                 break;
+            case TrackingCommands.InvalidateRequest:
+                TrackingCommands.ServeInvalidate(server, arguments, reply);
+                break;
             case MonitorCommand.Request:
                 MonitorCommand.Serve(server, arguments, reply);
                 break;

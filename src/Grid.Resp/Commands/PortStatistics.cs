@@ -79,6 +79,7 @@ internal sealed class PortStatistics
             ("maxclients", server.Options.MaxRespConnections),
             ("blocked_clients", clients.Count(static client => client.Blocked is { IsWaiting: true })),
             ("pubsub_clients", clients.Count(static client => client.IsSubscribed)),
+            ("tracking_clients", clients.Count(static client => client.Tracker is not null)),
             ("watching_clients", clients.Count(static client => client.Watched is not null)),
             ("total_watched_keys", clients.Sum(static client => client.Watched?.Versions.Count ?? 0)),
             ("used_memory", usage.UsedBytes),

@@ -23,6 +23,7 @@ internal static class RespCommands
         .. ConnectionCommands.All,
         .. ClientCommands.All,
         .. ClientListCommands.All,
+        .. TrackingCommands.All,
         .. TransactionCommands.All,
         .. KeyspaceCommands.All,
         .. PubSubCommands.All,

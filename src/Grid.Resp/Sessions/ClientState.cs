@@ -28,6 +28,9 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
     /// <summary>The ID of the connection's MONITOR, or null if it has none.</summary>
     public long? Monitor { get; set; }
 
+    /// <summary>The state of CLIENT TRACKING, or null while it is off.</summary>
+    public Tracker? Tracker { get; set; }
+
     public int Database { get; set; }
 
     /// <summary>The keyspace of <see cref="Database"/>.</summary>

@@ -30,6 +30,7 @@ internal sealed partial class RespServer(
     public const long MaxPipelineBytes = 16 << 20;
 
     private KeyspaceEvents? _events;
+    private KeyTracking? _tracking;
 
     public RespCommandTable Commands => commands;
 
@@ -44,6 +45,8 @@ internal sealed partial class RespServer(
     public IClusterTopics Topics => host.Topics;
 
     public KeyspaceEvents Events => _events ?? Interlocked.CompareExchange(ref _events, new KeyspaceEvents(this), null) ?? _events;
+
+    public KeyTracking Tracking => _tracking ?? Interlocked.CompareExchange(ref _tracking, new KeyTracking(this), null) ?? _tracking;
 
     public IRespSettings Options => host.Settings;
 
@@ -138,6 +141,8 @@ internal sealed partial class RespServer(
             }
 
             failing = null;
+            if (state.Tracker is { } tracker)
+                Tracking.OnCommand(tracker, command, arguments);
             Start(session, command, arguments, encoded);
         }
         catch (Exception failure)

@@ -150,6 +150,7 @@ internal sealed class RespSession : IDisposable
         EndInput();
         End();
         State.Subscriptions?.Dispose();
+        Server.Tracking.Stop(State);
         _account.Dispose();
     }
 
@@ -162,6 +163,19 @@ internal sealed class RespSession : IDisposable
         Server.Counters.OnReply(_reply.Buffer.Span);
         if (!State.IsMuted)
             Replies.Append(_reply.Buffer.Span);
+    }
+
+    /// <summary>Queues a message after the replies to all commands that have started, except one that is blocked.</summary>
+    public void Push(ReadOnlySpan<byte> message)
+    {
+        lock (_lock)
+        {
+            Gets.Flush();
+            if (Replies.Bytes > MaxOutputBytes)
+                Peer.Close($"more than {MaxOutputBytes >> 20} MiB of replies were waiting for the client");
+            else
+                Replies.Append(message, isMessage: true);
+        }
     }
 
     /// <summary>Adds a GET to <see cref="Gets"/>, unless it could overtake an earlier command or its primary is elsewhere.</summary>

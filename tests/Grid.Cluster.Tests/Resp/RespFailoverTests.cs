@@ -49,6 +49,12 @@ public sealed class RespFailoverTests
         Assert.Contains("name=worker", await other.CallAsync("CLIENT LIST"), StringComparison.Ordinal);
         Assert.Contains("7", await other.CallAsync("CONFIG GET slowlog-max-len"), StringComparison.Ordinal);
 
+        Assert.Equal("OK;key0", await named.CallAsync($"CLIENT TRACKING ON REDIRECT {await other.CallAsync("CLIENT ID")}", "GET key0"));
+        await other.CallAsync("SUBSCRIBE __redis__:invalidate");
+        await bySentinel.GetDatabase().StringSetAsync("key0", "key0");
+        Assert.Contains("key0", await other.ReadAsync(), StringComparison.Ordinal);
+        await other.CallAsync("RESET");
+
         await cluster.UntilHealthyAsync(copies: 2);
         InProcessSiloHandle victim = cluster.Silos[primary];
         await cluster.KillAsync(victim);

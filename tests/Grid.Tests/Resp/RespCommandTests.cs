@@ -52,7 +52,7 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("SUBSCRIBE news;SET a 1", "-ERR Can't execute 'set'")]
     [InlineData("CONFIG SET maxmemory 1", "-ERR CONFIG SET failed: 'maxmemory' cannot be set")]
     [InlineData("SCRIPT LOAD 'return ('", "-ERR Error compiling script")]
-    [InlineData("CLIENT TRACKING ON", "-ERR unknown subcommand 'TRACKING'")]
+    [InlineData("CLIENT PAUSE 1", "-ERR unknown subcommand 'PAUSE'")]
     public void A_rejected_command_writes_nothing(string commands, string error)
     {
         Assert.Contains(error, _client.Call(commands.Split(';')), StringComparison.Ordinal);

@@ -1,0 +1,73 @@
+using System.Text;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>The keys of one database that clients may have cached. Not thread-safe.</summary>
+internal sealed class TrackedKeys
+{
+    /// <summary>The approximate memory beyond which keys are invalidated although they haven't changed.</summary>
+    public const long MaxBytes = 64 << 20;
+
+    private const int BytesPerReader = 64;
+
+    private readonly Dictionary<string, HashSet<Tracker>> _readers = new(StringComparer.Ordinal);
+
+    /// <summary>The keys in the order of their first read, including some that have since been removed.</summary>
+    private readonly Queue<string> _order = new();
+    private long _bytes;
+
+    public void Add(ReadOnlySpan<byte> key, Tracker reader)
+    {
+        string name = Encoding.Latin1.GetString(key);
+        if (!_readers.TryGetValue(name, out HashSet<Tracker>? readers))
+        {
+            _readers[name] = readers = [];
+            _order.Enqueue(name);
+            _bytes += SizeOf(name);
+        }
+
+        _bytes += readers.Add(reader) ? BytesPerReader : 0;
+    }
+
+    /// <summary>Forgets a key, and returns the clients that have read it.</summary>
+    public IReadOnlyCollection<Tracker> Remove(ReadOnlySpan<byte> key)
+    {
+        if (_readers.Count == 0 || !_readers.Remove(Encoding.Latin1.GetString(key), out HashSet<Tracker>? readers))
+            return [];
+        _bytes -= (long)readers.Count * BytesPerReader;
+        return readers;
+    }
+
+    /// <summary>Forgets that one client has read a key.</summary>
+    /// <returns>False if it hadn't.</returns>
+    public bool Remove(ReadOnlySpan<byte> key, Tracker reader)
+    {
+        bool hasRead = _readers.GetValueOrDefault(Encoding.Latin1.GetString(key))?.Remove(reader) == true;
+        _bytes -= hasRead ? BytesPerReader : 0;
+        return hasRead;
+    }
+
+    /// <summary>Forgets the oldest key if there are too many.</summary>
+    public bool TryEvict(out byte[] key, out IReadOnlyCollection<Tracker> readers)
+    {
+        (key, readers) = ([], []);
+        if (_bytes <= MaxBytes)
+            return false;
+        string oldest = _order.Dequeue();
+        _bytes -= SizeOf(oldest);
+        readers = Remove(key = Encoding.Latin1.GetBytes(oldest));
+        return true;
+    }
+
+    /// <summary>Forgets all keys, and returns the clients that have read any.</summary>
+    public HashSet<Tracker> Clear()
+    {
+        HashSet<Tracker> readers = [.. _readers.Values.SelectMany(static readers => readers)];
+        _readers.Clear();
+        _order.Clear();
+        _bytes = 0;
+        return readers;
+    }
+
+    private static long SizeOf(string key) => (2L * key.Length) + 256;
+}
