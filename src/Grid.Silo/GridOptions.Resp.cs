@@ -51,8 +51,8 @@ public sealed partial class GridOptions : IRespSettings
     public string RespDatabases { get; set; } = "";
 
     /// <summary>
-    /// Whether to keep the keyspace of every Redis database in one shard, so that any keys can be used together. A keyspace must be empty
-    /// for the change, and stays in one shard if this is turned off again.
+    /// Whether to keep the keyspace of every Redis database in one shard, so that its transactions need no other shard. A keyspace must
+    /// be empty for the change, and stays in one shard if this is turned off again.
     /// </summary>
     [Setting(FixedBecause = ReadAtStart)]
     public bool RespSingleShard { get; set; }

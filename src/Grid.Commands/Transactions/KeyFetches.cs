@@ -28,6 +28,10 @@ internal static class KeyFetches
     /// <summary>The number of items that come with each end of a large collection, and with a searched key.</summary>
     private const int NeighborItems = 8;
 
+    /// <summary>The number of items that come with each end of a list whose items are small, such as a queue of IDs.</summary>
+    private const int SmallListItems = 32;
+    private const int MaxSmallValueBytes = 40;
+
     /// <summary>The number of item requests up to which a search returns more than the two items that decide it.</summary>
     private const int MaxRequestsWithNeighbors = 16;
 
@@ -113,16 +117,17 @@ internal static class KeyFetches
     /// <summary>Writes a small collection whole, and otherwise the items that queues use: both ends, and a sorted set's lowest scores.</summary>
     private static void WriteLikelyItems(Collection items, EntryType type, PooledBuffer reply)
     {
-        if (!items.IsTree || items.Count <= 3 * NeighborItems)
+        int end = type == EntryType.List && items[0].Value.Length <= MaxSmallValueBytes ? SmallListItems : NeighborItems;
+        if (!items.IsTree || items.Count <= 3 * end)
         {
             WriteItems(items, 0, items.Count, items.IsTree ? MaxUnrequestedValueBytes : Item.MaxValueBytes, reply);
             return;
         }
 
-        WriteItems(items, 0, NeighborItems, MaxUnrequestedValueBytes, reply);
+        WriteItems(items, 0, end, MaxUnrequestedValueBytes, reply);
         if (type == EntryType.SortedSet)
             WriteItems(items, (items.Count / 2) - 1, (items.Count / 2) + NeighborItems, MaxUnrequestedValueBytes, reply);
-        WriteItems(items, items.Count - NeighborItems, items.Count, MaxUnrequestedValueBytes, reply);
+        WriteItems(items, items.Count - end, items.Count, MaxUnrequestedValueBytes, reply);
     }
 
     private static void WriteItems(Collection items, long start, long end, int maxValueBytes, PooledBuffer reply)

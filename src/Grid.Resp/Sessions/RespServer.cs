@@ -68,6 +68,8 @@ internal sealed partial class RespServer(
 
     public LoadedScripts Scripts { get; } = new();
 
+    public ScriptGroups ScriptGroups { get; } = new(data, time);
+
     public SlowLog SlowLog { get; } = new(time);
 
     public long StartedAt { get; } = time.GetTimestamp();

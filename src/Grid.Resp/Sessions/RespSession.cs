@@ -279,7 +279,10 @@ internal sealed class RespSession : IDisposable
     private void Start(ShardCall call, in Operation operation)
     {
         _order.Add(call);
-        Server.Data.Send(call, operation);
+        if (call.Line is null)
+            Server.Data.Send(call, operation);
+        else
+            Server.ScriptGroups.Send(call, operation);
     }
 
     private void Hold(ShardCall call, in Operation operation)

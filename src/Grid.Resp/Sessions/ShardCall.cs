@@ -11,9 +11,11 @@ namespace Grid.Resp.Sessions;
 /// <param name="shard">The shard.</param>
 /// <param name="key">The routing key.</param>
 /// <param name="isWrite">Whether the operation can write.</param>
-internal sealed class ShardCall(RespSession session, string keyspace, int shard, ReadOnlySpan<byte> key, bool isWrite) : PendingReply
+internal class ShardCall(RespSession session, string keyspace, int shard, ReadOnlySpan<byte> key, bool isWrite) : PendingReply
 {
     private HashSet<ulong>? _otherKeys;
+
+    public RespSession Session => session;
 
     public string Keyspace => keyspace;
 
@@ -26,11 +28,14 @@ internal sealed class ShardCall(RespSession session, string keyspace, int shard,
     /// <summary>Whether it goes to its shard regardless of the routing key.</summary>
     public bool IsForShard { get; init; }
 
-    /// <summary>Whether it is a script or a transaction, which may touch any key of its shard and follows all earlier writes.</summary>
+    /// <summary>Whether it is a script or a transaction, which may touch any key and follows all earlier writes.</summary>
     public bool IsBarrier { get; init; }
 
     /// <summary>The format level that the cluster must have before it is sent, or 0 if it needs no more than any command.</summary>
     public int FormatLevel { get; init; }
+
+    /// <summary>The line in <see cref="ScriptGroups"/> of a script that declares keys of several shards, and otherwise null.</summary>
+    public ScriptLine? Line { get; private set; }
 
     /// <summary>Whether it touches keys other than its routing key.</summary>
     public bool IsWide => IsBarrier || _otherKeys is not null;
@@ -59,6 +64,7 @@ internal sealed class ShardCall(RespSession session, string keyspace, int shard,
     /// <summary>Records the keys of a command with several.</summary>
     public void AddKeys(CommandArguments arguments, ReadOnlySpan<int> indexes)
     {
+        Line = ScriptLine.Of(this, arguments, indexes);
         foreach (int index in indexes)
         {
             if (XxHash3.HashToUInt64(arguments[index]) is var hash && hash != KeyHash)
@@ -66,13 +72,17 @@ internal sealed class ShardCall(RespSession session, string keyspace, int shard,
         }
     }
 
-    public bool HasSameRoute(ShardCall other) => KeyHash == other.KeyHash && Keyspace == other.Keyspace;
+    /// <summary>Returns whether two calls take effect in the order in which they are sent.</summary>
+    public bool HasSameRoute(ShardCall other) => KeyHash == other.KeyHash && Keyspace == other.Keyspace && Line == other.Line;
 
-    /// <summary>Returns whether two calls on one shard with different routes may touch the same key.</summary>
+    /// <summary>Returns whether two calls with different routes may touch the same key.</summary>
     public bool Overlaps(ShardCall other) =>
         IsBarrier || other.IsBarrier || _otherKeys?.Contains(other.KeyHash) == true
         || (other._otherKeys is { } keys && (keys.Contains(KeyHash) || _otherKeys?.Overlaps(keys) == true));
 
     /// <summary>Delivers the reply, which may be an error. Call this once, on any thread, without holding a lock.</summary>
-    public void Complete(ReadOnlySpan<byte> reply) => session.OnCompleted(this, ScriptMessages.Publish(reply, session.Server.Topics));
+    public virtual void Complete(ReadOnlySpan<byte> reply) => session.OnCompleted(this, ScriptMessages.Publish(reply, session.Server.Topics));
+
+    /// <summary>Like <see cref="Complete"/>, for an error that is not the command's own reply.</summary>
+    public virtual void Fail(ReadOnlySpan<byte> error) => Complete(error);
 }

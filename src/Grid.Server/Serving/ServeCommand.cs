@@ -19,7 +19,7 @@ internal static class ServeCommand
         Option<int?> respPort = new("--resp-port") { Description = "The port for Redis clients (Grid:RespPort); off by default.", HelpName = "PORT" };
         Option<bool> singleShard = new("--resp-single-shard")
         {
-            Description = "Keep each Redis database in one shard, so that any keys can be used together (Grid:RespSingleShard).",
+            Description = "Keep each Redis database in one shard, so that its transactions need no other shard (Grid:RespSingleShard).",
         };
         Option<string?> name = new("--name") { Description = "The silo's name in status output and logs (Silo:Name).", HelpName = "NAME" };
         Option<string?> first = new("--first")

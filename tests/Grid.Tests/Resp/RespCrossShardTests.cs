@@ -1,4 +1,5 @@
 using Grid.Formats.Operations;
+using Grid.Resp.Sessions;
 using Xunit;
 
 namespace Grid.Tests.Resp;
@@ -6,6 +7,9 @@ namespace Grid.Tests.Resp;
 /// <summary>Commands, transactions and scripts of the RESP port on keys of several shards.</summary>
 public sealed class RespCrossShardTests : IDisposable
 {
+    /// <summary>Counts in <c>b</c>, and fails after that if it has an argument.</summary>
+    private const string Count = "EVAL \"local n = redis.call('INCR', KEYS[2]) if ARGV[1] then error('bad') end return n\" 2 a b";
+
     private readonly RespRig _rig = new();
 
     public void Dispose() => _rig.Dispose();
@@ -48,5 +52,54 @@ public sealed class RespCrossShardTests : IDisposable
     {
         _rig.Connect().Send("MULTI", "GET a", "SET b 1", "SET c 1", "EXEC");
         Assert.Equal(_rig.ShardOf("", "b"u8), _rig.Calls.Single().Shard);
+    }
+
+    [Fact]
+    public void Waiting_calls_of_a_script_share_a_transaction_and_keep_their_order()
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        (RespRig.Client first, RespRig.Client second) = (_rig.Connect(), _rig.Connect());
+        first.Send(Count, Count, Count, "SET a done", "GET b");
+        second.Send([.. Enumerable.Repeat(Count, ScriptGroups.MaxCalls)]);
+        _rig.Run(_rig.InFlight.Single());
+        Assert.Equal(["EXEC"], _rig.InFlight);
+        _rig.Run("EXEC");
+        Assert.Equal(":1 :2 :3", first.Read());
+        Assert.Equal(string.Join(' ', Enumerable.Range(4, ScriptGroups.MaxCalls - 2).Select(static n => $":{n}")), second.Read());
+        Assert.Equal(["SET a", "GET b", "EXEC"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_script_that_fails_does_not_affect_the_others_of_its_group()
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        Assert.Matches("^:1 :2 -ERR [^:]*:1: bad .* :3 :4$", _rig.Connect().Call(Count, Count, $"{Count} fail", Count, Count));
+    }
+
+    [Fact]
+    public void A_group_with_an_unknown_outcome_is_not_repeated_and_overdue_calls_are_not_run()
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        RespRig.Client client = _rig.Connect();
+        client.Send(Count, Count, Count);
+        _rig.Run(_rig.InFlight.Single());
+        client.Send(Count);
+        _rig.Time.AdvanceTo(_rig.Time.NowMs + 60_000);
+        _rig.Calls.Single().Fail("-INDETERMINATE lost\r\n"u8);
+        Assert.StartsWith(":1 -INDETERMINATE lost -INDETERMINATE lost -TRYAGAIN The script was not run", client.Read(), StringComparison.Ordinal);
+        Assert.Equal(["EXEC"], _rig.InFlight);
+        client.Send(Count);
+        Assert.Equal(2, _rig.InFlight.Length);
+    }
+
+    [Fact]
+    public void Scripts_of_different_users_or_on_one_shard_are_not_grouped()
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        _rig.Connect().Send("EVAL return 2 a e", "EVAL return 2 a e");
+        _rig.SetUsers("ada default=read,write", "bob default=read,write");
+        _rig.Connect().Send("AUTH ada ada", Count);
+        _rig.Connect().Send("AUTH bob bob", Count);
+        Assert.Equal(4, _rig.InFlight.Length);
     }
 }

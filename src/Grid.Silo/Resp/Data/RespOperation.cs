@@ -67,7 +67,7 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
     {
         RespWriter reply = new(PooledBuffer.Rent(message.Length), call.IsResp3);
         reply.Error(message);
-        call.Complete(reply.Buffer.Span);
+        call.Fail(reply.Buffer.Span);
         reply.Buffer.Release();
     }
 }
