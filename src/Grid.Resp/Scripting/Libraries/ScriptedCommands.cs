@@ -69,7 +69,7 @@ internal static class ScriptedCommands
                 return NotAllowed;
             default:
                 return $"ERR Unknown command called from script: '{Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(name))}' " +
-                    "does not exist, or needs more than the script's shard";
+                    "does not exist, or needs all shards or a connection";
         }
     }
 }
