@@ -34,10 +34,10 @@ internal static class KnownDifferences
 
         // The servers take this index for one in a short list.
         "LSET" => command.Contains($"{long.MaxValue}"),
-        _ when server.IsValkey => false,
 
-        // Redis does not name the missing member.
+        // Redis does not name the missing member, and Grid names it only as far as it is UTF-8.
         ['G', 'E', 'O', ..] => error.Contains("does not exist"),
+        _ when server.IsValkey => false,
 
         // Redis words these errors differently.
         _ when command.Contains("FIELDS") || command[0] == "MSETEX" => !error.Contains("WRONGTYPE"),
