@@ -62,7 +62,7 @@ internal static class ClientListCommands
     {
         bool isByAddress = request.Arguments.Count == 3;
         session.Server.Audit.Administers(session.State.User, "CLIENT KILL");
-        long killed = await PeerRequests.SumAsync(session.Server, command =>
+        long killed = await PeerRequests.FindClientsAsync(session.Server, command =>
         {
             command.Add(KillRequest).Add(session.State.Id);
             (isByAddress ? command.Add("SKIPME").Add("NO").Add("ADDR") : command).AddFrom(request.Arguments, 2);
@@ -81,7 +81,7 @@ internal static class ClientListCommands
         bool withError = count == 4 && request.Arguments.Is(3, "ERROR"u8);
         if (count > 3 && !withError && !(count == 4 && request.Arguments.Is(3, "TIMEOUT"u8)))
             throw new CommandException("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
-        reply.Integer(await PeerRequests.SumAsync(
+        reply.Integer(await PeerRequests.FindClientsAsync(
             session.Server, command => command.Add(UnblockRequest).Add(id).Add(withError ? 1 : 0)).ConfigureAwait(false));
     }
 

@@ -55,6 +55,7 @@ internal static class ConnectionCommands
     {
         int database = ParseDatabase(session.Server, arguments, 1);
         (session.State.Database, session.State.Keyspace) = (database, session.Server.Databases[database]);
+        session.Server.Tracking.OnSelected(session.State);
         reply.Ok();
     }
 

@@ -48,10 +48,16 @@ internal static class PeerRequests
             other.Reply ?? throw new CommandException($"TRYAGAIN Silo {other.Silo} did not respond. The command has run on the others.")))];
     }
 
-    /// <summary>Runs a request with an integer reply on all silos, and returns the sum.</summary>
-    /// <inheritdoc cref="AskAllAsync" path="/exception"/>
-    public static async Task<long> SumAsync(RespServer server, Action<CommandWriter> write) =>
-        (await AskAllAsync(server, write).ConfigureAwait(false)).Sum(static reply => new RespReader(reply).Read().Number);
+    /// <summary>Runs a request that acts on clients on all silos, and returns how many it found.</summary>
+    /// <exception cref="CommandException">A silo didn't respond, or none was found and a silo is suspended.</exception>
+    public static async Task<long> FindClientsAsync(RespServer server, Action<CommandWriter> write)
+    {
+        bool wasIncomplete = server.Cluster.HasSuspendedSilos;
+        long found = (await AskAllAsync(server, write).ConfigureAwait(false)).Sum(static reply => new RespReader(reply).Read().Number);
+        return found > 0 || !(wasIncomplete || server.Cluster.HasSuspendedSilos)
+            ? found
+            : throw new CommandException("TRYAGAIN The client may be connected to a suspended silo.");
+    }
 
     /// <summary>Adds the arguments of a command, from an index on.</summary>
     public static CommandWriter AddFrom(this CommandWriter command, CommandArguments arguments, int first)

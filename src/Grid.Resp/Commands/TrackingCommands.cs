@@ -41,7 +41,7 @@ internal static class TrackingCommands
     {
         if (server.Clients.Find(client) is not { } receiver)
         {
-            return await PeerRequests.SumAsync(server, command =>
+            return await PeerRequests.FindClientsAsync(server, command =>
             {
                 command.Add(InvalidateRequest).Add(client).Add(keys is null ? 1 : 0);
                 Array.ForEach(keys ?? [], key => command.Add(key));

@@ -6,6 +6,9 @@ internal interface IRespCluster
     /// <summary>The silos as this one last saw them.</summary>
     Topology Topology { get; }
 
+    /// <summary>Whether a silo is left out of requests for now, although its connections may still be open.</summary>
+    bool HasSuspendedSilos { get; }
+
     /// <summary>Returns this silo's share of the data.</summary>
     SiloUsage GetUsage();
 

@@ -9,12 +9,16 @@ namespace Grid.Resp.Sessions;
 /// </remarks>
 internal sealed class DatabaseTracking(string keyspace, RespServer server)
 {
+    /// <summary>A client that has left keeps its connection's objects alive while it is among the readers of a key.</summary>
+    private const int DeparturesPerSweep = 1024;
+
     private readonly Lock _lock = new();
     private readonly HashSet<Tracker> _trackers = [];
     private readonly HashSet<Tracker> _broadcasts = [];
     private readonly HashSet<Tracker> _early = [];
     private readonly TrackedKeys _keys = new();
     private (CancellationTokenSource Stop, Task Started)? _watch;
+    private long _departures;
 
     /// <summary>Adds a client, unless it is known.</summary>
     /// <param name="tracker">The client.</param>
@@ -40,15 +44,19 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
         }
     }
 
-    /// <summary>Removes a client. Its keys stay until they change, are evicted, or the last client has left.</summary>
+    /// <summary>Removes a client.</summary>
     public void Leave(Tracker tracker)
     {
         lock (_lock)
         {
             _broadcasts.Remove(tracker);
             _early.Remove(tracker);
-            if (_trackers.Remove(tracker) && _trackers.Count == 0)
+            if (!_trackers.Remove(tracker))
+                return;
+            if (_trackers.Count == 0)
                 Stop();
+            else if (++_departures % DeparturesPerSweep == 0)
+                _keys.Retain(_trackers);
         }
     }
 

@@ -26,6 +26,13 @@ internal sealed class KeyTracking(RespServer server)
     /// <summary>Starts to track a connection's database. Changes are reported once the task has completed.</summary>
     public Task StartAsync(Tracker tracker) => _databases[tracker.Session.State.Keyspace].JoinAsync(tracker, waits: true);
 
+    /// <summary>Extends a broadcast to the database that its connection has selected, because the connection may only listen.</summary>
+    public void OnSelected(ClientState state)
+    {
+        if (state.Tracker is { Options.IsBroadcast: true } tracker)
+            _ = _databases[state.Keyspace].JoinAsync(tracker, waits: false);
+    }
+
     /// <summary>Turns tracking off for a connection, if it is on.</summary>
     public void Stop(ClientState state)
     {
@@ -42,8 +49,12 @@ internal sealed class KeyTracking(RespServer server)
         ClientState state = tracker.Session.State;
         if (command.Name == "EXEC")
         {
-            foreach ((RespCommand queued, RespRequest request, string keyspace) in state.Transaction?.Commands ?? [])
+            // Writes come first, so that a key that the transaction also reads stays tracked.
+            foreach ((RespCommand queued, RespRequest request, string keyspace) in (state.Transaction?.Commands ?? []).OrderBy(
+                static step => MayBeCached(step.Command)))
+            {
                 Track(tracker, queued, request.Arguments, keyspace);
+            }
         }
         else
         {
@@ -54,6 +65,10 @@ internal sealed class KeyTracking(RespServer server)
             tracker.Caching = null;
     }
 
+    /// <summary>A script that may write can still be a read that the client caches.</summary>
+    private static bool MayBeCached(RespCommand command) =>
+        command.Spec is { CanWrite: false } || command.Name is "EVAL" or "EVALSHA" or "FCALL";
+
     private void Track(Tracker tracker, RespCommand command, CommandArguments arguments, string keyspace)
     {
         if (command.Spec is not { } spec)
@@ -62,17 +77,16 @@ internal sealed class KeyTracking(RespServer server)
         if (options.IsBroadcast)
             server.Demand(state, GridPermissions.Scan, "CLIENT TRACKING BCAST", keyspace);
         _ = database.JoinAsync(tracker, waits: false);
-
-        // A script that may write can still be a read that the client caches.
-        bool isScript = command.Name.StartsWith("EVAL", StringComparison.Ordinal) || command.Name.StartsWith("FCALL", StringComparison.Ordinal);
-        bool isCached = !options.IsBroadcast && (!spec.CanWrite || isScript) && (tracker.Caching ?? !options.IsOptIn)
+        bool isCached = !options.IsBroadcast && MayBeCached(command) && (tracker.Caching ?? !options.IsOptIn)
             && server.Missing(state, GridPermissions.Read, keyspace) == GridPermissions.None;
         foreach (int index in ShardCommands.FindKeys(spec, arguments).ToArray())
         {
+            if (arguments[index].Length > GridLimits.KeyBytesMax)
+                continue;
+            if (spec.CanWrite && !options.IsNoLoop)
+                database.OnWrite(tracker, arguments[index]);
             if (isCached)
                 database.OnRead(tracker, arguments[index]);
-            else if (spec.CanWrite && !options.IsNoLoop)
-                database.OnWrite(tracker, arguments[index]);
         }
     }
 }

@@ -47,6 +47,13 @@ internal sealed class TrackedKeys
         return hasRead;
     }
 
+    /// <summary>Forgets the reads of all other clients.</summary>
+    public void Retain(HashSet<Tracker> clients)
+    {
+        foreach (HashSet<Tracker> readers in _readers.Values)
+            _bytes -= (long)readers.RemoveWhere(reader => !clients.Contains(reader)) * BytesPerReader;
+    }
+
     /// <summary>Forgets the oldest key if there are too many.</summary>
     public bool TryEvict(out byte[] key, out IReadOnlyCollection<Tracker> readers)
     {

@@ -35,6 +35,8 @@ internal sealed class RespCluster(
 
     public Topology Topology => _topology ?? Refresh();
 
+    public bool HasSuspendedSilos => membership.Current.Suspended.Count > 0;
+
     private IEnumerable<string> Others => membership.Current.Reachable.Where(silo => silo != membership.Local);
 
     /// <summary>Updates <see cref="Topology"/>, and starts to ask new silos for their addresses. The instance changes only with the silos.</summary>

@@ -22,6 +22,8 @@ internal sealed class RigNode : IRespCluster
     /// <summary>Whether the other nodes' requests time out.</summary>
     public bool IsSilent { get; set; }
 
+    public bool HasSuspendedSilos { get; set; }
+
     public SiloUsage Usage { get; set; }
 
     public Topology Topology => new([.. _nodes.Select(static node => node.Description)], Description);

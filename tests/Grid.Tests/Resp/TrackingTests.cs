@@ -32,6 +32,7 @@ public sealed class TrackingTests : IDisposable
     [InlineData("ON", "GET a;MGET b c", "a b c")]
     [InlineData("ON", "SET a 1;INCR b", "")]
     [InlineData("ON", "MULTI;GET a;EXEC;MULTI;GET b;DISCARD", "a")]
+    [InlineData("ON", "MULTI;GET a;SET a 1;EXEC", "a")]
     [InlineData("ON", "EVAL \"return 1\" 1 c", "c")]
     [InlineData("ON OPTIN", "GET a;CLIENT CACHING YES;GET b;GET c", "b")]
     [InlineData("ON OPTIN", "CLIENT CACHING YES;MULTI;GET a;GET b;EXEC;GET c", "a b")]
@@ -81,10 +82,12 @@ public sealed class TrackingTests : IDisposable
         await UntilAsync(() => _client.IsClosed);
     }
 
-    [Fact]
-    public async Task A_read_that_precedes_the_feed_of_its_database_is_invalidated()
+    [Theory]
+    [InlineData("CLIENT TRACKING ON;SELECT 1;GET a")]
+    [InlineData("CLIENT TRACKING ON BCAST;SELECT 1")]
+    public async Task A_cache_that_precedes_the_feed_of_its_database_is_invalidated(string commands)
     {
-        _client.Call("CLIENT TRACKING ON", "SELECT 1", "GET a");
+        _client.Call(commands.Split(';'));
         _lateFeed.SetResult(Channel.CreateUnbounded<byte[]?>().Reader.ReadAllAsync(TestContext.Current.CancellationToken));
         await ReadAsync(_client, All);
     }
@@ -103,6 +106,11 @@ public sealed class TrackingTests : IDisposable
         other.Server.Clients.Remove(receiver.Session);
         Change("b");
         await ReadAsync(_client, $">2 $21 tracking-redir-broken :{receiver.Session.State.Id}");
+
+        _rig.Node.HasSuspendedSilos = true;
+        _client.Call("GET c");
+        Change("c");
+        await UntilAsync(() => _client.IsClosed);
     }
 
     [Fact]
