@@ -289,6 +289,13 @@ internal sealed class Coordinator(
         ReadOnlySpan<byte> recorded =
             call.Number != 0 && (outcome.Result == ShortReply.None || OtherKeys.IsFilter(outcome.Result)) ? outcome.Reply : [];
         run.Session = call.Number == 0 ? null : term.Copy.Sessions.Find(run.Header.Client);
+        if (call is { HasLostSession: true, Number: not 0 } && run.Session is null)
+        {
+            // A new session would vouch for the client's later operations, which the evicted one may have recorded (invariant T7).
+            run.AnswerOverloaded("the shard has too many clients to remember this one during the transaction: retry later");
+            return false;
+        }
+
         if (!executor.Sessions.TryRemember(ref run, call.Number, recorded.Length, out MutationOrigin origin))
             return false;
         RecordedCall session = new()

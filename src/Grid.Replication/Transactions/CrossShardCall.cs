@@ -83,6 +83,9 @@ internal sealed class CrossShardCall : LockOwner
         : Run.Durability == WriteDurability.Persisted ? TransactionFlags.Exclusive | TransactionFlags.Persisted
         : TransactionFlags.Exclusive;
 
+    /// <summary>Whether the client's session was evicted while the call was running.</summary>
+    public bool HasLostSession { get; set; }
+
     public CallPhase Phase { get; set; }
 
     /// <summary>The entries of other shards that the call has fetched.</summary>

@@ -53,6 +53,12 @@ internal sealed class RunningCalls(PrimaryTerm term)
         return false;
     }
 
+    public void OnSessionEvicted(ulong client)
+    {
+        foreach (CrossShardCall call in _calls.Values)
+            call.HasLostSession |= call.Run.Header.Client == client;
+    }
+
     /// <summary>Returns whether another call may start. Otherwise makes the batch wait.</summary>
     public bool HasCapacity(ref BatchRun run) => (_calls.Count < MaxCalls && _bytes <= term.Options.UncommittedBytesMax) || Wait(ref run);
 

@@ -24,6 +24,7 @@ internal sealed class ShardTransactions
         TransactionLog log = new(term, executor.Keyspaces, executor.Entries, executor.Limits);
         _decisions = new Decisions(term, log, _outbox);
         _participant = new Participant(term, new PartExecutor(term, executor.Commands, log, _outbox, replies, admission), log, _outbox);
+        executor.Sessions.Evicted = Calls.OnSessionEvicted;
         Coordinator = new Coordinator(term, executor, Calls, _decisions, _outbox, admission);
     }
 

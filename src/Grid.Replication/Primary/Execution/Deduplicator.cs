@@ -15,6 +15,9 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies)
 {
     private const int NoKeyspace = -1;
 
+    /// <summary>Called with the client whose session has been evicted.</summary>
+    public Action<ulong>? Evicted { get; set; }
+
     /// <summary>
     /// Answers a repeated operation from its session. Returns false if it was not applied before and can be executed now.
     /// </summary>
@@ -171,6 +174,7 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies)
     private void Evict(ClientSession idlest)
     {
         term.Append(Mutation.WriteEvictSession(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), idlest.Id));
+        Evicted?.Invoke(idlest.Client);
         term.Copy.Sessions.Evict(idlest.Id);
     }
 }
