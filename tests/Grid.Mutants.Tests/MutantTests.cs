@@ -21,6 +21,8 @@ public sealed class MutantTests(ITestOutputHelper output)
     /// </summary>
     private static readonly Dictionary<string, long> FirstSeeds = new(StringComparer.Ordinal)
     {
+        [nameof(Mutant.AbortsLaterRound)] = 46,
+        [nameof(Mutant.AppliesAnyPrepare)] = 13,
         [nameof(Mutant.ChecksOnlyRoutingKey)] = 5,
         [nameof(Mutant.CountsOwnPause)] = 8,
         [nameof(Mutant.CountsSilenceWhileCutOff)] = 22,
@@ -28,18 +30,30 @@ public sealed class MutantTests(ITestOutputHelper output)
         [nameof(Mutant.EndsLoadedLinks)] = 10,
         [nameof(Mutant.ForgetsActiveClient)] = 9,
         [nameof(Mutant.ForgetsFirstWrite)] = 99,
+        [nameof(Mutant.ForgetsReadLocks)] = 74,
+        [nameof(Mutant.ForgetsWriteLocks)] = 8,
         [nameof(Mutant.IgnoresHigherEpoch)] = 14,
         [nameof(Mutant.IgnoresLineage)] = 9,
         [nameof(Mutant.LeavesInboxOpen)] = 11,
+        [nameof(Mutant.NeverAsksForOutcome)] = 9,
         [nameof(Mutant.RepeatsBehindLaterEffects)] = 12,
         [nameof(Mutant.RepeatsOvertakenReads)] = 30,
         [nameof(Mutant.SnapshotsWithoutMembers)] = 9,
         [nameof(Mutant.SyncsNamedMember)] = 15,
         [nameof(Mutant.TakesOldPermits)] = 7,
+        [nameof(Mutant.ValidatesLockedKeys)] = 21,
+        [nameof(Mutant.ValidatesUncommitted)] = 117,
         [nameof(RuntimeBug.FailsWholeCohort)] = 10,
         [nameof(RuntimeBug.ForgetsTheSilent)] = 16,
         [nameof(RuntimeBug.HidesHigherEpoch)] = 14,
     };
+
+    private static readonly string[] ProfilesWithTests =
+    [
+        FaultProfile.Placements, FaultProfile.Losses, FaultProfile.Founding, FaultProfile.Power, FaultProfile.BadDisks, FaultProfile.Quiet,
+        FaultProfile.Pauses, FaultProfile.Callers, FaultProfile.Busy, FaultProfile.Deltas, FaultProfile.Transactions,
+        FaultProfile.TransactionFailovers, FaultProfile.PersistedTransactions, FaultProfile.TransactionLosses,
+    ];
 
     public static TheoryData<string> OfTheCore => [.. NamesOf<Mutant>().Except(RegisterMutantTests.Names()).Except(RegisterMutantTests.Names(JournalMutantTests.File)).Except(RegisterMutantTests.Names(PairMutantTests.File)).Except(RegisterMutantTests.Names(RollbackMutantTests.File))];
 
@@ -55,7 +69,7 @@ public sealed class MutantTests(ITestOutputHelper output)
 
     [Fact]
     public void Each_fault_profile_belongs_to_a_mutant_or_has_its_own_test() =>
-        Assert.Empty(FaultProfile.Names.Except([.. NamesOf<Mutant>(), .. NamesOf<RuntimeBug>(), FaultProfile.Placements, FaultProfile.Losses, FaultProfile.Founding, FaultProfile.Power, FaultProfile.BadDisks, FaultProfile.Quiet, FaultProfile.Pauses, FaultProfile.Callers, FaultProfile.Busy, FaultProfile.Deltas]));
+        Assert.Empty(FaultProfile.Names.Except([.. NamesOf<Mutant>(), .. NamesOf<RuntimeBug>(), .. ProfilesWithTests]));
 
     private static IEnumerable<string> NamesOf<T>()
         where T : struct, Enum => Enum.GetNames<T>().Where(name => name != nameof(Mutant.None));

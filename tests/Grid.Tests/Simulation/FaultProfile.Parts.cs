@@ -5,6 +5,60 @@ namespace Grid.Tests.Simulation;
 /// <content>The changes of a plan that several profiles share.</content>
 internal static partial class FaultProfile
 {
+    /// <summary>Injects no fault that can delay or lose a message.</summary>
+    public static SimPlan Reliable(SimPlan plan) => plan with
+    {
+        IsReliable = true,
+        NemesisMs = 0,
+        HandOverMs = 0,
+        CallLost = 0,
+        CallStuck = 0,
+        SlowSilo = 0,
+        ItemLost = 0,
+        ItemCorruption = 0,
+        PayloadCorruption = 0,
+    };
+
+    /// <summary>Makes several clients contend in transactions on a few shards.</summary>
+    private static SimPlan AcrossShards(SimPlan plan) => plan with
+    {
+        Transactions = 0.6,
+        OwnKeys = 0.4,
+        Shards = Math.Clamp(plan.Shards + 1, 2, 4),
+        Clients = Math.Max(plan.Clients, 2),
+        ThinkMs = Math.Max(plan.ThinkMs, 10),
+        ValueBytesMax = Math.Min(plan.ValueBytesMax, 1000),
+    };
+
+    /// <summary>Runs many transactions and plain operations on few keys, with stable primaries.</summary>
+    private static SimPlan Contention(SimPlan plan) => AcrossShards(plan) with
+    {
+        Shards = 3,
+        Clients = 4,
+        Keys = 3,
+        ThinkMs = 10,
+        ChaosMs = 2000,
+        ValueBytesMax = 20,
+        Transactions = 0.4,
+        OwnKeys = 0.2,
+        NemesisMs = 0,
+        HandOverMs = 0,
+        Primary = plan.Primary with { MinInSync = 0, ClientsMax = 4096, RepliesWaitingMax = 1000 },
+    };
+
+    /// <summary>Loses the messages of transactions on the shared keys, whose locks then last long enough to meet rare operations.</summary>
+    private static SimPlan LongLocks(SimPlan plan) => Contention(plan) with
+    {
+        Transactions = 0.01,
+        OwnKeys = 0,
+        Readers = 0,
+        TightClient = 0,
+        Keys = 8,
+        CallLost = 0.15,
+        CallStuck = 0,
+        Paths = [ClientPath.InProcess, ClientPath.Connections],
+    };
+
     /// <summary>Injects only the given faults, often, into several shards with little load.</summary>
     private static SimPlan Only(SimPlan plan, params Fault[] faults) => plan with
     {

@@ -40,6 +40,18 @@ internal static partial class FaultProfile
     /// <summary>Copies often return after their backlog has passed, some with writes that were rolled back.</summary>
     public const string Deltas = "Deltas";
 
+    /// <summary>Transactions cross shards, under the random faults of the plan.</summary>
+    public const string Transactions = "Transactions";
+
+    /// <summary>Transactions cross shards while primaries are replaced often.</summary>
+    public const string TransactionFailovers = "TransactionFailovers";
+
+    /// <summary>Transactions cross shards while silos lose power.</summary>
+    public const string PersistedTransactions = "PersistedTransactions";
+
+    /// <summary>Transactions cross shards while an operator accepts losses.</summary>
+    public const string TransactionLosses = "TransactionLosses";
+
     /// <summary>Limits so small that most entries are evicted soon.</summary>
     private static readonly Dictionary<string, KeyspaceBounds> SmallCaches = new()
     {
@@ -238,20 +250,19 @@ internal static partial class FaultProfile
         (["ReadsPastWrites", "WritesPastReads"], plan => OwnKeys(plan) with { Paths = [ClientPath.Connections], ThinkMs = 20 }),
         (["OvertakesParkedWrites"], plan => OwnKeys(plan) with { Silos = 2, Primary = plan.Primary with { Replicas = 1, MinInSync = 1 } }),
         ([Busy, "RunsStepsDuringCall", "RunsInlineDuringCall"], plan => OwnKeys(plan) with { LongProcedures = 0.3 }),
-        (["AsksNoGrantsDuringCall", "ParksGrants"], plan => plan with
-        {
-            IsReliable = true,
-            NemesisMs = 0,
-            HandOverMs = 0,
-            CallLost = 0,
-            CallStuck = 0,
-            SlowSilo = 0,
-            ItemLost = 0,
-            ItemCorruption = 0,
-            PayloadCorruption = 0,
-            OwnKeys = 1,
-            LongProcedures = 0.3,
-        }),
+        (["AsksNoGrantsDuringCall", "ParksGrants"], plan => Reliable(plan) with { OwnKeys = 1, LongProcedures = 0.3 }),
+        ([Transactions], plan => AcrossShards(plan) with { Primary = plan.Keys % 3 == 0 ? plan.Primary with { Keyspaces = SmallCaches } : plan.Primary }),
+        (["VotesUncommitted", "AnnouncesUncommitted", "ResolvesUncommitted", "PreparesChangedKeys", "SkipsValidation", "ValidatesLockedKeys",
+            "ReadsLockedDirectly", "PassesLocks", "CommandPassesLocks"], Contention),
+        (["ClearsLockedKeys", "ExpiresLockedKeys", "AppliesAnyPrepare"], LongLocks),
+        (["ReopensEvictedSession"], plan => LongLocks(plan) with { Primary = LongLocks(plan).Primary with { SessionsMax = 2 } }),
+        (["EvictsLockedKeys"], plan => LongLocks(plan) with { Primary = LongLocks(plan).Primary with { Keyspaces = SmallCaches } }),
+        (["NeverAsksForOutcome", "AbortsDecided", "ForgetsDecisionEarly", "AbortsLaterRound", "RepeatsRunningCall"],
+            plan => Contention(plan) with { CallLost = 0.1, CallStuck = 0.05 }),
+        ([TransactionFailovers, "ValidatesUncommitted", "PromisesWithoutLease", "ForgetsWriteLocks", "TimesOutLocks", "ForgetsReadLocks"],
+            plan => AcrossShards(Failovers(plan)) with { HandOverMs = 500 }),
+        ([PersistedTransactions, "PromisesWithoutDisks"], plan => AcrossShards(PowerLosses(plan))),
+        ([TransactionLosses], plan => AcrossShards(AfterLosses(plan))),
         (["LeavesInboxOpen"], plan => HandOvers(plan) with { Paths = [ClientPath.GrainCalls], NemesisMs = 200 }),
         (["ReadsWithoutLease"], plan => Depositions(plan) with { Paths = [ClientPath.Connections], Readers = 1 }),
         (["IgnoresDraining"], plan => plan with { PlacementChangeMs = 150, NemesisMs = 300 }),

@@ -41,6 +41,7 @@ internal sealed partial class Oracle
             if (LeasedRead.Execute(copy, keyspace, OperationKind.Peek, bytes, KeyHash.Compute(bytes), now, _leasedReply) == DirectReadReader.Declined)
                 continue;
             world.Count("LeasedRead");
+            Require(term.Model.Transactions.FindLock(keyspace.Name, key, isWrite: false) is null, $"T2: {copy.Name} serves the locked {keyspace.Name}/{key}");
             SpanReader reader = new(_leasedReply.Span);
             ulong version = OperationResult.Read(ref reader).Version;
             Require(

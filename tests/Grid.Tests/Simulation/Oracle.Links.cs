@@ -5,6 +5,7 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
+using Grid.Replication.Transactions;
 
 namespace Grid.Tests.Simulation;
 
@@ -98,6 +99,9 @@ internal sealed partial class Oracle
         long holeMs = core.OldestHoleMs(primary.Now);
         Require(holeMs < options.HoleWaitMs, $"12: a batch has waited behind a hole for {holeMs} ms, {options.HoleWaitMs} ms are allowed");
         int waitingMax = options.RepliesWaitingMax + Math.Min(options.BatchesBehindHoleMax, world.Plan.OutstandingMax);
+
+        // Batches that were admitted before the limit was reached may still wait for keys or for other shards.
+        waitingMax += world.Plan.Transactions > 0 ? options.RepliesWaitingMax + RunningCalls.MaxCalls : 0;
         Require(core.RepliesWaiting <= waitingMax, $"12: {core.RepliesWaiting} replies wait, at most {options.RepliesWaitingMax} may, and what waits behind one hole");
     }
 

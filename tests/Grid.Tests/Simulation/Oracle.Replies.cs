@@ -51,7 +51,9 @@ internal sealed partial class Oracle
         Term term = _terms[primary.Core.Epoch];
         List<WireResult> results = call.ReadResults(reply);
         Require(results.Count == call.Operations.Count, $"10: {results.Count} results for {call}");
-        if (results.Count == 1 && results[0].Status == OperationStatus.Overloaded && arrival.Step == world.Steps)
+
+        // An operation behind an overdue lock is also rejected at once.
+        if (results is [{ Status: OperationStatus.Overloaded }] && arrival.Step == world.Steps && !term.Model.Transactions.Unfinished.Any())
             CheckRefusal(primary, call);
         for (int i = 0; i < results.Count; i++)
         {

@@ -48,7 +48,7 @@ internal sealed partial class Oracle
             Require(Holds(copy, new LogPosition(term.EpochAt(term.End), term.End)), $"hand-over: epoch {term.Epoch} surrenders at {term.End} to {receiver}, which is at {copy.Position}");
     }
 
-    /// <summary>Checks that nothing is appended between the seal and the surrender.</summary>
+    /// <summary>Checks that nothing is appended between the seal and the surrender, unless transactions may be finishing.</summary>
     private void CheckSeal(SimPrimary primary, Term term)
     {
         ShardPrimary core = primary.Core;
@@ -56,7 +56,7 @@ internal sealed partial class Oracle
         if (!core.IsSealed || term.SealedAt is null)
             term.SealedAtMs = primary.Now.MonotonicMs;
         term.SealedAt = core.IsSealed ? term.SealedAt ?? core.LogEnd : null;
-        Require(term.SealedAt is null || term.SealedAt == core.LogEnd, $"hand-over: epoch {term.Epoch} is sealed at {term.SealedAt}, its log ends at {core.LogEnd}");
+        Require(term.SealedAt is null || term.SealedAt == core.LogEnd || world.Plan.Transactions > 0, $"hand-over: epoch {term.Epoch} is sealed at {term.SealedAt}, its log ends at {core.LogEnd}");
     }
 
     private void CheckPrimary(SimPrimary primary)

@@ -190,7 +190,7 @@ internal sealed partial class Oracle(World world, int shard)
             Require(IsTrue(applied), $"4: {copy.Name} applied {applied}, which nobody ever appended");
         PathModel model = Fold(copy, applied);
         _seen.Clear();
-        foreach (Keyspace keyspace in copy.Store.Keyspaces)
+        foreach (Keyspace keyspace in copy.Store.Staging is { } staging ? [staging, .. copy.Store.Keyspaces] : copy.Store.Keyspaces)
         {
             Comparison comparison = new(copy.Store, keyspace.Id, model, _seen);
             keyspace.Scan(0, int.MaxValue, int.MaxValue, 0, comparison);
@@ -243,14 +243,17 @@ internal sealed partial class Oracle(World world, int shard)
 
         public void OnEntry(ReadOnlySpan<byte> key, in EntryView entry)
         {
-            (int, string) name = (keyspace, Encoding.UTF8.GetString(key));
+            (int, string) name = (keyspace, Encoding.Latin1.GetString(key));
             bool isExpected = model.Entries.TryGetValue(name, out (string Value, ulong Version, long Expiry) expected);
             ReadOnlySpan<byte> value = entry.Type == EntryType.String ? entry.Value : ElementsOf(entry);
             if (!seen.Add(name))
                 Wrong ??= $"{name} twice";
-            else if (!isExpected || entry.Version != expected.Version || entry.ExpiryUnixMs != expected.Expiry || !Ascii.Equals(value, expected.Value))
+            else if (!isExpected || entry.Version != expected.Version || entry.ExpiryUnixMs != expected.Expiry || !IsEqual(value, expected.Value))
                 Wrong ??= $"{name} as {(Encoding.UTF8.GetString(value), entry.Version, entry.ExpiryUnixMs)}, not {(isExpected ? expected : "at all")}";
         }
+
+        /// <summary>Only the records of transactions are not ASCII.</summary>
+        private static bool IsEqual(ReadOnlySpan<byte> value, string expected) => Ascii.Equals(value, expected) || Encoding.Latin1.GetString(value) == expected;
 
         private byte[] ElementsOf(in EntryView entry)
         {

@@ -125,11 +125,11 @@ internal sealed class OwnKeysWorkload(World world, SimClient client)
         }
     }
 
-    /// <summary>Runs two steps atomically. The second one, which does not route the batch, may be in the other keyspace.</summary>
+    /// <summary>Runs two steps atomically. The second one, which does not route the batch, may be in another keyspace or shard.</summary>
     private void RunBatch(int shard, string name, bool isWrite, CallOptions options, CancellationToken token)
     {
         SimCall first = Begin(shard, name, isWrite && _random.Chance(0.6), options);
-        SimCall second = Begin(shard, _random.Chance(0.3) ? _random.Pick(_keyspaces) : name, isWrite, options);
+        SimCall second = Begin(world.Plan.Transactions > 0 ? _random.Below(world.Plan.Shards) : shard, _random.Chance(0.3) ? _random.Pick(_keyspaces) : name, isWrite, options);
 
         // The log has only the last value that a batch gives a key.
         if (first.IsWrite && (first.Keyspace, first.Key) == (second.Keyspace, second.Key))

@@ -6,7 +6,7 @@ using Grid.Formats.Mutations;
 
 namespace Grid.Tests.Simulation;
 
-/// <content>Models the compound mutations of commands. The value of a queue is its elements, separated by spaces.</content>
+/// <content>Models the compound mutations of commands. The value of a list is its elements, separated by spaces.</content>
 internal sealed partial class PathModel
 {
     /// <summary>The elements that were popped and not put back.</summary>
@@ -18,9 +18,16 @@ internal sealed partial class PathModel
         for (SpanReader changes = new(Mutation.Read(mutation.Bytes).Changes); changes.Remaining > 0;)
         {
             KeyChange change = KeyChange.Read(ref changes);
-            (int Keyspace, string Key) entry = (change.Keyspace, Encoding.UTF8.GetString(change.Key));
+            (int Keyspace, string Key) entry = (change.Keyspace, Encoding.Latin1.GetString(change.Key));
             _touchedAt[(_names[entry.Keyspace], entry.Key)] = mutation.At.Offset;
-            if ((change.Kind == KeyChangeKind.Set ? ApplySet(entry, change, mutation) : ApplyToQueue(entry, change, mutation)) is { } wrong)
+            string? wrong = change.Kind switch
+            {
+                KeyChangeKind.Set => ApplySet(entry, change, mutation),
+                _ when _names[entry.Keyspace] == SimCommands.Queues => ApplyToQueue(entry, change, mutation),
+                KeyChangeKind.Delete => ApplyDelete(entry, mutation),
+                _ => ApplyAppends(entry, change, mutation),
+            };
+            if (wrong is not null)
                 return wrong;
         }
 
@@ -30,10 +37,32 @@ internal sealed partial class PathModel
 
     private string? ApplySet((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)
     {
-        string value = Encoding.UTF8.GetString(change.Body);
+        string value = Encoding.Latin1.GetString(change.Body);
         _entries[entry] = (value, mutation.Version, 0);
         Times?.Note(_names[entry.Keyspace], mutation with { Kind = MutationKind.Set, Key = entry.Key, ExpiryUnixMs = 0 });
         return NoteWrite(entry.Keyspace, entry.Key, value, mutation);
+    }
+
+    private string? ApplyDelete((int Keyspace, string Key) entry, TrueMutation mutation)
+    {
+        Times?.Note(_names[entry.Keyspace], mutation with { Kind = MutationKind.Delete, Key = entry.Key });
+        return _entries.Remove(entry) ? null : $"{mutation.At} deletes a missing key";
+    }
+
+    private string? ApplyAppends((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)
+    {
+        List<string> list = _entries.TryGetValue(entry, out (string Value, ulong, long) old) && change.Kind == KeyChangeKind.Edit ? [.. old.Value.Split(' ')] : [];
+        for (SpanReader edits = new(change.Body); edits.Remaining > 0;)
+        {
+            ItemEdit edit = ItemEdit.Read(ref edits);
+            if (edit.Kind != ItemEditKind.Insert || edit.Rank != list.Count)
+                return $"{mutation.At} does not append to {entry.Key}, which has {list.Count} elements";
+            list.Add(Encoding.UTF8.GetString(edit.Item.Value));
+        }
+
+        _entries[entry] = (string.Join(' ', list), mutation.Version, 0);
+        Times?.Note(_names[entry.Keyspace], mutation with { Kind = MutationKind.Set, Key = entry.Key, ExpiryUnixMs = 0 });
+        return null;
     }
 
     private string? ApplyToQueue((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)

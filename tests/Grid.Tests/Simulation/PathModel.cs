@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
+using Grid.Formats.Transactions;
 
 namespace Grid.Tests.Simulation;
 
@@ -17,14 +18,17 @@ internal sealed record TrueMutation(LogPosition At, byte[] Bytes, MutationKind K
     /// <summary>The low bits of the hash of the operation's key, or 0 for a clear.</summary>
     public uint KeyHash { get; private init; }
 
-    /// <summary>Returns the keys that the mutation changes. The key of a clear is empty.</summary>
+    /// <summary>Returns the clients' keys that the mutation changes. The key of a clear is empty.</summary>
     public List<(int Keyspace, string Key)> ChangedKeys()
     {
         List<(int, string)> keys = Kind == MutationKind.Compound ? [] : [(Keyspace, Key)];
         for (SpanReader changes = new(Mutation.Read(Bytes).Changes); changes.Remaining > 0;)
         {
             KeyChange change = KeyChange.Read(ref changes);
-            keys.Add((change.Keyspace, Encoding.UTF8.GetString(change.Key)));
+
+            // The key of a transaction's record starts with its kind.
+            if (!Enum.IsDefined((TransactionRecordKind)change.Key[0]))
+                keys.Add((change.Keyspace, Encoding.UTF8.GetString(change.Key)));
         }
 
         return keys;
@@ -71,6 +75,8 @@ internal sealed partial class PathModel
     /// <summary>The model of the client sessions.</summary>
     public SessionModel Sessions { get; } = new();
 
+    public TransactionModel Transactions => field ??= new(_names);
+
     /// <summary>The history of each key. Set only in the model of a term.</summary>
     public Timeline? Times { get; init; }
 
@@ -100,6 +106,8 @@ internal sealed partial class PathModel
 
         if (!_names.TryGetValue(mutation.Keyspace, out string? keyspace))
             return $"{mutation.Kind} for keyspace {mutation.Keyspace}, which was never created";
+        if (Times is not null && Transactions.Apply(mutation) is { } violation)
+            return violation;
         if (mutation.Kind == MutationKind.Compound)
             return ApplyCompound(mutation);
         Times?.Note(keyspace, mutation);
@@ -125,6 +133,9 @@ internal sealed partial class PathModel
         _touchedAt[(keyspace, mutation.Key)] = mutation.At.Offset;
         return mutation.Kind == MutationKind.Set ? NoteWrite(mutation.Keyspace, mutation.Key, mutation.Value, mutation) : null;
     }
+
+    /// <summary>Returns the value of a key, or null if it has no entry.</summary>
+    public string? ValueOf(string keyspace, string key) => _entries.GetValueOrDefault((_names.FirstOrDefault(name => name.Value == keyspace).Key, key)).Value;
 
     /// <summary>Returns the offset of the newest mutation that the state of a key depends on.</summary>
     public long NewestOf(string keyspace, string key) =>

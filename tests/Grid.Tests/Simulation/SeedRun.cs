@@ -46,6 +46,10 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
     /// <summary>The violations found, by seed.</summary>
     public IReadOnlyDictionary<ulong, SimulationException> Broken => _broken;
 
+    /// <summary>The first violation with its transcript, and the start of the others.</summary>
+    public string Violations =>
+        string.Join("\n\n", _broken.Values.Select(static (broken, i) => i == 0 ? broken.Message : string.Join('\n', broken.Message.Split('\n').Take(3))));
+
     /// <summary>Returns the numeric value of an environment variable, or null if it has none.</summary>
     public static long? Setting(string variable) =>
         long.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out long value) ? value : null;

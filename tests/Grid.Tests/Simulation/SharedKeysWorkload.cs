@@ -28,7 +28,9 @@ internal sealed class SharedKeysWorkload(World world, SimClient client)
         }
 
         (string keyspace, string key) = (_random.Chance(0.5) ? "ks0" : "ks1", world.KeyOf(shard, _random.Below(world.Plan.Keys)));
-        if (isWrite)
+        if (world.Plan.Transactions > 0 && _random.Chance(0.4))
+            RunAcrossShards(shard, keyspace, isWrite, options);
+        else if (isWrite)
             Write(shard, keyspace, key, options);
         else
             Read(shard, keyspace, key, _random.Chance(0.15) ? options with { ReadMode = ReadMode.Primary } : options);
@@ -110,6 +112,29 @@ internal sealed class SharedKeysWorkload(World world, SimClient client)
                 });
                 break;
         }
+    }
+
+    /// <summary>Gets or sets a key on each of two shards in a batch, whose locks then meet all other operations, expiry and eviction.</summary>
+    private void RunAcrossShards(int home, string name, bool isWrite, CallOptions options)
+    {
+        IKeyspace<string, string> keyspace = client.Grid.GetKeyspace<string, string>(name);
+        GridBatch batch = new();
+        List<SimCall> parts = [];
+        List<(SimCall Call, GridBatchValue<GridValue<string>> Result)> gets = [];
+        int reader = _random.Below(3);
+        foreach (int shard in (int[])[home, (home + _random.Between(1, world.Plan.Shards - 1)) % world.Plan.Shards])
+        {
+            bool isSet = isWrite && parts.Count != reader;
+            SimCall call = client.Begin(shard, isSet ? OperationKind.Set : OperationKind.Get, name, world.KeyOf(shard, _random.Below(world.Plan.Keys)), options);
+            parts.Add(call);
+            if (isSet)
+                batch.Set(keyspace, call.Key, client.DrawValue(call));
+            else
+                gets.Add((call, batch.Get(keyspace, call.Key)));
+        }
+
+        client.Track([.. parts], batch.ExecuteAsync(options), _ =>
+            gets.ForEach(static get => (get.Call.Outcome, get.Call.Found) = (DoneIf(get.Result.Value.Found), get.Result.Value.Value)));
     }
 
     private SetOptions DrawSetOptions()

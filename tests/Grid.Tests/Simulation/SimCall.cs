@@ -26,6 +26,8 @@ internal sealed record SimCall(int Client, long Id, int Shard, OperationKind Kin
     /// <summary>The outcome, or null while the call is in progress.</summary>
     public HistoryOutcome? Outcome { get; set; }
 
+    public long EndedAtUs { get; set; }
+
     /// <summary>The exception, if the call failed.</summary>
     public Exception? Error { get; set; }
 

@@ -49,6 +49,7 @@ internal sealed class SimClient : IClusterInfoSource
         Grid = new GridClient(_dispatcher, new NoSerializer());
         _sharedKeys = new SharedKeysWorkload(world, this);
         _ownKeys = new OwnKeysWorkload(world, this);
+        Lists = new ListWorkload(world, this);
         world.After(Random.Below(30_000), null, Think);
     }
 
@@ -62,6 +63,8 @@ internal sealed class SimClient : IClusterInfoSource
     public SimSilo? Home { get; }
 
     public IGrid Grid { get; }
+
+    public ListWorkload Lists { get; }
 
     /// <summary>Whether the client knows the shard count.</summary>
     public bool IsOpen => _dispatcher.ShardCount > 0;
@@ -174,13 +177,16 @@ internal sealed class SimClient : IClusterInfoSource
             return;
         int shard = Random.Below(_world.Plan.Shards);
         bool usesOwnKeys = Random.Chance(_world.Plan.OwnKeys);
+        bool usesLists = _world.Plan.Transactions > 0 && Random.Chance(_world.Plan.Transactions);
         for (int calls = Random.Chance(0.6) ? 1 : Random.Between(2, MaxBatchOperations); calls > 0; calls--)
         {
             // Reads go on while the writes are stuck, which is when a deposed primary could serve them.
             bool isWrite = Random.Chance(_world.Chaos ? _writeShare : 0.7);
             if ((isWrite ? _openWrites : _openReads)[shard] >= 2 * _world.Plan.OutstandingMax)
                 continue;
-            if (usesOwnKeys)
+            if (usesLists)
+                Lists.Start(shard, isWrite, DrawCallOptions(isWrite));
+            else if (usesOwnKeys)
                 _ownKeys.Start(shard, isWrite, DrawCallOptions(isWrite));
             else
                 _sharedKeys.Start(shard, isWrite, DrawCallOptions(isWrite));
@@ -220,7 +226,7 @@ internal sealed class SimClient : IClusterInfoSource
         call.Outcome = error switch
         {
             GridTimeoutException or GridUnavailableException or GridOverloadedException => HistoryOutcome.Refused,
-            GridNotEnoughReplicasException or GridNotPersistedException => HistoryOutcome.Refused,
+            GridNotEnoughReplicasException or GridNotPersistedException or GridConflictException => HistoryOutcome.Refused,
             GridIndeterminateException or GridManyException or OperationCanceledException => HistoryOutcome.Unknown,
             _ => null,
         };
@@ -232,6 +238,7 @@ internal sealed class SimClient : IClusterInfoSource
     private void End(SimCall call)
     {
         call.Outcome ??= HistoryOutcome.Done;
+        call.EndedAtUs = _world.NowUs;
         _world.Note($"{call}");
         (call.IsWrite ? _openWrites : _openReads)[call.Shard]--;
         _world.Histories[call.Shard].Add(call);

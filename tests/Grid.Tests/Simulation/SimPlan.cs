@@ -43,6 +43,14 @@ internal sealed record SimPlan
     /// <summary>Whether clients also transfer money and use queues.</summary>
     public bool Commands { get; init; }
 
+    /// <summary>
+    /// The fraction of bursts that belong to <see cref="ListWorkload"/>. If it is not 0, the batches of the other workloads cross shards too.
+    /// </summary>
+    public double Transactions { get; init; }
+
+    /// <summary>Runs before the random faults begin.</summary>
+    public Action<World>? Script { get; init; }
+
     /// <summary>The paths from which each client draws its own.</summary>
     public IReadOnlyList<ClientPath> Paths { get; init; } =
         [ClientPath.GrainCalls, ClientPath.GrainCalls, ClientPath.Bundles, ClientPath.Connections, ClientPath.Connections, ClientPath.InProcess];

@@ -81,6 +81,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         Turn(() =>
         {
             Core.ServeOnlyOwnKeys(_world.Plan.Shards, ShardHash.Shard, static () => KeyspaceRouting.Initial);
+            Core.ConnectShards(new ShardMessages(this));
             Core.Start(Silo.Working, Now);
         });
         if (!Core.IsDown)
@@ -128,6 +129,13 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     }
 
     public void OnAcknowledged(Acknowledgement acknowledgement) => Host.Acknowledge(acknowledgement);
+
+    /// <summary>Delivers a message of a transaction.</summary>
+    public void Receive(byte[] message)
+    {
+        if (!_gone)
+            Host.Receive(message);
+    }
 
     public void OnPersisted() => Host.Persisted();
 

@@ -222,6 +222,6 @@ public sealed class SimulationTests(ITestOutputHelper output)
     {
         run.Go(BrokenMax);
         output.WriteLine(run.ToString());
-        Assert.True(run.Broken.Count == 0, string.Join("\n\n", run.Broken.Values.Select((broken, i) => i == 0 ? broken.Message : string.Join('\n', broken.Message.Split('\n').Take(3)))));
+        Assert.True(run.Broken.Count == 0, run.Violations);
     }
 }

@@ -71,6 +71,7 @@ internal static class Simulator
 
     private static Outcome Play(World world)
     {
+        world.Plan.Script?.Invoke(world);
         new Nemesis(world).Begin();
         world.RunFor(world.Plan.ChaosMs);
         QuietPeriod(world);
@@ -81,10 +82,15 @@ internal static class Simulator
         world.AreClientsStopped = true;
         Expect(world, "12: not all calls end", () => world.Clients.TrueForAll(static client => client.IsIdle));
         Expect(world, "12: not all links come online and level", () => Alive(world).All(shard => Unsettled(world, shard) is null));
+        bool hasAllShards = Alive(world).Count() == world.Plan.Shards;
+        if (world.Plan.Transactions > 0 && hasAllShards)
+            CheckTransactions(world);
+
+        // Replies from an abandoned lineage need not hold in the next one. Transactions spread a loss to other shards.
+        bool hasTornTransactions = world.Plan.Transactions > 0 && (!hasAllShards || world.Oracles.Any(static oracle => oracle.HasHoles));
         for (int shard = 0; shard < world.Plan.Shards; shard++)
         {
-            // Replies from an abandoned lineage need not hold in the next one.
-            if (world.Oracles[shard].HasHoles)
+            if (world.Oracles[shard].HasHoles || hasTornTransactions)
                 continue;
             world.Histories[shard].Check();
             List<KeyWrite> committed = world.Oracles[shard].CommittedWrites();
@@ -107,6 +113,19 @@ internal static class Simulator
             world.Plan.Shards - Alive(world).Count(),
             world.Counts,
             world.Random.Next());
+    }
+
+    /// <summary>Returns whether every shard is healthy and has no unfinished transaction.</summary>
+    public static bool IsSettled(World world) => Enumerable.Range(0, world.Plan.Shards)
+        .All(shard => Unsettled(world, shard) is null && !world.Oracles[shard].CommittedModel.Transactions.Unfinished.Any());
+
+    private static void CheckTransactions(World world)
+    {
+        Expect(world, "T8: not all transactions finish", () => IsSettled(world));
+        foreach (Oracle oracle in world.Oracles)
+            oracle.CheckOutcomes();
+        if (!world.Oracles.Any(static oracle => oracle.MayHaveLost(isPersisted: true)))
+            world.Lists.Check();
     }
 
     /// <summary>Returns the shards that must be healthy at the end: those that still have a copy or that an operator recovers.</summary>

@@ -14,8 +14,10 @@ internal sealed record WireBatch(RequestHeader Header, IReadOnlyList<WireOperati
         for (OperationReader reader = new(request, count); reader.TryRead(out Operation operation);)
         {
             string keyspace = Encoding.UTF8.GetString(operation.Keyspace);
+
+            // A batch on lists can fail a condition before it opens its routing key.
             bool onlyWrites = operation.Kind == OperationKind.WriteCommand
-                ? keyspace.StartsWith(OwnKeysWorkload.Prefix, StringComparison.Ordinal)
+                ? keyspace == ListHistory.Keyspace || keyspace.StartsWith(OwnKeysWorkload.Prefix, StringComparison.Ordinal)
                 : operation is { Kind: OperationKind.Set, Condition: WriteCondition.None, Flags: OperationFlags.None or OperationFlags.OnlyLookUp };
             operations.Add(new WireOperation(operation.Number, operation.Kind, keyspace, Encoding.UTF8.GetString(operation.Key), !onlyWrites));
         }
@@ -40,7 +42,7 @@ internal sealed record WireBatch(RequestHeader Header, IReadOnlyList<WireOperati
                 result.HasValue && !isPacked ? Encoding.UTF8.GetString(result.Value) : null,
                 result.HasValue && isPacked ? result.Value.ToArray() : null,
                 result.Number);
-            results.Add(operation is { IsCommand: true } ? SimCommands.Interpret(decoded) : decoded);
+            results.Add(operation is { IsCommand: true } ? SimCommands.Interpret(operation, decoded) : decoded);
         }
 
         return results;

@@ -49,6 +49,7 @@ internal sealed partial class World
         Suspensions = new SuspensionRecord(this);
         Oracles = [.. Enumerable.Range(0, plan.Shards).Select(shard => new Oracle(this, shard))];
         Histories = [.. Enumerable.Range(0, plan.Shards).Select(shard => new ClientHistory(this, shard))];
+        Lists = new ListHistory(this);
         Directory = new SimSilo?[plan.Shards];
         _disks = [.. Enumerable.Range(0, plan.Silos).Select(static _ => new SimDisk())];
         _tags = [.. Enumerable.Range(0, plan.Shards).Select(TagOf)];
@@ -92,6 +93,8 @@ internal sealed partial class World
 
     /// <summary>The client history of each shard.</summary>
     public IReadOnlyList<ClientHistory> Histories { get; }
+
+    public ListHistory Lists { get; }
 
     /// <summary>Returns a silo's disk, which outlives its process.</summary>
     public SimDisk DiskOf(int silo) => _disks[silo];
@@ -160,7 +163,7 @@ internal sealed partial class World
     }
 
     /// <summary>Runs until a condition holds. Returns false on timeout.</summary>
-    public bool RunUntil(long untilMs, Func<bool> done)
+    public bool RunUntil(long untilMs, Func<bool> done, long checkEveryUs = 20_000)
     {
         long nextCheck = NowUs;
         while (_events.TryPeek(out Event next, out (long AtUs, long Order) when) && when.AtUs <= untilMs * 1000)
@@ -183,7 +186,7 @@ internal sealed partial class World
             {
                 if (done())
                     return true;
-                nextCheck = NowUs + 20_000;
+                nextCheck = NowUs + checkEveryUs;
             }
         }
 
@@ -202,7 +205,7 @@ internal sealed partial class World
 
     /// <summary>Creates the exception for a violation. The step fails with the first one, even if the code under test catches it.</summary>
     public SimulationException Violation(string what) => _violation ??= new(
-        $"{what}\nat {NowUs / 1000.0:F3} ms, step {Steps}, on purpose {Plan.Broken}; replay: GRID_SEED={Seed} {(Plan.FaultProfile == "" ? "" : $"GRID_WEATHER={Plan.FaultProfile} ")}dotnet test tests/Grid.Tests -c Release --filter FullyQualifiedName~Whatever_goes_wrong"
+        $"{what}\nat {NowUs / 1000.0:F3} ms, step {Steps}, on purpose {Plan.Broken}; replay: GRID_SEED={Seed} {(Plan.FaultProfile == "" ? "" : $"GRID_WEATHER={Plan.FaultProfile} ")}dotnet test tests/Grid.Tests -c Release --filter FullyQualifiedName~Under_any_fault"
         + (Records ? "\n" + string.Join('\n', _transcript) : ""),
         NowMs);
 

@@ -1,0 +1,74 @@
+using Grid.Formats.Mutations;
+using Grid.Formats.Transactions;
+
+namespace Grid.Tests.Simulation;
+
+/// <content>
+/// Checks transactions across shards: a message promises only what no failure can undo, and in the end the logs agree on every outcome.
+/// </content>
+internal sealed partial class Oracle
+{
+    /// <summary>The state of the newest term that has committed. Once the shard has settled, all of it is committed.</summary>
+    public PathModel CommittedModel => _committed.Epoch == 0 ? new PathModel() : _terms[_committed.Epoch].Model;
+
+    /// <summary>Checks a message as it is sent.</summary>
+    public void OnMessage(SimPrimary primary, int receiver, in TransactionMessage message)
+    {
+        CheckPrimary(primary);
+        Term term = _terms[primary.Core.Epoch];
+        TransactionModel log = term.Model.Transactions;
+        (TransactionMessageKind kind, TransactionId id, ulong version) = (message.Kind, message.Id, message.Argument);
+        switch (kind)
+        {
+            case TransactionMessageKind.Vote:
+                ModelPrepare? prepare = log.Prepares.GetValueOrDefault(version);
+                Require(prepare?.Id == id, $"T1: it votes for {id} without a prepare record");
+                RequireDurable(prepare!.At.Offset, prepare.IsPersisted && !message.Flags.HasFlag(TransactionFlags.Degraded));
+                break;
+            case TransactionMessageKind.Commit:
+                Require(log.Decisions.TryGetValue(id, out (LogPosition At, DecisionRecord Record) decision), $"T4: it commits {id} without a decision");
+                Require(decision.Record.Parts.Contains(new PreparedPart(receiver, version)), $"T5: it commits a part that the decision of {id} does not name");
+                RequireDurable(decision.At.Offset, decision.Record.IsPersisted);
+                break;
+            case TransactionMessageKind.Resolved:
+                foreach (ModelPrepare resolved in log.Prepares.Values.Where(one => one.Id == id && one.IsApplied))
+                    RequireDurable(resolved.ResolvedAt!.Value, resolved.IsPersisted);
+                break;
+            case TransactionMessageKind.Validated:
+                Require(primary.Core.HoldsLease(primary.Now), $"T3: it validates {id} without a lease");
+                break;
+        }
+
+        void RequireDurable(long offset, bool isPersisted)
+        {
+            Require(offset <= term.Committed, $"T3: {kind} of {id} depends on {offset}, only {term.Committed} is committed");
+            LogPosition at = new(term.EpochAt(offset), offset);
+            if (isPersisted && world.Plan.DiskBreaks == 0 && world.Store.Current(shard) is var record && record.Epoch == term.Epoch)
+                Require(record.OnDisk.All(copy => IsOnDisk(copy, at)), $"T3: {kind} of {id} depends on {at}, which is not on every disk of {record}");
+        }
+    }
+
+    /// <summary>Checks that this shard has applied exactly the parts that their homes have committed. All shards must have settled.</summary>
+    public void CheckOutcomes()
+    {
+        TransactionModel log = CommittedModel.Transactions;
+        foreach ((ulong version, ModelPrepare prepare) in log.Prepares)
+        {
+            Oracle home = world.Oracles[prepare.Id.Home];
+            bool isCommitted = home.CommittedModel.Transactions.Decisions.GetValueOrDefault(prepare.Id).Record.Parts?.Contains(new PreparedPart(shard, version)) == true;
+            world.Count(prepare.IsApplied ? "PartApplied" : "PartAborted");
+            Require(
+                prepare.IsApplied == isCommitted || MayHaveLost(prepare.IsPersisted) || home.MayHaveLost(prepare.IsPersisted),
+                $"T4: its part of {prepare.Id} at {prepare.At} is {(prepare.IsApplied ? "applied without a decision" : "aborted despite the decision")}");
+        }
+
+        foreach ((TransactionId id, (_, DecisionRecord decision)) in log.Decisions)
+        {
+            foreach (PreparedPart part in decision.Parts.Where(part => !world.Oracles[part.Shard].MayHaveLost(decision.IsPersisted)))
+                Require(world.Oracles[part.Shard].CommittedModel.Transactions.Prepares.ContainsKey(part.Version), $"T4: shard {part.Shard} has lost its part of {id}");
+        }
+    }
+
+    /// <summary>Returns whether the shard may have lost a write that it had acknowledged with the given durability.</summary>
+    public bool MayHaveLost(bool isPersisted) => isPersisted ? Losses > 0 : HasHoles;
+}

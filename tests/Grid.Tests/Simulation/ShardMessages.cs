@@ -1,0 +1,45 @@
+using Grid.Formats.Transactions;
+using Grid.Replication.Transactions;
+
+namespace Grid.Tests.Simulation;
+
+/// <summary>
+/// Carries the messages of transactions from a primary to other shards. They are delayed, reordered, lost and repeated, and may reach a
+/// primary that has been replaced.
+/// </summary>
+internal sealed class ShardMessages(SimPrimary sender) : IShardMessenger
+{
+    private const int MaxRepeatDelayUs = 1_000_000;
+
+    private readonly World _world = sender.Silo.World;
+
+    public void Send(int shard, ReadOnlySpan<byte> message)
+    {
+        // The procedure of a silo that has died still returns.
+        if (!sender.Silo.Up)
+            return;
+        TransactionMessage read = TransactionMessage.Read(message);
+        _world.Count($"Message{read.Kind}");
+        _world.Note($"{sender.Silo.Name} shard {read.Sender} sends {read.Kind} of {read.Id}, round {read.Round}, to shard {shard}");
+        _world.Oracles[read.Sender].OnMessage(sender, shard, read);
+        byte[] bytes = message.ToArray();
+        Route(shard, bytes);
+        if (_world.Happens(_world.Plan.CallLost))
+            _world.After(_world.Random.Below(_world.Random.Chance(0.5) ? 10_000 : MaxRepeatDelayUs), null, () => Route(shard, bytes));
+    }
+
+    private void Route(int shard, byte[] message)
+    {
+        SimSilo? target = (_world.Happens(0.3) ? _world.AnyActivation(shard) : null) ?? _world.Directory[shard];
+        if (target is not { Up: true, DeclaredDead: false } || target.Slot(shard).Primary is null)
+            _world.Place(shard);
+        if (target is null)
+            return;
+        _world.Announce(sender.Silo, target, () =>
+        {
+            Slot slot = target.Slot(shard);
+            _world.Count("MessageDelivered");
+            (slot.Ghosts.Count > 0 && _world.Random.Chance(0.5) ? slot.Ghosts[^1] : slot.Primary)?.Receive(message);
+        });
+    }
+}
