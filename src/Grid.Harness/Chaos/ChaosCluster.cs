@@ -181,6 +181,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         "--set", string.Create(CultureInfo.InvariantCulture, $"Grid:BootstrapSilos={Count}"),
         "--set", $"Grid:RespAddress={ChaosNetwork.AddressOf(silo)}",
         "--set", string.Create(CultureInfo.InvariantCulture, $"Grid:RespPort={RespPort}"),
+        "--set", $"Grid:RespPersistedWrites={_options.PersistsRespWrites}",
         "--set", "Grid:Replicas=2",
         "--set", "Grid:MinInSync=1",
 

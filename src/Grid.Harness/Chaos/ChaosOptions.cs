@@ -1,3 +1,5 @@
+using Grid.Client;
+
 namespace Grid.Harness.Chaos;
 
 /// <summary>The options of a chaos run.</summary>
@@ -14,6 +16,9 @@ internal sealed record ChaosOptions
 
     /// <summary>The rounds, in order. Each uses its own keys.</summary>
     public IReadOnlyList<RoundPlan> Rounds { get; init; } = [];
+
+    /// <summary>Whether the Redis port persists its writes, because a round needs that.</summary>
+    public bool PersistsRespWrites => Rounds.Any(static round => round.Durability == Durability.Persisted);
 
     /// <summary>The number of clients, each with its own connections.</summary>
     public int Clients { get; init; } = 3;

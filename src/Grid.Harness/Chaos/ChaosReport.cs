@@ -50,6 +50,12 @@ internal sealed record ChaosReport
     /// <summary>The banks whose money was not conserved, and the queues whose elements were not popped exactly once.</summary>
     public IReadOnlyList<string> AtomicViolations { get; init; } = [];
 
+    /// <summary>The number of successful transactions on lists, for each API.</summary>
+    public IReadOnlyDictionary<string, int> Transactions { get; init; } = new Dictionary<string, int>();
+
+    /// <summary>The counterexamples to the strict serializability of those transactions.</summary>
+    public IReadOnlyList<string> TransactionAnomalies { get; init; } = [];
+
     /// <summary>The number of lists whose order was checked after a burst of calls that were not awaited.</summary>
     public long OrderedLists { get; init; }
 
@@ -83,7 +89,7 @@ internal sealed record ChaosReport
     /// <summary>
     /// Whether the round passed. With <see cref="MustLose"/>, the checker must have found a violation and no other problem.
     /// </summary>
-    public bool IsGood => Violated > 0 == MustLose && GaveUp == 0 && Differing == 0 && Problem is null
+    public bool IsGood => Violated > 0 == MustLose && GaveUp == 0 && Differing == 0 && Problem is null && TransactionAnomalies.Count == 0
         && (MustLose || FloodWrong.Count + AtomicViolations.Count + OrderViolations.Count + ConsumerViolations.Count == 0);
 
     /// <summary>Counts the calls with each outcome.</summary>

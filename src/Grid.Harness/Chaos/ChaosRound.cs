@@ -5,6 +5,7 @@ using Grid.Harness.Chaos.Faults;
 using Grid.Harness.Chaos.Load;
 using Grid.Harness.Networks;
 using Grid.Histories;
+using Grid.Histories.Transactions;
 using Grid.Server.Clusters;
 
 namespace Grid.Harness.Chaos;
@@ -21,6 +22,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     /// <summary>The attempts to read a key at the end. One read can time out just because the machine stalled.</summary>
     private const int ReadTries = 3;
 
+    private const int MaxAnomalies = 20;
+
     private readonly List<string> _faults = [];
     private readonly FaultRunner _runner = new(network, cluster, observer);
 
@@ -31,6 +34,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     private string OrderKeyspace => string.Create(CultureInfo.InvariantCulture, $"order-{number}");
 
     private string ConsumerPrefix => string.Create(CultureInfo.InvariantCulture, $"consumer-{number}");
+
+    private string ListPrefix => string.Create(CultureInfo.InvariantCulture, $"list-{number}");
 
     private string AtomicKeyspace => string.Create(CultureInfo.InvariantCulture, $"atomic-{number}");
 
@@ -46,13 +51,14 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await using MixedLoad load = new(clients, Keyspace, options, plan, clock);
         await using AtomicLoad atomic = new(clients, AtomicKeyspace, options, plan);
         await using OrderLoad order = new(clients, OrderKeyspace, options, plan);
+        await using ListLoad lists = new(clients, ListPrefix, options, plan, clock);
         await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
         await using WriteFlood? flood = options.Flood > 0 ? new WriteFlood(clients, FloodKeyspace, options.Flood, plan.Durability) : null;
         await Task.Delay(QuietPeriod, cancellation);
-        problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, clock, cancellation);
+        problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, lists, clock, cancellation);
         Task<string?> consumersLeft = consumers.StopAsync();
         await Task.Delay(QuietPeriod, cancellation);
-        string?[] hung = await Task.WhenAll(load.StopAsync(), atomic.StopAsync(), order.StopAsync(), consumersLeft);
+        string?[] hung = await Task.WhenAll(load.StopAsync(), atomic.StopAsync(), order.StopAsync(), lists.StopAsync(), consumersLeft);
         problem ??= hung.OfType<string>().FirstOrDefault();
         if (flood is not null && await flood.StopAsync() is { } left)
             problem ??= left;
@@ -66,6 +72,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             problem ??= $"{refused} keys cannot be read although every shard has a primary";
         if (await atomic.FinishAsync(clients[0].Grid, unavailable == 0 ? ReadTries : 1) is > 0 and var unfinished && unavailable == 0)
             problem ??= $"{unfinished} banks or queues cannot be read although every shard has a primary";
+        if (await lists.FinishAsync(unavailable == 0 ? ReadTries : 1) is > 0 and var unreadLists && unavailable == 0)
+            problem ??= $"{unreadLists} lists cannot be read although every shard has a primary";
 
         // A round that must lose writes would never receive its lost elements.
         bool isComplete = unavailable == 0 && !plan.MustLose;
@@ -73,15 +81,17 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             problem ??= $"the queues of {unknown} consumers cannot be read although every shard has a primary";
         if (flood is not null)
             await flood.ReadAllAsync(clients[0], FloodKeyspace, cancellation);
+        if (unavailable == 0)
+            problem ??= await observer.UntilNoneInDoubtAsync(DigestTime, cancellation);
         int differing = unavailable == 0 ? await CountDifferingAsync(cancellation) : 0;
         progress($"round {number}: checking {load.Count:N0} calls");
-        return Check(load, atomic, order, consumers, clock, flood, problem, unavailable, differing);
+        return Check(load, atomic, order, lists, consumers, clock, flood, problem, unavailable, differing);
     }
 
     /// <summary>
     /// Injects each fault after the cluster has recovered from the previous one. A round that must lose writes ends at the first loss.
     /// </summary>
-    private async Task<string?> OneByOneAsync(MixedLoad load, HistoryClock clock, CancellationToken cancellation)
+    private async Task<string?> OneByOneAsync(MixedLoad load, ListLoad lists, HistoryClock clock, CancellationToken cancellation)
     {
         FaultPlan faults = new(plan.Seed, cluster.Count, plan.Faults);
         while (!IsOver(clock))
@@ -89,6 +99,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Fault fault = faults.Next();
             progress($"round {number}, {clock.NowUs / 1e6:0.0} s: {fault}");
             await _runner.CarryOutAsync(fault, cancellation);
+            if (fault.Kind == FaultKind.KillMost)
+                lists.NotePowerFailure();
             await _runner.RepairAsync(fault);
             long repaired = Stopwatch.GetTimestamp();
 
@@ -168,12 +180,13 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     }
 
     private ChaosReport Check(
-        MixedLoad load, AtomicLoad atomic, OrderLoad order, ConsumerLoad consumers, HistoryClock clock, WriteFlood? flood,
+        MixedLoad load, AtomicLoad atomic, OrderLoad order, ListLoad lists, ConsumerLoad consumers, HistoryClock clock, WriteFlood? flood,
         string? problem, int unavailable, int differing)
     {
         History history = load.History();
         IReadOnlyList<KeyVerdict> verdicts = Check(history, clock);
         KeyVerdict[] bad = [.. verdicts.Where(static verdict => verdict.Verdict != LinearizabilityVerdict.Linearizable)];
+        IReadOnlyList<ListTransaction> transactions = lists.History;
         ChaosReport report = new()
         {
             Seed = plan.Seed,
@@ -190,6 +203,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Transfers = atomic.Transfers,
             Pops = atomic.Pops,
             AtomicViolations = atomic.Violations,
+            Transactions = lists.Committed,
+            TransactionAnomalies = [.. SerializabilityChecker.Check(transactions).Take(MaxAnomalies).Select(static anomaly => $"{anomaly}")],
             OrderedLists = order.Checked,
             OrderViolations = order.Violations,
             NativeConsumers = consumers.Native,
@@ -197,10 +212,10 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             ConsumerViolations = consumers.Violations,
             Differing = differing,
             Unavailable = unavailable,
-            Unexpected = [.. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. consumers.Unexpected],
+            Unexpected = [.. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. lists.Unexpected, .. consumers.Unexpected],
             Problem = problem,
         };
-        return report.IsGood ? report : report with { Evidence = Keep(history, bad) };
+        return report.IsGood ? report : report with { Evidence = Keep(history, bad, transactions) };
     }
 
     private static IReadOnlyList<KeyVerdict> Check(History history, HistoryClock clock)
@@ -211,11 +226,12 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
 
     private ChaosReport Failed(string problem) => new() { Seed = plan.Seed, MustLose = plan.MustLose, Faults = _faults, Problem = problem, Evidence = options.Folder };
 
-    /// <summary>Saves an excerpt and the full history of each failed key, next to the silos' logs.</summary>
-    private string Keep(History history, KeyVerdict[] bad)
+    /// <summary>Saves an excerpt and the full history of each failed key, and the transactions, next to the silos' logs.</summary>
+    private string Keep(History history, KeyVerdict[] bad, IReadOnlyList<ListTransaction> transactions)
     {
         string folder = Directory.CreateDirectory(Path.Combine(options.Folder, string.Create(CultureInfo.InvariantCulture, $"round-{number}"))).FullName;
         File.WriteAllLines(Path.Combine(folder, "faults.txt"), _faults);
+        File.WriteAllLines(Path.Combine(folder, "transactions.txt"), transactions.Select(static transaction => $"{transaction}"));
         foreach (KeyVerdict verdict in bad)
         {
             string file = Path.Combine(folder, verdict.Key.Replace(':', '-'));

@@ -21,7 +21,11 @@ internal static class ChaosText
                 $"  {report.OrderedLists:N0} lists of unawaited calls checked: {report.OrderViolations.Count} violations"));
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"  {report.NativeConsumers:N0} native and {report.RedisConsumers:N0} Redis consumers left: {report.ConsumerViolations.Count} violations"));
-            foreach (string violation in report.AtomicViolations.Concat(report.OrderViolations).Concat(report.ConsumerViolations))
+            string apis = string.Join(", ", report.Transactions.Select(static api => $"{api.Value} {api.Key}"));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"  {report.Transactions.Values.Sum():N0} transactions checked ({apis}): {report.TransactionAnomalies.Count} anomalies"));
+            string[] violations = [.. report.AtomicViolations, .. report.OrderViolations, .. report.ConsumerViolations, .. report.TransactionAnomalies];
+            foreach (string violation in violations)
                 Console.WriteLine($"  VIOLATED: {violation}");
             if (report.MustLose)
                 Console.WriteLine(report.Violated > 0 ? "  the checker detected the expected write loss" : "  NOT FOUND: this round must lose writes, but the checker detected no loss");

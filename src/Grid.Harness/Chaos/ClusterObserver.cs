@@ -73,6 +73,27 @@ internal sealed class ClusterObserver(HarnessClient client)
         }
     }
 
+    /// <summary>Waits until no copy has a lock or a decision of a transaction.</summary>
+    /// <returns>Null, or a description of the problem.</returns>
+    public async Task<string?> UntilNoneInDoubtAsync(TimeSpan limit, CancellationToken cancellation)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            Task<TransactionReport> report = Operator.GetTransactionsAsync(minAgeMs: 0).WaitAsync(AnswerTime, cancellation);
+            await ((Task)report).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            string? problem = (report.IsCompletedSuccessfully ? await report : null) switch
+            {
+                { InDoubt: [var oldest, ..] } => $"transaction {oldest.Id} is still in doubt on shards {string.Join(", ", oldest.Shards)}",
+                { Silent.Count: 0 } => null,
+                _ => "not every silo listed its transactions",
+            };
+            if (problem is null || Stopwatch.GetElapsedTime(began) > limit)
+                return problem;
+            await Task.Delay(Pause, cancellation);
+        }
+    }
+
     /// <summary>Returns why the cluster is not healthy, or null if it is.</summary>
     public static string? FindMissing(ClusterStatus status, int silos, Func<string, bool> isGone)
     {

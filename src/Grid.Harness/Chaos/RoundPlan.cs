@@ -32,6 +32,9 @@ internal sealed record RoundPlan
     /// <summary>The durability of writes.</summary>
     public Durability Durability { get; init; } = Durability.Replicated;
 
+    /// <summary>The durability of transactions across shards, which need at least replication.</summary>
+    public Durability CrossShardDurability => Durability == Durability.Primary ? Durability.Replicated : Durability;
+
     /// <summary>Whether the round must lose acknowledged writes, to prove that the checker detects the loss.</summary>
     public bool MustLose { get; init; }
 

@@ -3,9 +3,13 @@ using Grid.Histories;
 
 namespace Grid.Harness.Chaos.Load;
 
-/// <summary>One bank and one queue in the same shard, with the recorded results of the calls on them.</summary>
+/// <summary>One bank and one queue, with the recorded results of the calls on them.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class AtomicGroup(string keyspace, int number, Durability durability)
+/// <param name="keyspace">The keyspace.</param>
+/// <param name="number">The group's number.</param>
+/// <param name="hasHashTag">Whether all keys are in one shard.</param>
+/// <param name="durability">The durability of writes.</param>
+internal sealed class AtomicGroup(string keyspace, int number, bool hasHashTag, Durability durability)
 {
     private const int Accounts = 5;
     private const int MaxAmount = 100;
@@ -55,7 +59,7 @@ internal sealed class AtomicGroup(string keyspace, int number, Durability durabi
         return _finalCount is not null;
     }
 
-    private string KeyOf(object name) => $"{{{number}}}:{name}";
+    private string KeyOf(object name) => hasHashTag ? $"{{{number}}}:{name}" : $"{number}:{name}";
 
     private GridList<long> QueueOf(IGrid grid) => grid.GetKeyspace(keyspace).GetList<long>(KeyOf("queue"));
 

@@ -3,7 +3,7 @@ using Grid.Histories;
 
 namespace Grid.Harness.Chaos.Load;
 
-/// <summary>The atomic transfers and queue operations of a round, on groups of keys that hash tags spread over the shards.</summary>
+/// <summary>The atomic transfers and queue operations of a round, on groups of keys. Every other group has no hash tag.</summary>
 internal sealed class AtomicLoad : IAsyncDisposable
 {
     private const int Groups = 24;
@@ -18,7 +18,9 @@ internal sealed class AtomicLoad : IAsyncDisposable
     /// <summary>Starts the callers.</summary>
     public AtomicLoad(IReadOnlyList<HarnessClient> clients, string keyspace, ChaosOptions options, RoundPlan plan)
     {
-        _groups = [.. Enumerable.Range(0, Groups).Select(number => new AtomicGroup(keyspace, number, plan.Durability))];
+        _groups = [.. Enumerable.Range(0, Groups).Select(number => number % 2 == 0
+            ? new AtomicGroup(keyspace, number, hasHashTag: true, plan.Durability)
+            : new AtomicGroup(keyspace, number, hasHashTag: false, plan.CrossShardDurability))];
         _callers.Start(clients.Count * CallersPerClient, (double)options.Rate / RateDivisor, unchecked(plan.Seed * 104_729), (caller, random) =>
             _groups[random.Next(Groups)].CallAsync(clients[caller % clients.Count].Grid, random));
     }

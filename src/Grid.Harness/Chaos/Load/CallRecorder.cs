@@ -82,7 +82,7 @@ internal sealed class CallRecorder(int client, HistoryClock clock)
 
     /// <summary>Returns whether an exception promises that the call had no effect.</summary>
     public static bool IsRefusal(Exception failure) => failure is GridTimeoutException or GridUnavailableException
-        or GridNotEnoughReplicasException or GridNotPersistedException or GridOverloadedException;
+        or GridNotEnoughReplicasException or GridNotPersistedException or GridOverloadedException or GridConflictException;
 
     private HistoryOutcome OutcomeOf(Exception failure)
     {

@@ -43,7 +43,7 @@ internal sealed class ConsumerLoad : IAsyncDisposable
         (_cluster, _prefix) = (cluster, prefix);
         _options = new CallOptions { Durability = plan.Durability };
 
-        // The port's pops are not persisted, so a power failure would bring their elements back.
+        // The checker does not model a power failure between a pop on the port and the return of its element.
         _usesRedisPort = !plan.Faults.Contains(FaultKind.KillMost);
         _filled = new string?[Math.Clamp(options.Rate / RatePerCaller, MinCallers, MaxCallers)];
         _callers.Start(_filled.Length, options.Rate / RateDivisor, unchecked(plan.Seed * 1_299_709), (caller, random) =>
