@@ -39,7 +39,8 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         {
             if (access < AdminDataAccess.Read)
                 return Forbidden(AdminDataAccess.Read);
-            LogAccess(context.Request.Path, UserOf(context), context.Connection.RemoteIpAddress, keyspace: "*", key: "*");
+            string user = UserOf(context);
+            LogAccess(context.Request.Path, user, context.Connection.RemoteIpAddress, keyspace: "*", key: "*");
             return await api.AnswerAsync(static cluster => AdminApi.TransactionsAsync(cluster, withKeys: true), json.TransactionReport, context.RequestAborted);
         }
 
@@ -89,7 +90,8 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
                 ?? throw new FormatException("the request is empty");
             IKeyspace keyspace = started.GetKeyspace(request.Keyspace ?? "");
             string key = JsonEncodedText.Encode(ShownBytes.Of(request.Key).Text).ToString();
-            LogAccess(context.Request.Path, UserOf(context), context.Connection.RemoteIpAddress, keyspace.Name, key);
+            string user = UserOf(context);
+            LogAccess(context.Request.Path, user, context.Connection.RemoteIpAddress, keyspace.Name, key);
             return AdminApi.Json(await handle(keyspace, request, context.RequestAborted), type);
         }
         catch (KeyNotFoundException)

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Collections;
 

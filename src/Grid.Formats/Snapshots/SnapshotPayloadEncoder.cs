@@ -35,8 +35,13 @@ public sealed class SnapshotPayloadEncoder : IDisposable
     /// <param name="chunkBytes">The maximum payload per chunk, at least <see cref="ChunkBytesMin"/>. Pooling works best if this plus the
     /// header space is a power of two.</param>
     /// <param name="headRoom">The number of bytes to reserve for a header at the start of each chunk.</param>
-    /// <param name="contentChecksum">Whether the checksums of an LZ4 frame include that of the whole content, besides those of its blocks.</param>
-    public SnapshotPayloadEncoder(SnapshotCodec codec, bool checksums = true, int chunkBytes = 256 << 10, int headRoom = 0, bool contentChecksum = true)
+    public SnapshotPayloadEncoder(SnapshotCodec codec, bool checksums = true, int chunkBytes = 256 << 10, int headRoom = 0)
+        : this(codec, checksums, chunkBytes, headRoom, contentChecksum: true)
+    {
+    }
+
+    /// <summary>Creates an encoder whose LZ4 frame can omit the checksum of the whole content, and keep those of its blocks.</summary>
+    internal SnapshotPayloadEncoder(SnapshotCodec codec, bool checksums, int chunkBytes, int headRoom, bool contentChecksum)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(chunkBytes, ChunkBytesMin);
         ArgumentOutOfRangeException.ThrowIfNegative(headRoom);

@@ -86,7 +86,8 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
                 : PortRole.Standalone;
             SocketListener listener = Listen(address, setting);
             _listeners = [.. _listeners, listener];
-            LogListening(address, role.ToMode());
+            string mode = role.ToMode();
+            LogListening(address, mode);
             _ = Task.Run(() => AcceptAsync(listener, role));
         }
 

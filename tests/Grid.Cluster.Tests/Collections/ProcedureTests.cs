@@ -85,7 +85,7 @@ public sealed class ProcedureTests() : InProcessTest(static options => (options.
         GridProcedureReference<int, long> reference = new("test", static count => [.. new GridKey[] { "{a}", ForeignKey }.Take(count)]);
         IKeyspace<string, long> numbers = Grid.GetKeyspace<string, long>("keys");
         Task<long>[] calls =
-            [.. Enumerable.Range(0, 20).Select(i => (i % 2 == 0 ? Keys.CallAsync(reference, 2) : numbers.IncrementAsync(ForeignKey)).AsTask())];
+            [.. Enumerable.Range(0, 20).Select(i => i % 2 == 0 ? Keys.CallAsync(reference, 2).AsTask() : numbers.IncrementAsync(ForeignKey).AsTask())];
         AssertItems(Enumerable.Range(1, 20).Select(static n => (long)n), await Task.WhenAll(calls));
         await Assert.ThrowsAsync<ArgumentException>(async () => await Keys.CallAsync(reference, 0));
     }

@@ -254,6 +254,6 @@ public sealed class TransactionTests : InProcessTest
             },
             options,
             token));
-        Assert.False(await Numbers.ExistsAsync("written"));
+        Assert.False(await Numbers.ExistsAsync("written", cancellationToken: CancellationToken.None));
     }
 }

@@ -24,7 +24,7 @@ public sealed class DirectReadTests : IAsyncDisposable
     private readonly ScriptedSilo _silo;
     private readonly RequestConnection _connection;
     private readonly OperationDispatcher _dispatcher;
-    private readonly IGrid _grid;
+    private readonly GridClient _grid;
     private readonly IKeyspace _keyspace;
 
     public DirectReadTests()

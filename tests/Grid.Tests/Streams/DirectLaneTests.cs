@@ -4,7 +4,6 @@ using Grid.Streams.Items;
 using Grid.Streams.Lanes;
 using Grid.Streams.Queues;
 using Microsoft.Extensions.Time.Testing;
-using Orleans.Streams;
 using Xunit;
 
 namespace Grid.Tests.Streams;
