@@ -92,13 +92,13 @@ internal sealed class Watchers(PrimaryTerm term)
 
     private bool HasAnswer(Watcher watcher, Instant now)
     {
-        if (Array.Exists(watcher.Questions, static question => question.IsRefused || question.Routed != OperationStatus.Ok))
+        if (Array.Exists(watcher.Polls, static poll => poll.IsRefused || poll.Routed != OperationStatus.Ok))
             return true;
         if (!term.HoldsLease(now))
             return false;
         bool has = false;
-        foreach (ChangePoll question in watcher.Questions)
-            has |= question.HasAnswer(term.Copy, term.Committed, term.InSync.Record);
+        foreach (ChangePoll poll in watcher.Polls)
+            has |= poll.HasAnswer(term.Copy, term.Committed, term.InSync.Record);
         return has;
     }
 
@@ -111,23 +111,23 @@ internal sealed class Watchers(PrimaryTerm term)
 
     private void Answer(Watcher watcher, Instant now, bool isOver)
     {
-        PooledBuffer reply = PooledBuffer.Rent(ReplyHeader.Length + (watcher.Questions.Length * 32));
-        new ReplyHeader(BatchStatus.Ok, term.Epoch, 0, watcher.Questions.Length).Write(reply);
-        foreach (ChangePoll question in watcher.Questions)
+        PooledBuffer reply = PooledBuffer.Rent(ReplyHeader.Length + (watcher.Polls.Length * 32));
+        new ReplyHeader(BatchStatus.Ok, term.Epoch, 0, watcher.Polls.Length).Write(reply);
+        foreach (ChangePoll poll in watcher.Polls)
         {
-            if (question.IsRefused)
+            if (poll.IsRefused)
                 BatchRun.AnswerRefused(reply);
-            else if (question.Routed != OperationStatus.Ok)
-                new OperationResult { Status = question.Routed }.Write(reply);
+            else if (poll.Routed != OperationStatus.Ok)
+                new OperationResult { Status = poll.Routed }.Write(reply);
             else if (isOver || !term.HoldsLease(now) || reply.Length > AnswersBytesMax)
-                question.AnswerNothing(reply);
+                poll.AnswerNothing(reply);
             else
-                question.Answer(term.Copy, term.Committed, term.InSync.Record, now, reply);
+                poll.Answer(term.Copy, term.Committed, term.InSync.Record, now, reply);
         }
 
         term.Output.Reply(watcher.Token, reply);
     }
 
     /// <summary>A client's held long polls.</summary>
-    private sealed record Watcher(object Token, ulong Client, long UntilMs, ChangePoll[] Questions);
+    private sealed record Watcher(object Token, ulong Client, long UntilMs, ChangePoll[] Polls);
 }

@@ -73,7 +73,7 @@ internal sealed partial class ShardHost
     public bool IsBlocked => _worker.Parked is { IsBlocked: true, IsRunning: false };
 
     /// <summary>Whether a step has thrown outside a turn. Read this under the lock.</summary>
-    internal bool HasDefect => _internalError is not null;
+    internal bool HasInternalError => _internalError is not null;
 
     /// <summary>Executes a batch on the calling thread if the token allows that and the shard is free. Otherwise queues it.</summary>
     /// <param name="token">Receives the reply, possibly before this method returns and under the copy's lock.</param>

@@ -78,7 +78,7 @@ internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : 
         host.Copy.Gate.Enter();
         if (host.Copy.AbortOpenCall == _abortCall)
             host.Copy.AbortOpenCall = null;
-        if (!host.Primary.OwnsCopy || host.HasDefect)
+        if (!host.Primary.OwnsCopy || host.HasInternalError)
             host.Primary.AbortCall();
     }
 

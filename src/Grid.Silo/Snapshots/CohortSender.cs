@@ -98,7 +98,7 @@ internal sealed class CohortSender(
         return await made;
     }
 
-    private void SendHeartbeat() => SendToAll(items.SignOfLife());
+    private void SendHeartbeat() => SendToAll(items.Heartbeat());
 
     private void SendToAll(PooledBuffer item)
     {

@@ -35,7 +35,7 @@ internal sealed class SnapshotItems(long snapshotId, long epoch, long attach = 0
     }
 
     /// <summary>Returns an empty piece, which serves as a heartbeat.</summary>
-    public PooledBuffer SignOfLife() => CopiedPiece([]);
+    public PooledBuffer Heartbeat() => CopiedPiece([]);
 
     /// <summary>Returns the end marker, which contains the number of entries.</summary>
     public PooledBuffer End(long entries)

@@ -18,7 +18,7 @@ internal sealed class ReplicationInstruments
     private readonly Histogram<int> _cohort;
     private readonly Counter<long> _overruns;
     private readonly Counter<long> _laggards;
-    private readonly Counter<long> _givenUp;
+    private readonly Counter<long> _abandoned;
     private readonly Counter<long> _joined;
     private readonly Counter<long> _faulted;
     private readonly Counter<long> _linksEnded;
@@ -41,7 +41,7 @@ internal sealed class ReplicationInstruments
         _cohort = meter.CreateHistogram("grid.replication.cohort.size", "{replica}", "Members of a cohort at the start of its snapshot.", tags: null, GridBuckets.Cohort);
         _overruns = meter.CreateCounter<long>("grid.replication.pin_overruns", "{link}", "Links that pinned more of the log than their budget.");
         _laggards = meter.CreateCounter<long>("grid.replication.laggards", "{replica}", "Replicas that cannot keep up and exceeded the largest pin budget.");
-        _givenUp = meter.CreateCounter<long>("grid.replication.rounds.given_up", "{snapshot}", "Snapshots aborted because they retained too much memory.");
+        _abandoned = meter.CreateCounter<long>("grid.replication.rounds.given_up", "{snapshot}", "Snapshots aborted because they retained too much memory.");
         _joined = meter.CreateCounter<long>("grid.replication.rounds.joined", "{replica}", "Replicas that joined an existing snapshot on disk.");
         _faulted = meter.CreateCounter<long>("grid.replication.faulted", "{replica}", "Replicas that received three corrupt payloads in a row and requested uncompressed ones.");
         _linksEnded = meter.CreateCounter<long>("grid.replication.links.ended", "{link}", "Links that a primary ended, by reason.");
@@ -66,7 +66,7 @@ internal sealed class ReplicationInstruments
             _errors.Add(0, Tag(GridAttributes.ErrorType, error));
         foreach (LinkEndReason reason in Enum.GetValues<LinkEndReason>())
             _linksEnded.Add(0, Tag(GridAttributes.ErrorType, NameOf(reason)));
-        foreach (Counter<long> counter in new[] { _attaches, _tailCuts, _refused, _overruns, _laggards, _givenUp, _joined, _faulted, _inSyncChanges, _becamePrimary })
+        foreach (Counter<long> counter in new[] { _attaches, _tailCuts, _refused, _overruns, _laggards, _abandoned, _joined, _faulted, _inSyncChanges, _becamePrimary })
             counter.Add(0);
     }
 
@@ -138,7 +138,7 @@ internal sealed class ReplicationInstruments
                 _inSyncChanges.Add(1);
                 break;
             case PrimaryEvent.SnapshotGivenUp:
-                _givenUp.Add(1);
+                _abandoned.Add(1);
                 break;
             case PrimaryEvent.PinOverrun:
                 _overruns.Add(1);

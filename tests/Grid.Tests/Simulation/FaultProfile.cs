@@ -59,7 +59,7 @@ internal static partial class FaultProfile
         ["ks1"] = new() { EntriesMax = 5, Eviction = EvictionPolicy.LeastFrequentlyUsed },
     };
 
-    /// <summary>Each weather, with the names of the mutants that it targets.</summary>
+    /// <summary>Each profile, with the names of the mutants that it targets.</summary>
     private static readonly (string[] Names, Func<SimPlan, SimPlan> Change)[] ByName =
     [
         (["IgnoresHigherEpoch", "HidesHigherEpoch"], ForcedTakeovers),
@@ -293,16 +293,16 @@ internal static partial class FaultProfile
         }),
     ];
 
-    /// <summary>The first name of each weather.</summary>
-    public static IEnumerable<string> All => ByName.Select(weather => weather.Names[0]);
+    /// <summary>The first name of each profile.</summary>
+    public static IEnumerable<string> All => ByName.Select(profile => profile.Names[0]);
 
     /// <summary>All names: those of the mutants and the constants above.</summary>
-    public static IEnumerable<string> Names => ByName.SelectMany(weather => weather.Names);
+    public static IEnumerable<string> Names => ByName.SelectMany(profile => profile.Names);
 
-    /// <summary>Applies a mutant's weather to a plan. The plan's parameters are unchanged if the mutant has no weather.</summary>
+    /// <summary>Applies a mutant's profile to a plan. The plan's parameters are unchanged if the mutant has no profile.</summary>
     public static SimPlan For(string name, SimPlan plan)
     {
-        plan = ByName.FirstOrDefault(weather => weather.Names.Contains(name)).Change?.Invoke(plan) ?? plan;
+        plan = ByName.FirstOrDefault(profile => profile.Names.Contains(name)).Change?.Invoke(plan) ?? plan;
 
         // A shard that can never have enough replicas would never become writable.
         int minInSync = Math.Min(plan.Primary.MinInSync, Math.Min(plan.Primary.Replicas, plan.Silos - 1));

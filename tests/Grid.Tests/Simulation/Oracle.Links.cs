@@ -168,7 +168,7 @@ internal sealed partial class Oracle
     /// </summary>
     public void AfterChange(SimReplica replica, bool stays, long attach) => Require(
         !stays || replica.Core.AttachNumber == attach,
-        $"settings: {replica.Silo.Name} attaches anew after a change that does not concern its link");
+        $"settings: {replica.Silo.Name} attaches again after a change that does not concern its link");
 
     public void AfterChange(SimPrimary primary, Dictionary<string, (long Attach, bool Stays)> before)
     {
@@ -220,7 +220,7 @@ internal sealed partial class Oracle
             return;
         long quietMs = (2 * primary.Options.ReplicaTimeoutMs) + 500;
         bool isQuiet = primary.Options.ReplicaTimeoutMs >= 600 && (!world.Chaos || world.Plan.CallStuck < 0.05);
-        bool undisturbed = isQuiet && world.NowMs - Math.Max(there.TroubledUntilMs, primary.Silo.TroubledUntilMs) > quietMs
+        bool undisturbed = isQuiet && world.NowMs - Math.Max(there.FaultyUntilMs, primary.Silo.FaultyUntilMs) > quietMs
             && there.Known[shard] == primary.Silo && primary.Silo.Slot(shard).Primary == primary
             && world.Reaches(there, primary.Silo) && world.Reaches(primary.Silo, there);
         Require(!undisturbed, $"links: {silo} loads, and is dropped as silent");

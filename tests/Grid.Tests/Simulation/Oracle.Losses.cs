@@ -17,7 +17,7 @@ internal sealed partial class Oracle
     private int EmptyRestarts { get; set; }
 
     /// <summary>Returns whether a lineage was abandoned.</summary>
-    private bool IsGivenUp(Guid lineage) => Losses + EmptyRestarts > 0 && lineage != Guid.Empty && lineage != world.Store.Current(shard).Lineage;
+    private bool IsAbandoned(Guid lineage) => Losses + EmptyRestarts > 0 && lineage != Guid.Empty && lineage != world.Store.Current(shard).Lineage;
 
     /// <summary>Whether clients observed data that the shard no longer has.</summary>
     public bool HasHoles => Losses + Rollbacks > 0;

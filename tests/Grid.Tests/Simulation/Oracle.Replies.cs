@@ -45,7 +45,7 @@ internal sealed partial class Oracle
         if (header.Status != BatchStatus.Ok)
             return;
         CheckLeases(primary.Core.Epoch, "answers");
-        Require(call.Header.Committed || !IsGivenUp(primary.Core.Record.Lineage), $"loss: epoch {primary.Core.Epoch} of a line of data that was given up answers {call}");
+        Require(call.Header.Committed || !IsAbandoned(primary.Core.Record.Lineage), $"loss: epoch {primary.Core.Epoch} of a line of data that was given up answers {call}");
         long committed = primary.Core.Committed;
         Require(header.Epoch == primary.Core.Epoch, $"9: a reply of epoch {header.Epoch} in epoch {primary.Core.Epoch}");
         Term term = _terms[primary.Core.Epoch];

@@ -19,7 +19,7 @@ internal sealed partial class Oracle
         Require(!_terms.ContainsKey(epoch), $"3: epoch {epoch} begins twice");
         Require(primary.Copy.State == Grid.Replication.Copies.CopyState.Complete, $"13: {primary.Copy.Name} became primary and is {primary.Copy.State}");
         // The primary may have been deposed while it waited for its grant to expire.
-        Require(_committed.Epoch > epoch || IsGivenUp(primary.Core.Record.Lineage) || Holds(primary.Copy, _committed), $"1: {primary.Copy.Name} at {primary.Copy.Position} begins epoch {epoch} without the committed {_committed}");
+        Require(_committed.Epoch > epoch || IsAbandoned(primary.Core.Record.Lineage) || Holds(primary.Copy, _committed), $"1: {primary.Copy.Name} at {primary.Copy.Position} begins epoch {epoch} without the committed {_committed}");
         Term term = new(epoch, [.. primary.Copy.History.Starts], primary.Copy.Log.EndOffset) { LogBegan = primary.Copy.Log.FirstOffset };
         for (long offset = 1; offset <= term.End; offset++)
             term.Model.Apply(_truth[new LogPosition(term.EpochAt(offset), offset)]);
@@ -68,7 +68,7 @@ internal sealed partial class Oracle
         Require(core.Committed >= term.Committed, $"6: committed fell from {term.Committed} to {core.Committed} in epoch {core.Epoch}");
         Require(core.Committed <= core.LogEnd, $"6: {core.Committed} is committed of a log that ends at {core.LogEnd}");
         if (core.Committed > term.Committed || term.Committed == 0)
-            Commit(term, core.Committed, IsGivenUp(core.Record.Lineage));
+            Commit(term, core.Committed, IsAbandoned(core.Record.Lineage));
         if (core.IsDown || !primary.Copy.IsOwnedBy(primary.Token))
             return;
         CheckRequired(core);
@@ -86,13 +86,13 @@ internal sealed partial class Oracle
     }
 
     /// <summary>Records a commit. It must extend all earlier commits and be in the log of every later term.</summary>
-    private void Commit(Term term, long committed, bool isGivenUp)
+    private void Commit(Term term, long committed, bool isAbandoned)
     {
         LogPosition at = new(term.EpochAt(committed), committed);
         if (committed > term.Adopted)
             CheckLeases(term.Epoch, "commits");
         term.Committed = committed;
-        if (isGivenUp)
+        if (isAbandoned)
             return;
         if (committed > _committed.Offset)
         {

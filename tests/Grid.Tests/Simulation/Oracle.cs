@@ -129,7 +129,7 @@ internal sealed partial class Oracle(World world, int shard)
         Require(
             copy.Applied <= Math.Max(copy.CommittedSeen, check.AppliedAtBegin),
             $"5: {copy.Name} applied {copy.Applied}, has seen {copy.CommittedSeen} committed");
-        if (IsGivenUp(copy.Lineage) || IsAhead(copy))
+        if (IsAbandoned(copy.Lineage) || IsAhead(copy))
             return;
         Require(copy.CommittedSeen <= _committed.Offset, $"5: {copy.Name} saw {copy.CommittedSeen} committed, no primary is beyond {_committed}");
         if (slot.Replica is { } replica)

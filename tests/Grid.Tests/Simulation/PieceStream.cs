@@ -89,7 +89,7 @@ internal sealed class PieceStream(World world, SimPrimary primary, SyncAnnouncem
         if (checksums && !piece.IsEmpty && world.Chaos && world.Random.Chance(world.Plan.PayloadCorruption / 4))
         {
             item.WritableSpan[LinkItem.HeadLength + world.Random.Below(piece.Length)] ^= 0x10;
-            world.Oracles[primary.Copy.Shard].NoteCause(Member.Silo, "a payload damaged");
+            world.Oracles[primary.Copy.Shard].NoteCause(Member.Silo, "a payload corrupted");
         }
 
         LinkItem.Seal(item);

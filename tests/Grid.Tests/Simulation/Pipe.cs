@@ -117,7 +117,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
 
         if (world.Random.Chance(world.Plan.ItemCorruption))
         {
-            Note("an item damaged");
+            Note("an item corrupted");
             byte[] corrupt = item.ToArray();
             corrupt[world.Random.Below(corrupt.Length)] ^= (byte)(1 << world.Random.Below(8));
             slot.OnItem(corrupt.AsSpan(0, world.Random.Chance(0.3) ? world.Random.Below(corrupt.Length) : corrupt.Length), isSnapshot);

@@ -10,9 +10,9 @@ internal sealed class PlacementChanger(World world)
 
     public void Begin() => Next();
 
-    private void Next() => world.After(_random.Between(world.Plan.PlacementChangeMs / 2, world.Plan.PlacementChangeMs * 2) * 1000L, null, Wish);
+    private void Next() => world.After(_random.Between(world.Plan.PlacementChangeMs / 2, world.Plan.PlacementChangeMs * 2) * 1000L, null, ChangePlacement);
 
-    private void Wish()
+    private void ChangePlacement()
     {
         Next();
         foreach (SimPrimary primary in world.Running.SelectMany(silo => silo.Slots).Select(slot => slot.Primary).OfType<SimPrimary>().Where(primary => !primary.Core.IsDown).ToArray())
@@ -32,7 +32,7 @@ internal sealed class PlacementChanger(World world)
             return;
         string[] wanted = [.. Enumerable.Range(0, _random.Between(0, Math.Min(others.Length, world.Plan.Primary.Replicas + 1))).Select(_ => _random.Pick(others)).Distinct()];
         world.Count("Wish");
-        world.Note($"{primary.Silo.Name} is told to have replicas on {string.Join(" ", wanted)}; in sync are {string.Join(" ", primary.Core.Record.InSync)}");
+        world.Note($"{primary.Silo.Name} is assigned replicas on {string.Join(" ", wanted)}; in sync are {string.Join(" ", primary.Core.Record.InSync)}");
         primary.Want(wanted);
     }
 }

@@ -41,7 +41,7 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
     /// <summary>A one-line summary of the run's cost.</summary>
     public string Cost => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Done} seeds, {Steps} steps in {Took.TotalSeconds:F0} s on {Environment.ProcessorCount} processors, {ProcessCpuTime.TotalSeconds:F0} s of processor time, other tests' included");
+        $"{Done} seeds, {Steps} steps in {Took.TotalSeconds:F0} s on {Environment.ProcessorCount} CPUs, {ProcessCpuTime.TotalSeconds:F0} s of CPU time, other tests' included");
 
     /// <summary>The violations found, by seed.</summary>
     public IReadOnlyDictionary<ulong, SimulationException> Broken => _broken;

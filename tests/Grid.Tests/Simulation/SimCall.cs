@@ -4,7 +4,7 @@ using Grid.Histories;
 
 namespace Grid.Tests.Simulation;
 
-/// <summary>What a call of the client's API does to one key, and what the caller was told. A call on several keys has one for each.</summary>
+/// <summary>What a call of the client's API does to one key, and its reported result. A call on several keys has one for each.</summary>
 /// <param name="Client">The client.</param>
 /// <param name="Id">The position among the calls of the client.</param>
 /// <param name="Shard">The shard of the key.</param>

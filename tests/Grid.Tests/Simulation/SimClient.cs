@@ -135,7 +135,7 @@ internal sealed class SimClient : IClusterInfoSource
         }
     }
 
-    /// <summary>Compares what the client was told with the committed log of a shard.</summary>
+    /// <summary>Compares the client's results with the committed log of a shard.</summary>
     public void Check(int shard, IReadOnlyList<KeyWrite> committed)
     {
         HashSet<long> applied = [.. committed.Where(write => write.Client == Id).Select(static write => write.Call)];

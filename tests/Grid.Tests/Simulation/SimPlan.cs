@@ -188,7 +188,7 @@ internal sealed record SimPlan
     /// </summary>
     public int BootstrapMs { get; init; }
 
-    /// <summary>The name of the mutant whose weather (fault profile) this plan uses, if any.</summary>
+    /// <summary>The name of the mutant whose profile (fault profile) this plan uses, if any.</summary>
     public string FaultProfile { get; init; } = "";
 
     /// <summary>The deliberate bugs to inject into the runtime around the core.</summary>

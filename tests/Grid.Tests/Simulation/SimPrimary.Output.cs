@@ -120,7 +120,7 @@ internal sealed partial class SimPrimary
         _oracle.OnSending(this, saved, member, CapabilitiesOf(member));
         _world.Count($"Sends{(saved.Announcement.Compressed ? "Packed" : "Plain")}File");
         if (_corruptFiles.Contains(saved.Announcement.SnapshotId))
-            _oracle.NoteCause(member.Silo, "its file is damaged");
+            _oracle.NoteCause(member.Silo, "its file is corrupt");
         byte[] file = _files[saved.Announcement.SnapshotId];
         PieceStream stream = new(_world, this, saved.Announcement, member, Options.Checksums, _world.Random.Between(64, 4096), isFile: true);
         _sendings[member.Silo] = stream;
@@ -253,7 +253,7 @@ internal sealed partial class SimPrimary
         if (!packed || !Options.Checksums || !_world.Chaos || !_world.Random.Chance(_world.Plan.PayloadCorruption / 8))
             return;
         _world.Count("DamagedInFrame");
-        _oracle.NoteCause(silo, "a payload damaged");
+        _oracle.NoteCause(silo, "a payload corrupted");
         item.WritableSpan[LinkItem.HeadLength + _world.Random.Below(item.Length - LinkItem.HeadLength)] ^= 0x04;
         LinkItem.Seal(item);
     }

@@ -47,7 +47,7 @@ internal sealed partial class SimReplica : IReplicaOutput
 
         // The replica reattaches, although the new term may already have answered an attach that was sent before this notification.
         if (epoch > Core.Copy.EpochSeen)
-            _world.Oracles[_slot.Shard].NoteCause(Silo.Name, $"told of epoch {epoch}");
+            _world.Oracles[_slot.Shard].NoteCause(Silo.Name, $"notified of epoch {epoch}");
         Core.OnNewEpoch(epoch, Now);
         Core.Follow(endedAttach, Now);
         _reported = false;
@@ -142,7 +142,7 @@ internal sealed partial class SimReplica : IReplicaOutput
             (there, answered) => there.OnAttach(request, answer =>
             {
                 if (_gone || request.Attach < Core.AttachNumber || _world.NowMs - sentAtMs > LateMs)
-                    _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "its attach was long under way");
+                    _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "its attach was long in progress");
                 _world.Announce(there.Silo, Silo, () =>
                 {
                     answered();

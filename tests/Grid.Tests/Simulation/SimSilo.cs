@@ -122,9 +122,9 @@ internal sealed class SimSilo
     public long TrueMs(long monotonicMs) => (long)((monotonicMs - _monotonicAheadMs) / (1 + (_driftPpm / 1e6)));
 
     /// <summary>The known end of the silo's latest freeze or partition.</summary>
-    public long TroubledUntilMs { get; private set; }
+    public long FaultyUntilMs { get; private set; }
 
-    public void Trouble(long untilMs) => TroubledUntilMs = Math.Max(TroubledUntilMs, untilMs);
+    public void Trouble(long untilMs) => FaultyUntilMs = Math.Max(FaultyUntilMs, untilMs);
 
     /// <summary>The live silos, in this silo's view.</summary>
     public HashSet<string> Alive { get; private set; }
@@ -176,14 +176,14 @@ internal sealed class SimSilo
         {
             KeptCopy found = kept;
             if (World.Random.Chance(World.Plan.DiskCorruption))
-                disk.Damage(found = kept.CutAt(World.Random.Below((int)kept.End + 1)) with { Flaw = "a segment is damaged" });
+                disk.Damage(found = kept.CutAt(World.Random.Below((int)kept.End + 1)) with { Flaw = "a segment is corrupt" });
             ShardCopy copy = MakeCopy(kept.Shard, found.Flaw is null ? kept.CopyId : World.Random.NextGuid());
             World.Oracles[kept.Shard].Refill(copy, found);
             copy.NoteRestored(new DiskOrigin(kept.CopyId, found.Flaw), World.Plan.Primary.LeaseMs, World.Now(this).MonotonicMs);
             copy.Persisted = found.Flaw is null ? found.End : 0;
             Slot(kept.Shard).Copy = copy;
             World.Count(found.Flaw is null ? "CopyRestored" : "FlawedCopyRestored");
-            World.Note($"{Name} shard {kept.Shard}: {copy.Name} is back from disk at {copy.Position}{(found.Flaw is null ? "" : ", damaged")}");
+            World.Note($"{Name} shard {kept.Shard}: {copy.Name} is back from disk at {copy.Position}{(found.Flaw is null ? "" : ", corrupt")}");
         }
     }
 

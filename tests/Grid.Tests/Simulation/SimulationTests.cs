@@ -24,7 +24,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int SeedsWithPauses = 20;
     private const int SeedsWithCommands = 12;
     private const int SeedsOfCallers = 40;
-    private const int SeedsInEachWeather = 2;
+    private const int SeedsPerProfile = 2;
     private const int BrokenMax = 5;
 
     /// <summary>The seeds, split into parts that are short enough not to look like a hang.</summary>
@@ -41,21 +41,21 @@ public sealed class SimulationTests(ITestOutputHelper output)
         }
     }
 
-    public static TheoryData<string> Weathers => [.. FaultProfile.All];
+    public static TheoryData<string> Profiles => [.. FaultProfile.All];
 
     [Theory]
     [MemberData(nameof(Parts))]
     public void Under_any_fault_no_acknowledged_write_is_lost_and_all_copies_end_equal(long from, long seeds)
     {
-        string weather = Environment.GetEnvironmentVariable("GRID_WEATHER") ?? "";
+        string profile = Environment.GetEnvironmentVariable("GRID_WEATHER") ?? "";
 
         // A mutant's seeds must replay as in its own test, so only random plans get delta syncs here.
-        SeedRun run = new((ulong)from, seeds, plan => FaultProfile.For(weather, plan with { Delta = weather == "" && plan.ChaosMs % 2 == 0 }));
+        SeedRun run = new((ulong)from, seeds, plan => FaultProfile.For(profile, plan with { Delta = profile == "" && plan.ChaosMs % 2 == 0 }));
         Pass(run);
         TestContext.Current.SendDiagnosticMessage($"Simulation, from seed {from} on: {run.Cost}");
 
         // A checker that abandons most histories as too long proves nothing.
-        Assert.True(weather != "" || seeds < SeedsInCi || run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
+        Assert.True(profile != "" || seeds < SeedsInCi || run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
     }
 
     [Fact]
@@ -113,10 +113,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Theory]
     [InlineData("")]
     [InlineData(FaultProfile.Power)]
-    public void Money_is_conserved_and_each_element_is_popped_once_through_failovers_and_full_syncs(string weather)
+    public void Money_is_conserved_and_each_element_is_popped_once_through_failovers_and_full_syncs(string profile)
     {
-        long seeds = SeedRun.Setting("GRID_SEEDS") ?? (weather == "" ? SeedsWithCommands : SeedsWithCommands / 3);
-        SeedRun run = new(1, seeds, plan => FaultProfile.For(weather, plan) with { Commands = true });
+        long seeds = SeedRun.Setting("GRID_SEEDS") ?? (profile == "" ? SeedsWithCommands : SeedsWithCommands / 3);
+        SeedRun run = new(1, seeds, plan => FaultProfile.For(profile, plan) with { Commands = true });
         Pass(run);
         Assert.True(run.Counts["IndexChecked"] > 10 * run.Done, $"{run}");
     }
@@ -189,20 +189,20 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Theory]
     [InlineData(FaultProfile.Power)]
     [InlineData(FaultProfile.BadDisks)]
-    public void When_all_silos_lose_power_shards_recover_from_disk_with_every_persisted_write(string weather)
+    public void When_all_silos_lose_power_shards_recover_from_disk_with_every_persisted_write(string profile)
     {
-        SeedRun run = new(SeedRun.Setting("GRID_FROM") is { } from ? (ulong)from : 1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDisks, plan => FaultProfile.For(weather, plan));
+        SeedRun run = new(SeedRun.Setting("GRID_FROM") is { } from ? (ulong)from : 1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDisks, plan => FaultProfile.For(profile, plan));
         Pass(run);
         Assert.All(["Persisted", "Restored"], what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done, $"{run}"));
-        TestContext.Current.SendDiagnosticMessage($"Simulation, with disks and losses of power, {weather}: {run.Cost}");
+        TestContext.Current.SendDiagnosticMessage($"Simulation, with disks and losses of power, {profile}: {run.Cost}");
     }
 
     [Theory]
-    [MemberData(nameof(Weathers))]
-    public void Without_a_mutant_seeds_pass_in_the_fault_profile_of(string mutant) => Pass(new SeedRun(1, SeedsInEachWeather, plan => FaultProfile.For(mutant, plan)));
+    [MemberData(nameof(Profiles))]
+    public void Without_a_mutant_seeds_pass_in_the_fault_profile_of(string mutant) => Pass(new SeedRun(1, SeedsPerProfile, plan => FaultProfile.For(mutant, plan)));
 
     [Fact]
-    public void Many_weathers_differ() => Assert.True(Weathers.Count > 20, $"Only {Weathers.Count} weathers differ.");
+    public void Many_weathers_differ() => Assert.True(Profiles.Count > 20, $"Only {Profiles.Count} weathers differ.");
 
     [Fact]
     public void A_seed_gives_the_same_run_whatever_ran_before_it()

@@ -72,9 +72,9 @@ internal sealed partial class World
     /// <summary>Cuts a machine's power, regardless of its silo's membership state, and restarts it.</summary>
     public void LosePower(SimSilo silo)
     {
-        bool isGivenUp = silo.Up && silo.DeclaredDead;
+        bool isAbandoned = silo.Up && silo.DeclaredDead;
         Crash(silo);
-        if (isGivenUp)
+        if (isAbandoned)
             After(Faults.Between(300, 2500) * 1000L, null, () => Rejoin(silo));
     }
 

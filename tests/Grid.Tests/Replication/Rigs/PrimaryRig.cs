@@ -214,7 +214,7 @@ internal sealed class PrimaryRig : IPrimaryOutput
     /// <summary>Completes the pending shard record write successfully.</summary>
     public void RecordLands()
     {
-        ShardRecord landed = Writing ?? throw new InvalidOperationException("No write of the record is under way.");
+        ShardRecord landed = Writing ?? throw new InvalidOperationException("No write of the record is in progress.");
         Writing = null;
         Core.OnRecordWritten(RecordOutcome.Written, landed, Now);
         Pump();

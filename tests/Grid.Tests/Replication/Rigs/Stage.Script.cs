@@ -75,7 +75,7 @@ internal sealed partial class Stage
     /// <summary>Reactivates a replica's grain on the silo's existing copy.</summary>
     public void RestartReplica(string name)
     {
-        Act($"the replica on {name} starts anew from its copy");
+        Act($"the replica on {name} restarts from its copy");
         Silo(name).StartReplica();
         Silo(name).Follow(Primary.Core.Epoch);
         Pump();

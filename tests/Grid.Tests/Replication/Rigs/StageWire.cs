@@ -4,7 +4,7 @@ using Grid.Formats.Links;
 namespace Grid.Tests.Replication.Rigs;
 
 /// <summary>A fault that affects an item in transit.</summary>
-internal enum Fate
+internal enum WireFault
 {
     /// <summary>The item is silently dropped.</summary>
     Lost,
@@ -38,7 +38,7 @@ internal enum Fate
 internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
 {
     private readonly Queue<(PooledBuffer Item, long? Attach)> _queue = new();
-    private readonly List<(LinkItemKind Kind, Fate Fate, int Left)> _fates = [];
+    private readonly List<(LinkItemKind Kind, WireFault WireFault, int Left)> _faults = [];
     private readonly Queue<byte[]> _late = new();
     private long _committedShown = -1;
     private bool _isHeld;
@@ -71,14 +71,14 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
     /// <summary>Stops delivery. Items are queued.</summary>
     public void Hold()
     {
-        stage.Act($"the {Name} stands still");
+        stage.Act($"the {Name} stalls");
         _isHeld = true;
     }
 
     /// <summary>Stops delivery at the next item of a kind. That item and all later ones are queued.</summary>
     public void HoldAt(LinkItemKind kind)
     {
-        stage.Act($"the {Name} will stand still before the next {kind}");
+        stage.Act($"the {Name} will stall before the next {kind}");
         _heldAt = kind;
     }
 
@@ -90,10 +90,10 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
     }
 
     /// <summary>Applies a fault to the next items of a kind.</summary>
-    public void Next(LinkItemKind kind, Fate fate, int count = 1)
+    public void Next(LinkItemKind kind, WireFault fault, int count = 1)
     {
-        stage.Act($"the {Name}: the next {(count == 1 ? "" : $"{count} ")}{kind} will be {fate.ToString().ToLowerInvariant()}");
-        _fates.Add((kind, fate, count));
+        stage.Act($"the {Name}: the next {(count == 1 ? "" : $"{count} ")}{kind} will be {fault.ToString().ToLowerInvariant()}");
+        _faults.Add((kind, fault, count));
     }
 
     /// <summary>Breaks the stream and notifies the sender.</summary>
@@ -118,9 +118,9 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
         StuckSinceMs = stage.Ms;
         (PooledBuffer item, long? attach) = _queue.Dequeue();
         LinkItem head = LinkItem.Read(item.Span, out ReadOnlySpan<byte> body);
-        Fate? fate = FateOf(head.Kind);
-        Show(head, body.Length, fate);
-        Hand(item, fate);
+        WireFault? fault = FaultOf(head.Kind);
+        Show(head, body.Length, fault);
+        Hand(item, fault);
         item.Release();
         if (attach is { } link)
             stage.Call(() => stage.ItemSent(target.Name, link));
@@ -129,25 +129,25 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
 
     private bool IsHeldAt(PooledBuffer item) => _heldAt is { } kind && LinkItem.Read(item.Span, out _).Kind == kind;
 
-    private void Hand(PooledBuffer item, Fate? fate)
+    private void Hand(PooledBuffer item, WireFault? fault)
     {
-        if (fate == Fate.Lost)
+        if (fault == WireFault.Lost)
             return;
         byte[] bytes = item.Span.ToArray();
-        if (fate == Fate.Late)
+        if (fault == WireFault.Late)
         {
             _late.Enqueue(bytes);
             return;
         }
 
-        if (fate == Fate.Flipped)
+        if (fault == WireFault.Flipped)
             bytes[^1] ^= 0x10;
-        if (fate == Fate.Cut)
+        if (fault == WireFault.Cut)
             bytes = bytes[..(bytes.Length / 2)];
-        if (fate is Fate.Corrupted or Fate.Short or Fate.Foreign or Fate.Newer)
-            bytes = InjectFault(item.Span, fate.Value);
+        if (fault is WireFault.Corrupted or WireFault.Short or WireFault.Foreign or WireFault.Newer)
+            bytes = InjectFault(item.Span, fault.Value);
         target.OnItem(bytes, isSnapshot);
-        if (fate == Fate.Repeated)
+        if (fault == WireFault.Repeated)
             target.OnItem(bytes, isSnapshot);
         if (LinkItem.Read(item.Span, out _).Kind == LinkItemKind.FullSync)
             HandLate();
@@ -158,23 +158,23 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
         while (_late.TryDequeue(out byte[]? bytes))
         {
             LinkItem head = LinkItem.Read(bytes, out ReadOnlySpan<byte> body);
-            Show(head, body.Length, Fate.Late);
+            Show(head, body.Length, WireFault.Late);
             target.OnItem(bytes, isSnapshot);
         }
     }
 
-    private static byte[] InjectFault(ReadOnlySpan<byte> item, Fate fate)
+    private static byte[] InjectFault(ReadOnlySpan<byte> item, WireFault fault)
     {
         PooledBuffer corrupted = PooledBuffer.Rent(item.Length);
         corrupted.Write(item);
         int middle = LinkItem.HeadLength + ((item.Length - LinkItem.HeadLength) / 2);
-        if (fate == Fate.Corrupted)
+        if (fault == WireFault.Corrupted)
             corrupted.WritableSpan[middle] ^= 0x20;
-        if (fate == Fate.Short)
+        if (fault == WireFault.Short)
             corrupted.Truncate(middle);
-        if (fate == Fate.Foreign)
+        if (fault == WireFault.Foreign)
             corrupted.WritableSpan[LinkItem.HeadLength + 3]++;
-        if (fate == Fate.Newer)
+        if (fault == WireFault.Newer)
             corrupted.WritableSpan[0]++;
         LinkItem.Seal(corrupted);
         byte[] bytes = corrupted.Span.ToArray();
@@ -182,24 +182,24 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
         return bytes;
     }
 
-    private Fate? FateOf(LinkItemKind kind)
+    private WireFault? FaultOf(LinkItemKind kind)
     {
-        int at = _fates.FindIndex(fate => fate.Kind == kind);
+        int at = _faults.FindIndex(fault => fault.Kind == kind);
         if (at < 0)
             return null;
-        (_, Fate fate, int left) = _fates[at];
+        (_, WireFault fault, int left) = _faults[at];
         if (left == 1)
-            _fates.RemoveAt(at);
+            _faults.RemoveAt(at);
         else
-            _fates[at] = (kind, fate, left - 1);
-        return fate;
+            _faults[at] = (kind, fault, left - 1);
+        return fault;
     }
 
     private static string Offsets(in LinkItem head) => head.C == 1 ? $"mutation {head.B}" : $"mutations {head.B} to {head.B + head.C - 1}";
 
     private static string Commands(in LinkItem head) => ((LinkTraits)head.C).HasFlag(LinkTraits.PackedCommands) ? "; commands packed" : "; commands plain";
 
-    private void Show(in LinkItem head, int bodyBytes, Fate? fate)
+    private void Show(in LinkItem head, int bodyBytes, WireFault? fault)
     {
         bool newlyCommitted = !isSnapshot && head.Committed > _committedShown;
         bool isShown = head.Kind switch
@@ -208,7 +208,7 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
             LinkItemKind.Mutations or LinkItemKind.PackedMutations => stage.Settings.ShowsCommands,
             _ => true,
         };
-        if (!isShown && fate is null)
+        if (!isShown && fault is null)
             return;
         string what = head.Kind switch
         {
@@ -226,7 +226,7 @@ internal sealed class StageWire(Stage stage, StageSilo target, bool isSnapshot)
             _committedShown = head.Committed;
         }
 
-        if (fate is { } reported)
+        if (fault is { } reported)
             what += $" ({reported.ToString().ToLowerInvariant()})";
         stage.Pass(stage.Primary.Silo, isSnapshot ? "=>" : "->", target.Name, what);
     }

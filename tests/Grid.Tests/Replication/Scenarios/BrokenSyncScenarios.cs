@@ -30,11 +30,11 @@ public sealed class BrokenSyncScenarios
 
     [Fact]
     public void A_piece_lost_in_transit_ends_the_load_before_the_announced_size() =>
-        CostsOneLoad(LinkItemKind.SnapshotChunk, Fate.Lost, ReplicaEvent.LoadTruncated, "but expected piece");
+        CostsOneLoad(LinkItemKind.SnapshotChunk, WireFault.Lost, ReplicaEvent.LoadTruncated, "but expected piece");
 
     [Fact]
     public void A_lost_end_item_is_detected_although_the_command_stream_is_alive() =>
-        CostsOneLoad(LinkItemKind.SnapshotEnd, Fate.Lost, ReplicaEvent.LoadStalled, "no piece of the snapshot arrived");
+        CostsOneLoad(LinkItemKind.SnapshotEnd, WireFault.Lost, ReplicaEvent.LoadStalled, "no piece of the snapshot arrived");
 
     [Theory]
     [MemberData(nameof(Codecs))]
@@ -72,7 +72,7 @@ public sealed class BrokenSyncScenarios
 
     [Fact]
     public void An_item_of_another_version_is_incompatible_though_it_came_as_it_was_sent() =>
-        CostsOneLoad(LinkItemKind.SnapshotChunk, Fate.Newer, ReplicaEvent.LoadIncompatible, "layout version 2", lz4: true);
+        CostsOneLoad(LinkItemKind.SnapshotChunk, WireFault.Newer, ReplicaEvent.LoadIncompatible, "layout version 2", lz4: true);
 
     [Theory]
     [MemberData(nameof(Codecs))]
@@ -92,16 +92,16 @@ public sealed class BrokenSyncScenarios
     }
 
     [Theory]
-    [InlineData("flipped", Fate.Flipped)]
-    [InlineData("cut", Fate.Cut)]
-    public void An_item_corrupted_in_transit_is_detected_by_its_checksum(string variant, object fate) =>
-        CostsOneLoad(LinkItemKind.SnapshotChunk, (Fate)fate, ReplicaEvent.LoadDamaged, "checksum mismatch", variant: variant);
+    [InlineData("flipped", WireFault.Flipped)]
+    [InlineData("cut", WireFault.Cut)]
+    public void An_item_corrupted_in_transit_is_detected_by_its_checksum(string variant, object fault) =>
+        CostsOneLoad(LinkItemKind.SnapshotChunk, (WireFault)fault, ReplicaEvent.LoadDamaged, "checksum mismatch", variant: variant);
 
     [Fact]
     public void A_duplicate_piece_is_applied_once()
     {
         using Stage stage = Loading(lz4: false, out StageSilo b);
-        b.Snapshots.Next(LinkItemKind.SnapshotChunk, Fate.Repeated, count: 2);
+        b.Snapshots.Next(LinkItemKind.SnapshotChunk, WireFault.Repeated, count: 2);
         stage.UntilInSync("b");
         Assert.Equal(1, stage.Rounds);
         stage.Ends();
@@ -251,10 +251,10 @@ public sealed class BrokenSyncScenarios
     }
 
     /// <summary>Asserts that a fault in one item costs one load.</summary>
-    private static void CostsOneLoad(LinkItemKind item, Fate fate, ReplicaEvent what, string reason, bool lz4 = false, string variant = "", [CallerMemberName] string test = "")
+    private static void CostsOneLoad(LinkItemKind item, WireFault fault, ReplicaEvent what, string reason, bool lz4 = false, string variant = "", [CallerMemberName] string test = "")
     {
         using Stage stage = Loading(lz4, out StageSilo b);
-        b.Snapshots.Next(item, fate);
+        b.Snapshots.Next(item, fault);
         Heals(stage, b, what, reason);
         stage.Ends(variant, test);
     }

@@ -136,18 +136,18 @@ public sealed class ChannelScenarios
     }
 
     [Theory]
-    [InlineData("lost", Fate.Lost)]
-    [InlineData("flipped", Fate.Flipped)]
-    [InlineData("cut", Fate.Cut)]
-    public void An_incomplete_command_item_causes_a_partial_resync(string variant, object fate)
+    [InlineData("lost", WireFault.Lost)]
+    [InlineData("flipped", WireFault.Flipped)]
+    [InlineData("cut", WireFault.Cut)]
+    public void An_incomplete_command_item_causes_a_partial_resync(string variant, object fault)
     {
         using Stage stage = InSync(out StageSilo b);
-        b.Commands.Next(LinkItemKind.Mutations, (Fate)fate);
+        b.Commands.Next(LinkItemKind.Mutations, (WireFault)fault);
         stage.Set("broken");
         stage.Set("next");
         stage.Settle();
         Assert.Equal(1, stage.Rounds);
-        Assert.Contains(b.Events, e => e.What == ((Fate)fate == Fate.Lost ? ReplicaEvent.Gap : ReplicaEvent.CommandDamaged));
+        Assert.Contains(b.Events, e => e.What == ((WireFault)fault == WireFault.Lost ? ReplicaEvent.Gap : ReplicaEvent.CommandDamaged));
         Assert.Contains(b.Events, e => e.What == ReplicaEvent.PartialResync);
         stage.Ends(variant);
     }
@@ -156,7 +156,7 @@ public sealed class ChannelScenarios
     public void A_duplicate_command_item_is_applied_once()
     {
         using Stage stage = InSync(out StageSilo b);
-        b.Commands.Next(LinkItemKind.Mutations, Fate.Repeated);
+        b.Commands.Next(LinkItemKind.Mutations, WireFault.Repeated);
         stage.Set("twice");
         stage.Settle();
         Assert.DoesNotContain(b.Events, e => e.What == ReplicaEvent.Gap);
@@ -212,7 +212,7 @@ public sealed class ChannelScenarios
         using Stage stage = InSync(out _);
         stage.Join("c");
         stage.UntilInSync("b", "c");
-        stage.Silo(lacks).Commands.Next(LinkItemKind.Mutations, Fate.Lost);
+        stage.Silo(lacks).Commands.Next(LinkItemKind.Mutations, WireFault.Lost);
         StageCall write = stage.Set("uncommitted");
         Assert.Null(write.Answer);
         stage.Kill("a");

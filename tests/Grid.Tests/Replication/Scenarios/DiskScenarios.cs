@@ -122,7 +122,7 @@ public sealed class DiskScenarios
         using Stage stage = Saving(lz4: true);
         StageSilo b = stage.Silo("b");
         stage.UntilLoading("b");
-        b.Snapshots.Next(LinkItemKind.SnapshotChunk, Fate.Late);
+        b.Snapshots.Next(LinkItemKind.SnapshotChunk, WireFault.Late);
         stage.Run(Stage.StepMs);
         b.Commands.Break();
         stage.UntilInSync("b");

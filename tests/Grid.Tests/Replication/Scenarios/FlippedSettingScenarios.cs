@@ -122,7 +122,7 @@ public sealed class FlippedSettingScenarios
     private static void Next(Stage stage, StageSilo b)
     {
         stage.DropCopy("b");
-        stage.Until("it is synced anew", () => b.Loads == 2);
+        stage.Until("it is synced again", () => b.Loads == 2);
         stage.UntilInSync("b");
         Assert.Equal(2, stage.Rounds);
     }

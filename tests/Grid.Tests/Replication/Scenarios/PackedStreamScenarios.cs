@@ -75,19 +75,19 @@ public sealed class PackedStreamScenarios
 
     [Theory]
     [InlineData("stream-breaks", null, null)]
-    [InlineData("item-lost", Fate.Lost, ReplicaEvent.Gap)]
-    [InlineData("item-cut", Fate.Cut, ReplicaEvent.CommandDamaged)]
-    [InlineData("frame-corrupt", Fate.Corrupted, ReplicaEvent.CommandsCorrupt)]
-    [InlineData("frame-short", Fate.Short, ReplicaEvent.CommandsTruncated)]
-    [InlineData("item-newer", Fate.Newer, ReplicaEvent.CommandsIncompatible)]
-    public void A_disconnect_in_mid_frame_converges_with_a_new_frame(string variant, object? fate, ReplicaEvent? reported)
+    [InlineData("item-lost", WireFault.Lost, ReplicaEvent.Gap)]
+    [InlineData("item-cut", WireFault.Cut, ReplicaEvent.CommandDamaged)]
+    [InlineData("frame-corrupt", WireFault.Corrupted, ReplicaEvent.CommandsCorrupt)]
+    [InlineData("frame-short", WireFault.Short, ReplicaEvent.CommandsTruncated)]
+    [InlineData("item-newer", WireFault.Newer, ReplicaEvent.CommandsIncompatible)]
+    public void A_disconnect_in_mid_frame_converges_with_a_new_frame(string variant, object? fault, ReplicaEvent? reported)
     {
         using Stage stage = InSync(out StageSilo b);
         stage.Write(2, "before", bytes: 2000);
-        if (fate is null)
+        if (fault is null)
             b.Commands.Break();
         else
-            b.Commands.Next(LinkItemKind.PackedMutations, (Fate)fate);
+            b.Commands.Next(LinkItemKind.PackedMutations, (WireFault)fault);
         stage.Write(2, "broken", bytes: 2000);
         stage.UntilInSync("b");
         stage.Settle();
@@ -101,7 +101,7 @@ public sealed class PackedStreamScenarios
     public void A_frame_of_another_version_is_incompatible_and_three_of_them_ask_for_a_plain_stream()
     {
         using Stage stage = InSync(out StageSilo b);
-        b.Commands.Next(LinkItemKind.PackedMutations, Fate.Foreign, count: 4);
+        b.Commands.Next(LinkItemKind.PackedMutations, WireFault.Foreign, count: 4);
         stage.Write(1, "foreign", bytes: 2000);
         stage.UntilInSync("b");
         stage.Settle();
@@ -135,7 +135,7 @@ public sealed class PackedStreamScenarios
         for (int i = 1; i <= 3; i++)
         {
             int times = i;
-            b.Commands.Next(LinkItemKind.PackedMutations, Fate.Corrupted);
+            b.Commands.Next(LinkItemKind.PackedMutations, WireFault.Corrupted);
             stage.Write(1, $"spoilt{i}-", bytes: 2000);
             stage.Until($"frame {i} was found corrupt", () => b.Events.Count(e => e.What == ReplicaEvent.CommandsCorrupt) == times);
             stage.Settle();
@@ -184,7 +184,7 @@ public sealed class PackedStreamScenarios
         stage.UntilLoading("b");
         Flip(stage, atPrimary, to);
         stage.Write(2, "during", bytes: 2000);
-        stage.Until("the link is agreed on anew", () => b.LastAttach == 2 && b.Replica!.Phase == ReplicaPhase.Following);
+        stage.Until("the link is negotiated again", () => b.LastAttach == 2 && b.Replica!.Phase == ReplicaPhase.Following);
         stage.UntilInSync("b");
         stage.Write(2, "after", bytes: 2000);
         stage.Settle();

@@ -84,9 +84,9 @@ public sealed class TakeoverScenarios
     public void The_copy_with_the_highest_offset_is_adopted_and_the_others_continue_from_its_log()
     {
         using Stage stage = Led(by: new PrimaryOptions { Replicas = 3, ReplicaTimeoutMs = 5000, HeartbeatMs = 500 }, "d");
-        stage.Silo("b").Commands.Next(LinkItemKind.Mutations, Fate.Lost, count: 3);
+        stage.Silo("b").Commands.Next(LinkItemKind.Mutations, WireFault.Lost, count: 3);
         stage.Set("k1");
-        stage.Silo("d").Commands.Next(LinkItemKind.Mutations, Fate.Lost, count: 2);
+        stage.Silo("d").Commands.Next(LinkItemKind.Mutations, WireFault.Lost, count: 2);
         stage.Set("k2");
         StageCall last = stage.Set("k3");
         Assert.Null(last.Answer);

@@ -44,15 +44,15 @@ public sealed class TransportScenarios
     }
 
     [Theory]
-    [InlineData("lost", Fate.Lost)]
-    [InlineData("flipped", Fate.Flipped)]
-    public void An_incomplete_piece_on_a_single_channel_ends_the_load(string variant, object fate)
+    [InlineData("lost", WireFault.Lost)]
+    [InlineData("flipped", WireFault.Flipped)]
+    public void An_incomplete_piece_on_a_single_channel_ends_the_load(string variant, object fault)
     {
         using Stage stage = new();
         stage.Write(40);
         StageSilo b = stage.Join("b", lz4: false, dualChannel: false);
         stage.UntilLoading("b");
-        b.Commands.Next(LinkItemKind.SnapshotChunk, (Fate)fate);
+        b.Commands.Next(LinkItemKind.SnapshotChunk, (WireFault)fault);
         stage.UntilInSync("b");
         Assert.Single(b.FailedLoads);
         Assert.Equal((2, 1), (stage.Rounds, b.Loads));
@@ -85,7 +85,7 @@ public sealed class TransportScenarios
         using Stage stage = new(new StageSettings { Primary = Small, PieceBytes = 20_000 });
         StageSilo b = Outdated(stage, dualChannel: true, mode);
         stage.UntilLoading("b");
-        b.Snapshots.Next(LinkItemKind.SnapshotChunk, Fate.Lost);
+        b.Snapshots.Next(LinkItemKind.SnapshotChunk, WireFault.Lost);
         stage.Until("the load has failed", () => b.FailedLoads.Any());
         Assert.Equal((state, entries), (b.Copy.State, b.Copy.Store.Entries));
         stage.UntilInSync("b");
