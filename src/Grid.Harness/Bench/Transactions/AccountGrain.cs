@@ -24,6 +24,7 @@ internal sealed class AccountState
 
 /// <summary>An account of <see cref="OrleansBank"/>. It can be activated only in the silos of that benchmark.</summary>
 [Reentrant]
+[GrainType("grid-bench-account")]
 internal sealed class AccountGrain([TransactionalState("account")] ITransactionalState<AccountState> state) : Grain, IAccountGrain
 {
     public async Task TransferAsync(int other, long amount)
