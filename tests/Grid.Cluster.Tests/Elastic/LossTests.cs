@@ -29,14 +29,15 @@ public sealed class LossTests
     private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// With these settings, a replica that fell out of the set and the backlog reloads the shard alongside its old copy, and a briefly
-    /// frozen or starved silo is not declared dead. The shard count is the most that a health report lists individually, because all shards
-    /// may be lost.
+    /// With these settings, a replica that fell out of the set and the backlog reloads the whole shard alongside its old copy, and a
+    /// briefly frozen or starved silo is not declared dead. The shard count is the most that a health report lists individually, because all
+    /// shards may be lost.
     /// </summary>
     private static readonly string[] Settings =
     [
         "--Grid:ShardCount=8", "--Grid:BootstrapSilos=3", "--Grid:Replicas=2", "--Grid:Rebalance=false", "--Grid:DrainMs=0",
         "--Grid:SyncWindowMs=0", "--Grid:Compression=None", "--Grid:BacklogBytesMax=65536", "--Grid:ReplicaTimeoutMs=1000", "--Grid:ProbesMissedMax=10",
+        "--Grid:DeltaSync=false",
     ];
 
     [Fact]
