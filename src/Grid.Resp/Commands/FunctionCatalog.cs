@@ -65,6 +65,8 @@ internal sealed class FunctionCatalog
     /// <summary>Returns the library of a function, or null.</summary>
     public FunctionLibrary? Find(ReadOnlySpan<byte> function) => _byFunction.GetValueOrDefault(Encoding.Latin1.GetString(function));
 
+    public bool Contains(string library) => Libraries.Any(one => one.Name == library);
+
     /// <summary>Returns a catalog with more libraries, which can replace those with the same names.</summary>
     /// <exception cref="CommandException">A name occurs twice, or the libraries are too large.</exception>
     public FunctionCatalog With(IReadOnlyList<FunctionLibrary> added, bool replaces) =>

@@ -47,6 +47,15 @@ internal sealed class FunctionCommands(CommandTable engine)
 
     private static string WordAt(RespRequest request, int index) => CommandException.Quote(request.Arguments[index]).ToUpperInvariant();
 
+    private static void CheckMaxArguments(RespRequest request, int count)
+    {
+        if (request.Arguments.Count > count)
+        {
+            throw new CommandException(
+                $"ERR unknown subcommand or wrong number of arguments for '{CommandException.Quote(request.Arguments[1])}'. Try FUNCTION HELP.");
+        }
+    }
+
     private static (byte[]? Pattern, bool WithCode) ParseListOptions(CommandArguments arguments)
     {
         (byte[]? pattern, bool withCode) = (null, false);
@@ -116,7 +125,7 @@ internal sealed class FunctionCommands(CommandTable engine)
     private async Task DeleteAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         string name = Encoding.Latin1.GetString(request.Arguments[2]);
-        await _store.ChangeAsync(session, old => old.Libraries.Any(library => library.Name == name)
+        await _store.ChangeAsync(session, old => old.Contains(name)
             ? new FunctionCatalog(old.Libraries.Where(library => library.Name != name))
             : throw new CommandException("ERR Library not found")).ConfigureAwait(false);
         reply.Ok();
@@ -124,7 +133,8 @@ internal sealed class FunctionCommands(CommandTable engine)
 
     private async Task FlushAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        if (request.Arguments.Count > 3 || (request.Arguments.Count == 3 && WordAt(request, 2) is not ("SYNC" or "ASYNC")))
+        CheckMaxArguments(request, 3);
+        if (request.Arguments.Count == 3 && WordAt(request, 2) is not ("SYNC" or "ASYNC"))
             throw new CommandException("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
         await _store.ChangeAsync(session, static empty => empty, keepsOld: false).ConfigureAwait(false);
         reply.Ok();
@@ -132,13 +142,17 @@ internal sealed class FunctionCommands(CommandTable engine)
 
     private async Task RestoreAsync(RespSession session, RespRequest request, RespWriter reply)
     {
+        CheckMaxArguments(request, 4);
         string policy = request.Arguments.Count > 3 ? WordAt(request, 3) : "APPEND";
-        if (request.Arguments.Count > 4 || policy is not ("APPEND" or "REPLACE" or "FLUSH"))
+        if (policy is not ("APPEND" or "REPLACE" or "FLUSH"))
             throw new CommandException("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
         FunctionCatalog restored = await _store.ParseAsync(session, request.Arguments[2].ToArray()).ConfigureAwait(false);
-        await _store.ChangeAsync(session, old => old.With(restored.Libraries, replaces: policy == "REPLACE"), keepsOld: policy != "FLUSH")
-            .ConfigureAwait(false);
+        await _store.ChangeAsync(session, Merge, keepsOld: policy != "FLUSH").ConfigureAwait(false);
         reply.Ok();
+
+        FunctionCatalog Merge(FunctionCatalog old) => policy == "APPEND" && restored.Libraries.FirstOrDefault(one => old.Contains(one.Name)) is { } taken
+            ? throw new CommandException($"ERR Library {taken.Name} already exists")
+            : old.With(restored.Libraries, replaces: true);
     }
 
     private async Task DumpAsync(RespSession session, RespRequest request, RespWriter reply) =>

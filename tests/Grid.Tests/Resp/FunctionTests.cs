@@ -32,7 +32,8 @@ public sealed class FunctionTests : IDisposable
     [InlineData("FCALL_RO add 1 a 2", "-ERR Can not execute a script with write flag")]
     [InlineData("FCALL peek 1 a incr", "-ERR Write commands are not allowed from read-only scripts")]
     [InlineData("FCALL add 2 a", "-ERR Number of keys can't be greater than number of args")]
-    [InlineData("EVAL 'redis.register_function(1)' 0", "-ERR server.register_function can only be called on FUNCTION LOAD")]
+    [InlineData("EVAL 'redis.register_function(1)' 0", "-ERR user_script:1: attempt to call field 'register_function' (a nil value)")]
+    [InlineData("FUNCTION FLUSH SYNC now", "-ERR unknown subcommand or wrong number of arguments for 'FLUSH'")]
     [InlineData("FUNCTION LIST LIBRARYNAME c*", "*1 *6 $12 library_name $7 counter $6 engine $3 LUA $9 functions *2 " +
         "*6 $4 name $3 add $11 description $-1 $5 flags *0 *6 $4 name $4 peek $11 description $1 d $5 flags *1 +no-writes")]
     [InlineData("FUNCTION LIST LIBRARYNAME x*;FUNCTION DELETE x", "*0 -ERR Library not found")]
@@ -41,16 +42,20 @@ public sealed class FunctionTests : IDisposable
         Assert.StartsWith(expected, _second.Call(commands.Split(';')), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("counter", "redis.register_function('f', tostring)", "Library 'counter' already exists")]
-    [InlineData("other", "redis.register_function('ADD', tostring)", "already exists")]
-    [InlineData("a-b", "redis.register_function('f', tostring)", "Library names can only contain")]
-    [InlineData("other", "redis.register_function{function_name='f', callback=tostring, flags={'x'}}", "unknown flag given")]
-    [InlineData("other", "redis.pcall('set', 'a', 1) redis.register_function('f', tostring)", "only from its functions")]
+    [InlineData("counter", "redis.register_function('f', redis.log)", "Library 'counter' already exists")]
+    [InlineData("other", "redis.register_function('ADD', redis.log)", "already exists")]
+    [InlineData("a-b", "redis.register_function('f', redis.log)", "Library names can only contain")]
+    [InlineData("other", "redis.register_function{function_name='f', callback=redis.log, flags={'x'}}", "unknown flag given")]
+    [InlineData("other", "redis.pcall('set', 'a', 1)", "nonexistent global variable 'pcall'")]
+    [InlineData("other", "local seed = math.random()", "nonexistent global variable 'math'")]
+    [InlineData("other", "redis.register_function{function_name='f', callback=redis.log, flags='x'}", "must be a table")]
+    [InlineData("other", "repeat until false", "FUNCTION LOAD timeout")]
     [InlineData("other", "return 1", "No functions registered")]
     [InlineData("other", "bad script", "Error compiling function: user_function:2:")]
     public void An_invalid_library_is_refused(string name, string code, string error)
     {
         Assert.Contains(error, _second.Call(Load(name, code)), StringComparison.Ordinal);
+        Assert.Equal(":1", _first.Call("EVAL 'return math.floor(1.5)' 0"));
         Assert.EndsWith("libraries_count :1 $15 functions_count :2", _first.Call("FUNCTION STATS"), StringComparison.Ordinal);
     }
 
@@ -83,7 +88,7 @@ public sealed class FunctionTests : IDisposable
         byte[] payload = FunctionPayload.Write([Encoding.ASCII.GetBytes(Code)]);
         Assert.Equal($"\u00f5@{(char)Code.Length}{Code}\n\0", Encoding.Latin1.GetString(payload[..^8]));
         string restore = $"FUNCTION RESTORE \"{string.Concat(payload.Select(static b => $"\\x{b:x2}"))}\"";
-        Assert.Equal(("+OK", "-ERR Library 'a' already exists"), (Change(_first, restore), Change(_first, restore)));
+        Assert.Equal(("+OK", "-ERR Library a already exists"), (Change(_first, restore), Change(_first, restore)));
         Assert.Equal("+OK", Change(_first, $"{restore} FLUSH"));
         Assert.Equal($":1 ${payload.Length} {Encoding.Latin1.GetString(payload)}".TrimEnd(), _second.Call("FCALL f 0", "FUNCTION DUMP"));
     }

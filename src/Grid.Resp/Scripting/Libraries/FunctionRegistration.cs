@@ -3,6 +3,7 @@ using Grid.Resp.Scripting.Runtime;
 namespace Grid.Resp.Scripting.Libraries;
 
 /// <summary>Runs the code of a library, which can do nothing but compute and call <c>redis.register_function</c>.</summary>
+/// <remarks>As in Redis, the code sees no other library. It runs again before each call, so it must not depend on chance or the time.</remarks>
 internal static class FunctionRegistration
 {
     /// <summary>Returns the functions by their names, in which case does not matter.</summary>
@@ -10,8 +11,11 @@ internal static class FunctionRegistration
     public static Dictionary<string, RegisteredFunction> Load(Sandbox sandbox, Prototype library)
     {
         Dictionary<string, RegisteredFunction> functions = sandbox.Run.Registering = new(StringComparer.OrdinalIgnoreCase);
+        sandbox.Interpreter.Globals = sandbox.RegistrationGlobals;
+        sandbox.Budget.StartRegistration();
         sandbox.Interpreter.Call(new Closure(library, []));
-        sandbox.Run.Registering = null;
+        sandbox.Budget.EndRegistration();
+        (sandbox.Interpreter.Globals, sandbox.Run.Registering) = (sandbox.Globals, null);
         return functions;
     }
 
@@ -41,7 +45,9 @@ internal static class FunctionRegistration
             throw RedisLibrary.Raise("unknown argument given to server.register_function");
         string? name = Named(table, "function_name", LuaType.String).AsString;
         LuaValue callback = Named(table, "callback", LuaType.Function);
-        string?[] flags = [.. Named(table, "flags", LuaType.Table).AsTable?.Pairs().Select(static pair => pair.Value.AsString) ?? []];
+        if (table["flags"] is { IsNil: false, Type: not LuaType.Table })
+            throw RedisLibrary.Raise("flags argument to server.register_function must be a table representing function flags");
+        string?[] flags = [.. table["flags"].AsTable?.Pairs().Select(static pair => pair.Value.AsString) ?? []];
         if (flags.Any(static flag => !RegisteredFunction.KnownFlags.Contains(flag)))
             throw RedisLibrary.Raise("unknown flag given");
         if (name is null || callback.IsNil)

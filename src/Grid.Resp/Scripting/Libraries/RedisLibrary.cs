@@ -25,7 +25,6 @@ internal static class RedisLibrary
             ["error_reply"] = static a => a.Return(IsOneString(a) ? ErrorReply(a.String(0)) : Error("ERR wrong number or type of arguments")),
             ["log"] = Log,
             ["pcall"] = static a => a.Return(Call(a, out _)),
-            ["register_function"] = FunctionRegistration.Register,
 
             // A script's effects are always what is replicated.
             ["replicate_commands"] = static a => a.Return(true),
@@ -35,16 +34,27 @@ internal static class RedisLibrary
                 : throw Raise("wrong number of arguments"),
             ["status_reply"] = static a => a.Return(IsOneString(a) ? ScriptReplies.Wrap("ok", a[0]) : Error("ERR wrong number or type of arguments")),
         });
-        for (int level = 0; level < LogLevels.Length; level++)
-            redis[LogLevels[level].Name] = level;
-        (redis["REDIS_VERSION"], redis["REDIS_VERSION_NUM"]) = ("7.2.4", 0x070204);
-        sandbox.Globals["server"] = redis;
+        Publish(redis, sandbox.Globals);
+
+        LuaTable registration = Sandbox.CreateStrictTable();
+        registration["log"] = redis["log"];
+        registration["register_function"] = new NativeFunction("register_function", FunctionRegistration.Register);
+        Publish(registration, sandbox.RegistrationGlobals);
     }
 
     /// <summary>Returns the text of an error table, or null for any other value.</summary>
     public static string? ErrorTextOf(LuaValue value) => value.AsTable?["err"].AsString;
 
     public static ScriptError Raise(string problem) => ScriptError.Of(Error($"ERR {problem}"));
+
+    /// <summary>Adds the constants to a variant of the library, and gives it both of its names.</summary>
+    private static void Publish(LuaTable redis, LuaTable globals)
+    {
+        for (int level = 0; level < LogLevels.Length; level++)
+            redis[LogLevels[level].Name] = level;
+        (redis["REDIS_VERSION"], redis["REDIS_VERSION_NUM"]) = ("7.2.4", 0x070204);
+        globals["redis"] = globals["server"] = redis;
+    }
 
     [SuppressMessage("Security", "CA5350", Justification = "Scripts ask for SHA-1 by name; Grid protects nothing with it.")]
     private static string Sha1Hex(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA1.HashData(bytes));
@@ -65,8 +75,6 @@ internal static class RedisLibrary
     {
         (ScriptCall run, ScriptBudget budget) = (Sandbox.Current.Run, Sandbox.Current.Budget);
         hasFailed = true;
-        if (run.Registering is not null)
-            throw Raise("a library can call commands only from its functions");
         if (a.Count == 0)
             return Error("ERR Please specify at least one argument for this call");
         run.Command.Truncate(0);

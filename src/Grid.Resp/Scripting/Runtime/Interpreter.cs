@@ -16,6 +16,9 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
 
     public CallStack Stack { get; } = new();
 
+    /// <summary>The global variables of all running code.</summary>
+    public LuaTable Globals { get; set; } = globals;
+
     /// <summary>Calls a function and returns its first result.</summary>
     public LuaValue Call(LuaValue function, params ReadOnlySpan<LuaValue> arguments)
     {
@@ -146,7 +149,7 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
                     frame.Closure!.Upvalues[a].In(stack.Values) = Read(registers, constants, b);
                     continue;
                 case Operation.GetGlobal:
-                    result = LuaOperators.Index(globals, constants[~b]);
+                    result = LuaOperators.Index(Globals, constants[~b]);
                     break;
                 case Operation.SetGlobal:
                     throw ScriptError.ReadOnly(level: 0);

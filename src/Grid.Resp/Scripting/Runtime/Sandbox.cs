@@ -16,12 +16,6 @@ internal sealed class Sandbox
     {
         Interpreter = new Interpreter(Globals, Budget);
         Globals["_G"] = Globals;
-        Globals.Metatable = new LuaTable
-        {
-            IsReadOnly = true,
-            ["__index"] = new NativeFunction("__index", static arguments =>
-                throw ScriptError.At($"Script attempted to access nonexistent global variable '{arguments.String(1)}'")),
-        };
     }
 
     /// <summary>The sandbox that is running a script on this thread.</summary>
@@ -31,7 +25,10 @@ internal sealed class Sandbox
 
     public Interpreter Interpreter { get; }
 
-    public LuaTable Globals { get; } = new() { IsReadOnly = true };
+    public LuaTable Globals { get; } = CreateStrictTable();
+
+    /// <summary>The globals while the code of a library registers its functions.</summary>
+    public LuaTable RegistrationGlobals { get; } = CreateStrictTable();
 
     public LuaTable StringMetatable { get; } = new() { IsReadOnly = true };
 
@@ -39,6 +36,18 @@ internal sealed class Sandbox
 
     [AllowNull]
     public ScriptCall Run { get; private set; }
+
+    /// <summary>Returns a read-only table in which reading a missing field is an error.</summary>
+    public static LuaTable CreateStrictTable() => new()
+    {
+        IsReadOnly = true,
+        Metatable = new LuaTable
+        {
+            IsReadOnly = true,
+            ["__index"] = new NativeFunction("__index", static arguments =>
+                throw ScriptError.At($"Script attempted to access nonexistent global variable '{arguments.String(1)}'")),
+        },
+    };
 
     /// <summary>Adds a read-only global table with functions.</summary>
     public LuaTable AddLibrary(string name, Dictionary<string, LibraryFunction> functions)
@@ -68,6 +77,7 @@ internal sealed class Sandbox
     {
         (_current, Run) = (null, null);
         Globals[KeysName] = Globals[ArgumentsName] = false;
+        Interpreter.Globals = Globals;
         Interpreter.Reset();
         Budget.Stop();
     }

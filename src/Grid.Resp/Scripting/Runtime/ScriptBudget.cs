@@ -11,6 +11,9 @@ namespace Grid.Resp.Scripting.Runtime;
 /// </remarks>
 internal sealed class ScriptBudget
 {
+    /// <summary>The time for the code of a library, which runs again before each call of its functions.</summary>
+    public const int MaxRegistrationMs = 500;
+
     private const int StepsPerCheck = 4096;
     private const int BytesPerStep = 32;
     private const int LongText = 256;
@@ -23,9 +26,12 @@ internal sealed class ScriptBudget
     private long _startedAt;
     private TimeSpan _longestInterval;
     private long _steps;
+    private double? _registrationEndMs;
 
     /// <summary>The time since the start, as of the last check.</summary>
     public TimeSpan Elapsed { get; private set; }
+
+    private double RunningMs => (Elapsed - _longestInterval).TotalMilliseconds;
 
     /// <summary>Accounts for reading a string, if a script is running.</summary>
     public static void SpendOnText(int length)
@@ -36,10 +42,15 @@ internal sealed class ScriptBudget
 
     public void Start(CommandContext context, IRespSettings limits, TimeProvider time)
     {
-        (_context, _maxMs, _maxBytes) = (context, limits.MaxScriptMs, limits.MaxScriptBytes);
+        (_context, _maxMs, _maxBytes, _registrationEndMs) = (context, limits.MaxScriptMs, limits.MaxScriptBytes, null);
         (_time, _steps, Elapsed, _longestInterval) = (time, 0, TimeSpan.Zero, TimeSpan.Zero);
         (_allocatedBefore, _startedAt) = (GC.GetAllocatedBytesForCurrentThread(), time.GetTimestamp());
     }
+
+    /// <summary>Limits the time until <see cref="EndRegistration"/> to <see cref="MaxRegistrationMs"/>.</summary>
+    public void StartRegistration() => _registrationEndMs = RunningMs + MaxRegistrationMs;
+
+    public void EndRegistration() => _registrationEndMs = null;
 
     public void Stop() => _context = null;
 
@@ -69,7 +80,9 @@ internal sealed class ScriptBudget
         (Elapsed, _steps) = (elapsed, 0);
         if (GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore + plannedBytes > _maxBytes)
             throw Exceeded($"allocate at most {_maxBytes >> 20} MiB", nameof(IRespSettings.MaxScriptBytes));
-        if ((elapsed - _longestInterval).TotalMilliseconds > _maxMs)
+        if (RunningMs > _registrationEndMs)
+            throw new CommandException($"ERR FUNCTION LOAD timeout: a library must register its functions within {MaxRegistrationMs} ms");
+        if (RunningMs > _maxMs)
             throw Exceeded($"run for at most {_maxMs} ms", nameof(IRespSettings.MaxScriptMs));
         _context!.YieldIfNeeded();
     }
