@@ -103,6 +103,7 @@ internal static class InfoCommand
         .. Size("used_memory", sums["used_memory"]),
         .. Size("used_memory_rss", sums["used_memory_rss"]),
         ("used_memory_dataset", sums["used_memory_dataset"]),
+        ("number_of_cached_scripts", sums["number_of_cached_scripts"]),
         .. Size("total_system_memory", sums["total_system_memory"]),
         .. Size("maxmemory", sums[PortStatistics.SilosWithoutLimit] > 0 ? 0 : sums["maxmemory"]),
         ("maxmemory_policy", ConfigCommands.EvictionPolicy(session)),
@@ -120,7 +121,10 @@ internal static class InfoCommand
     private static (string, object)[] Commands(PortStatistics sums) => [.. sums.WithPrefix(PortStatistics.CallsPrefix).Select(calls =>
     {
         long time = sums[PortStatistics.MicrosecondsPrefix + calls.Name];
-        return ($"cmdstat_{calls.Name}", (object)Invariant($"calls={calls.Value},usec={time},usec_per_call={time / (double)calls.Value:F2}"));
+        (long rejected, long failed) = (sums[PortStatistics.RejectionsPrefix + calls.Name], sums[PortStatistics.FailuresPrefix + calls.Name]);
+        double average = time / (double)Math.Max(calls.Value, 1);
+        return ($"cmdstat_{calls.Name}",
+            (object)Invariant($"calls={calls.Value},usec={time},usec_per_call={average:F2},rejected_calls={rejected},failed_calls={failed}"));
     })];
 
     private static async Task<(string, object)[]> KeyspacesAsync(RespSession session)

@@ -15,6 +15,8 @@ internal sealed class PortStatistics
 
     public const string CallsPrefix = "calls_";
     public const string MicrosecondsPrefix = "usec_";
+    public const string RejectionsPrefix = "rejections_";
+    public const string FailuresPrefix = "failures_";
     public const string ErrorsPrefix = "errorstat_";
     public const string Silos = "grid_silos";
     public const string SilosWithoutLimit = "unlimited";
@@ -71,7 +73,7 @@ internal sealed class PortStatistics
     {
         ClientState[] clients = [.. server.Clients.All.Select(static client => client.State)];
         (PortCounters counters, SiloUsage usage, SiloUsage reset) = (server.Counters, server.Cluster.GetUsage(), server.UsageAtReset);
-        (RespCommand Command, long Calls, TimeSpan Time)[] commands = [.. counters.Commands];
+        CommandCounts[] commands = [.. counters.Commands];
         return
         [
             (Silos, 1),
@@ -87,6 +89,7 @@ internal sealed class PortStatistics
             ("used_memory_rss", Environment.WorkingSet),
             ("total_system_memory", GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
             ("maxmemory", usage.LimitBytes),
+            ("number_of_cached_scripts", server.Scripts.Count),
             (SilosWithoutLimit, usage.LimitBytes > 0 ? 0 : 1),
             ("total_connections_received", counters[PortCounter.Connections]),
             ("total_commands_processed", commands.Sum(static command => command.Calls)),
@@ -102,6 +105,8 @@ internal sealed class PortStatistics
             ("used_cpu_user", (long)Environment.CpuUsage.UserTime.TotalMicroseconds),
             .. commands.Select(static row => (CallsPrefix + row.Command.FullName, row.Calls)),
             .. commands.Select(static row => (MicrosecondsPrefix + row.Command.FullName, (long)row.Time.TotalMicroseconds)),
+            .. commands.Select(static row => (RejectionsPrefix + row.Command.FullName, row.Rejections)),
+            .. commands.Select(static row => (FailuresPrefix + row.Command.FullName, row.Failures)),
             .. counters.Errors.Select(static error => (ErrorsPrefix + error.Key, error.Value)),
         ];
     }

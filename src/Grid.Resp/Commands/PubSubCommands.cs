@@ -26,7 +26,7 @@ internal static class PubSubCommands
 
     private static RespCommand[] Family(string prefix, SubscriptionKind kind)
     {
-        const CommandTraits Traits = CommandTraits.Subscribed | CommandTraits.NotInTransaction | CommandTraits.NeverMuted;
+        const CommandTraits Traits = CommandTraits.Subscribed | CommandTraits.NeverMuted;
         (string subscribe, string unsubscribe) = ($"{prefix.ToLowerInvariant()}subscribe", $"{prefix.ToLowerInvariant()}unsubscribe");
         return
         [
@@ -34,7 +34,7 @@ internal static class PubSubCommands
             {
                 AsyncHandler = (session, request, reply) => SubscribeAsync(session, kind, subscribe, Names(request.Arguments, 1), reply),
                 Scheduling = Scheduling.Concurrent,
-                Traits = Traits,
+                Traits = Traits | CommandTraits.NotInTransaction,
             },
             new($"{prefix}UNSUBSCRIBE", -1)
             {

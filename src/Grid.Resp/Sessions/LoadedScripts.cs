@@ -18,6 +18,8 @@ internal sealed class LoadedScripts
     private readonly RecentScripts<string, byte[]> _loaded = new(MaxScripts, MaxBytes, StringComparer.OrdinalIgnoreCase);
     private readonly RecentScripts<string, byte[]> _evaluated = new(MaxScripts, MaxBytes, StringComparer.OrdinalIgnoreCase);
 
+    public int Count => _loaded.Count + _evaluated.Count;
+
     /// <summary>Adds the script of a SCRIPT LOAD, and returns its SHA-1 in hexadecimal.</summary>
     public string Load(ReadOnlySpan<byte> script) => Add(_loaded, script);
 

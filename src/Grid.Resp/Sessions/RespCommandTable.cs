@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
+using Grid.Commands.Streams;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 
@@ -15,14 +16,14 @@ internal sealed class RespCommandTable
     private readonly FrozenDictionary<string, RespCommand>.AlternateLookup<ReadOnlySpan<char>> _byName;
     private readonly FrozenDictionary<string, RespCommand> _indexed;
 
-    /// <summary>Creates a table, and a parent command for each group of subcommands that has none.</summary>
+    /// <summary>Creates a table, and for each group of subcommands HELP and, if it has none, a parent command.</summary>
     public RespCommandTable(IEnumerable<RespCommand> commands)
     {
         _byName = commands
             .GroupBy(static command => command.Name.Split(' ')[0])
             .Select(static group => (group.SingleOrDefault(command => command.Name == group.Key) ?? new RespCommand(group.Key, -2)) with
             {
-                Subcommands = [.. group.Where(command => command.Name != group.Key)],
+                Subcommands = WithHelp(group.Key, [.. group.Where(command => command.Name != group.Key)]),
             })
             .ToFrozenDictionary(static command => command.Name, StringComparer.OrdinalIgnoreCase)
             .GetAlternateLookup<ReadOnlySpan<char>>();
@@ -52,12 +53,24 @@ internal sealed class RespCommandTable
 
     /// <summary>Returns the command or subcommand that the arguments name.</summary>
     /// <exception cref="CommandException">There is none, or it does not accept this many arguments.</exception>
-    public RespCommand Resolve(CommandArguments arguments)
+    public RespCommand Resolve(CommandArguments arguments) => CheckArity(Identify(arguments), arguments);
+
+    /// <summary>Like <see cref="Resolve"/>, for any number of arguments.</summary>
+    /// <exception cref="CommandException">There is no such command.</exception>
+    public RespCommand Identify(CommandArguments arguments)
     {
         RespCommand command = Find(arguments[0]) ?? throw Unknown(arguments);
-        if (command.Subcommands.Count > 0 && arguments.Count > 1)
-            command = FindSubcommand(command, arguments[1]);
-        return command.Accepts(arguments.Count) ? command : throw CommandException.WrongArity(command.FullName);
+        return command.Subcommands.Count > 0 && arguments.Count > 1 ? FindSubcommand(command, arguments[1]) : command;
+    }
+
+    /// <exception cref="CommandException">The command does not accept this many arguments.</exception>
+    public static RespCommand CheckArity(RespCommand command, CommandArguments arguments) =>
+        command.Accepts(arguments.Count) ? command : throw CommandException.WrongArity(command.FullName);
+
+    private static RespCommand[] WithHelp(string parent, RespCommand[] subcommands)
+    {
+        string[] lines = [$"{parent} <subcommand> [<arg> ...]. Subcommands are:", .. subcommands.Select(one => one.Name[(parent.Length + 1)..]), "HELP"];
+        return subcommands.Length == 0 ? [] : [.. subcommands, new($"{parent} HELP", 2) { Handler = (_, _, reply) => reply.Help(lines) }];
     }
 
     private static RespCommand FindSubcommand(RespCommand parent, ReadOnlySpan<byte> name)

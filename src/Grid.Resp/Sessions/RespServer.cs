@@ -122,17 +122,21 @@ internal sealed partial class RespServer(
     {
         ClientState state = session.State;
         QueuedTransaction? failing = state.Transaction;
+        RespCommand? command = null;
+        bool wasCalled = false;
         state.Commands++;
         state.BeginCommand();
         try
         {
-            RespCommand command = commands.Resolve(arguments);
+            command = commands.Identify(arguments);
+            RespCommandTable.CheckArity(command, arguments);
             if (!command.Has(CommandTraits.DirectGet))
                 session.Gets.Flush();
             state.LastCommand = command.FullName;
             state.IsMuted &= !command.Has(CommandTraits.NeverMuted);
             Admit(state, command, arguments);
             Counters.OnCalled(command);
+            wasCalled = true;
             if (Monitor.IsOn)
                 Monitor.Record(session, command, arguments);
             if (failing is not null && !command.Has(CommandTraits.NotQueued))
@@ -150,6 +154,8 @@ internal sealed partial class RespServer(
         catch (Exception failure)
         {
             failing?.HasFailed = true;
+            if (command is not null)
+                Counters.OnError(command, wasCalled);
             ReplyWithError(session, Describe(failure));
         }
     }

@@ -223,7 +223,7 @@ internal sealed class RespSession : IDisposable
         if (call.Result is null)
         {
             Server.SlowLog.Observe(this, call.Command, call.StartedAt);
-            Server.Counters.OnReply(reply);
+            Server.Counters.OnReply(reply, call.Command);
         }
 
         lock (_lock)
@@ -253,7 +253,7 @@ internal sealed class RespSession : IDisposable
             reply.Error(Server.Describe(failure));
         }
 
-        Server.Counters.OnReply(reply.Buffer.Span);
+        Server.Counters.OnReply(reply.Buffer.Span, command.Name);
         if (!slot.IsBlocking)
             Server.SlowLog.Observe(this, command.Name, startedAt);
         lock (_lock)

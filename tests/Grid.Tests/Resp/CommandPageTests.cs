@@ -27,6 +27,7 @@ public sealed class CommandPageTests : IDisposable
             .ToDictionary(static cells => cells[1].Trim('`'), static cells => cells[^2]);
         string[] rows = [.. Table.All.SelectMany(static command => command.Subcommands.Prepend(command))
             .Where(static command => command is not { Spec: null, Handler: null, AsyncHandler: null, Router: null })
+            .Where(static command => !command.Name.EndsWith(" HELP", StringComparison.Ordinal))
             .Select(command => $"| `{command.Name}` | {PermissionsOf(command)} | {differences.GetValueOrDefault(command.Name)} |")
             .Select(static row => row.Replace("  |", " |", StringComparison.Ordinal))];
         if (Environment.GetEnvironmentVariable(Transcript.WriteVariable) is not null)

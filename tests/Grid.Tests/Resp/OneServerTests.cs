@@ -92,9 +92,10 @@ public sealed class OneServerTests : IDisposable
         _here.Node.Usage = new SiloUsage(10, 100, 5, Hits: 1, 0, 0, 0);
         _there.Node.Usage = new SiloUsage(30, 100, 5, Hits: 2, 0, 0, 0);
         _near.Call("SET a 1", "LPUSH a x");
-        _far.Call("SET b 1", "NOSUCH");
-        HasFields("connected_clients:2", "used_memory:40", "maxmemory:200", "keyspace_hits:3", "cmdstat_set:calls=2,usec=0,usec_per_call=0.00",
-            "errorstat_WRONGTYPE:count=1", "total_error_replies:2", "grid_silos:2");
+        _far.Call("SET b 1", "NOSUCH", "GET", "SELECT 99", "EVAL 'return {err=\"MY_CODE text\"}' 0");
+        HasFields("connected_clients:2", "used_memory:40", "maxmemory:200", "keyspace_hits:3", "number_of_cached_scripts:1", "grid_silos:2");
+        HasFields("errorstat_WRONGTYPE:count=1", "errorstat_MY_CODE:count=1", "total_error_replies:5");
+        HasFields(Counts("set", 2, 0, 0), Counts("lpush", 1, 0, 1), Counts("get", 0, 1, 0), Counts("select", 1, 0, 1));
 
         Assert.Equal("+OK", _near.Call("CONFIG RESETSTAT"));
         _there.Node.Usage = new SiloUsage(30, LimitBytes: 0, 5, Hits: 6, 0, 0, 0);
@@ -102,6 +103,9 @@ public sealed class OneServerTests : IDisposable
 
         _there.Node.IsSilent = true;
         HasFields("connected_clients:1", "grid_silos:1", "grid_silos_silent:1");
+
+        static string Counts(string name, int calls, int rejected, int failed) =>
+            $"cmdstat_{name}:calls={calls},usec=0,usec_per_call=0.00,rejected_calls={rejected},failed_calls={failed}";
 
         void HasFields(params string[] fields) =>
             Assert.Empty(fields.Except(_near.Call("INFO clients memory stats commandstats errorstats").Split(' ')));

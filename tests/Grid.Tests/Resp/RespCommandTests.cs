@@ -40,6 +40,8 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("WATCH a;SET a 1;WATCH a;MULTI;SET e 1;EXEC;GET e", "+OK +OK +OK +OK +QUEUED *-1 $-1")]
     [InlineData("WATCH a;SET a 1;UNWATCH;MULTI;SET e 1;EXEC", "+OK +OK +OK +OK +QUEUED *1 +OK")]
     [InlineData("SUBSCRIBE a b;PING;UNSUBSCRIBE a", "*3 $9 subscribe $1 a :1 *3 $9 subscribe $1 b :2 *2 $4 pong $0  *3 $11 unsubscribe $1 a :1")]
+    [InlineData("MULTI;UNSUBSCRIBE a;EXEC", "+OK +QUEUED *1 *3 $11 unsubscribe $1 a :0")]
+    [InlineData("SLOWLOG HELP", "*5 +SLOWLOG <subcommand> [<arg> ...]. Subcommands are: +GET +LEN +RESET +HELP")]
     public void Commands_reply_as_in_Redis(string commands, string replies) => Assert.Equal(replies, _client.Call(commands.Split(';')));
 
     [Theory]
