@@ -107,7 +107,7 @@ public abstract class GridCollection
     internal ValueTask<GridValue<T>> Wait<T>(
         string? line, TimeSpan timeout, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, in CallOptions options,
         CancellationToken token) =>
-        Channel.WaitAsync(new KeyWait([_key], line, timeout), command.For(KeyspaceName), parser, state, options, token);
+        Channel.WaitAsync(KeyWait.For([_key], line, timeout), command.For(KeyspaceName), parser, state, options, token);
 
     private protected static ReadOnlySpan<byte> Choose(
         SetCombination combination, ReadOnlySpan<byte> union, ReadOnlySpan<byte> intersection, ReadOnlySpan<byte> difference) => combination switch

@@ -135,7 +135,7 @@ public sealed class GridList<T> : GridCollection
         GridList<T>[] lists = [.. others];
         CommandBuilder command = AddKeys(CommandBuilder.Start("LMPOP"u8).Add(1 + lists.Length), lists, areWritten: true).Add(NameOf(end));
         bool isQualified = Array.Exists(lists, list => list.KeyspaceName != KeyspaceName);
-        KeyWait wait = new([Key.Bytes, .. lists.Select(static list => list.Key.Bytes)], PopLine, timeout)
+        KeyWait wait = KeyWait.For([Key.Bytes, .. lists.Select(static list => list.Key.Bytes)], PopLine, timeout) with
         {
             Keyspaces = isQualified ? [KeyspaceName, .. lists.Select(static list => list.KeyspaceName)] : null,
         };

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Text;
 using Grid.Commands.Algebra;
 using Grid.Commands.Batches;
+using Grid.Commands.Databases;
 using Grid.Commands.Geospatial;
 using Grid.Commands.Hashes;
 using Grid.Commands.HyperLogLogs;
@@ -47,6 +48,7 @@ internal sealed class CommandTable
         .. GeoCommands.All,
         .. AlgebraCommands.All,
         .. ScanCommands.All,
+        .. DatabaseCommands.All,
         .. BatchCommands.All,
         .. StreamCommands.All,
         .. QueryCommands.All,

@@ -33,6 +33,7 @@ internal static class LimitExemptions
         "XREADGROUP" or "XGROUP" or "RENAME" or "RENAMENX" or "GRID.MOVE" => LimitExemption.Delivery,
         "DEL" or "UNLINK" or "HDEL" or "LTRIM" or "XTRIM" or "XSETID" or "ZREMRANGEBYRANK" or "ZREMRANGEBYSCORE" or "ZREMRANGEBYLEX"
             or "EXPIRE" or "PEXPIRE" or "EXPIREAT" or "PEXPIREAT" or "PERSIST" or "GETEX" or "DELIFEQ"
+            or "GRID.DB.FLUSHDB" or "GRID.DB.FLUSHALL"
             or "HEXPIRE" or "HPEXPIRE" or "HEXPIREAT" or "HPEXPIREAT" or "HPERSIST" or "HGETEX" => LimitExemption.Maintenance,
         _ => LimitExemption.None,
     };

@@ -19,7 +19,7 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly Dictionary<string, LinkedList<WaitTicket>> _lines = [];
+    private readonly Dictionary<string, WaitLine> _lines = [];
 
     /// <summary>Whether the last attempt found nothing and no change has been seen since. It is only a hint.</summary>
     public bool IsIdle { get; set; }
@@ -29,31 +29,37 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
 
     /// <summary>Returns whether a caller in the ticket's line has shown that the same request has to wait. The caller holds the lock.</summary>
     public bool HasSameRequest(WaitTicket ticket) =>
-        _lines.GetValueOrDefault(ticket.Line) is { First.Value.IgnoresError: false } line && line.Any(other => other.Request == ticket.Request);
+        _lines.GetValueOrDefault(ticket.Line)?.Callers is { First.Value.IgnoresError: false } line
+        && line.Any(other => other.Request == ticket.Request);
 
     /// <summary>Appends a caller to its line. The caller holds the lock.</summary>
-    public LinkedListNode<WaitTicket> Join(WaitTicket ticket)
+    public WaitPlace Join(WaitTicket ticket)
     {
-        if (!_lines.TryGetValue(ticket.Line, out LinkedList<WaitTicket>? line))
-            _lines[ticket.Line] = line = new();
+        if (!_lines.TryGetValue(ticket.Line, out WaitLine? line))
+            _lines[ticket.Line] = line = new WaitLine(calls, key, sharedLock);
 
         // The key may have changed since the caller's last attempt.
-        if (line.Count == 0 || ticket.Line.Length == 0)
+        if (line.Callers.Count == 0 || ticket.Line.Length == 0)
             ticket.Wake();
-        return line.AddLast(ticket);
+        return new WaitPlace(this, line, line.Callers.AddLast(ticket));
     }
 
-    public void Leave(LinkedListNode<WaitTicket> place)
+    /// <param name="place">The caller's place.</param>
+    /// <param name="hasChangedKey">Whether the caller is known to have taken an element of this key.</param>
+    public void Leave(WaitPlace place, bool hasChangedKey)
     {
+        (LinkedList<WaitTicket> callers, LinkedListNode<WaitTicket> node) = (place.Line.Callers, place.Node);
         lock (sharedLock)
         {
-            LinkedList<WaitTicket> line = place.List!;
-            if (line.First == place && place.Value.Line.Length > 0)
-                place.Next?.Value.Wake();
-            line.Remove(place);
-            if (line.Count == 0)
-                _lines.Remove(place.Value.Line);
+            if (callers.First == node && node.Value.Line.Length > 0)
+                node.Next?.Value.Wake();
+            callers.Remove(node);
+            if (callers.Count > 0)
+                return;
+            _lines.Remove(node.Value.Line);
         }
+
+        place.Line.OnClosed(hasChangedKey);
     }
 
     private async Task RunAsync(bool usesFeed)
@@ -127,11 +133,14 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
     {
         lock (sharedLock)
         {
-            foreach ((string name, LinkedList<WaitTicket> line) in _lines)
+            foreach ((string name, WaitLine line) in _lines)
             {
-                for (LinkedListNode<WaitTicket>? place = line.First; place is not null; place = name.Length == 0 ? place.Next : null)
+                for (LinkedListNode<WaitTicket>? place = line.Callers.First; place is not null; place = name.Length == 0 ? place.Next : null)
                     place.Value.Wake();
             }
         }
     }
 }
+
+/// <summary>A caller's place in the line of one of its keys.</summary>
+internal readonly record struct WaitPlace(AwaitedKey Key, WaitLine Line, LinkedListNode<WaitTicket> Node);

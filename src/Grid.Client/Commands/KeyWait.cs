@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Grid.Client.Commands;
 
 /// <summary>Describes what a caller waits for.</summary>
@@ -12,9 +14,18 @@ internal readonly record struct KeyWait(byte[][] Keys, string? Line, TimeSpan Ti
     /// <summary>The keyspace of each key, or null if all are in the caller's. The first key is always in the caller's.</summary>
     public string[]? Keyspaces { get; init; }
 
+    /// <summary>
+    /// What the caller takes from its keys, by the name in <c>GRID.TURN</c>. It then takes turns with the callers of other clients. Otherwise null.
+    /// </summary>
+    public byte[]? Source { get; init; }
+
     /// <summary>A hash of everything that determines the reply to an attempt, such as the command and the user.</summary>
     public ulong Request { get; init; }
 
     /// <summary>Runs when the caller has taken its place in line.</summary>
     public Action? OnJoined { get; init; }
+
+    /// <summary>Returns a wait whose line is named after its <see cref="Source"/>.</summary>
+    public static KeyWait For(byte[][] keys, string? line, TimeSpan timeout) =>
+        new(keys, line, timeout) { Source = line is null ? null : Encoding.UTF8.GetBytes(line) };
 }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
+using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
@@ -10,7 +11,8 @@ namespace Grid.Client.Commands;
 /// <remarks>
 /// <para>
 /// Thread-safe; one instance serves a client. Callers that compete for the same elements name the same <i>line</i>. Only the first caller
-/// of a line is woken by a change, and it wakes the next one when it leaves, so they are served in order of arrival.
+/// of a line is woken by a change, and it wakes the next one when it leaves, so they are served in order of arrival. Before
+/// its attempt, that caller asks the key's shard whether one of another client has waited longer (<see cref="WaitLine"/>).
 /// </para>
 /// <para>
 /// No wake-up is lost, because every caller that becomes first makes an attempt, and so does the first caller when the watch has started.
@@ -27,7 +29,13 @@ internal sealed class KeyWaiter
     /// <summary>Each watched key enlarges every poll of its shard's feed. Further keys are polled with attempts instead.</summary>
     private const int MaxWatchedKeys = 4096;
 
+    /// <summary>A caller asks once for each of its keys, so one with more keys takes no turns with other clients.</summary>
+    private const int MaxKeysForTurns = 32;
+
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The caller whose turn it is can leave without changing the key, and nothing then wakes the others.</summary>
+    private static readonly TimeSpan TurnPollDelay = TimeSpan.FromMilliseconds(25);
     private static readonly ConditionalWeakTable<ChangeFeeds, KeyWaiter> Instances = [];
 
     private readonly Lock _lock = new();
@@ -51,11 +59,12 @@ internal sealed class KeyWaiter
             return await attempt(ticket).ConfigureAwait(false);
 
         // The usual case of a busy queue needs no watch.
-        bool hasFailed = false;
+        (bool hasFailed, bool hasFound) = (false, false);
+        List<WaitPlace>? places = null;
         if (!waiter.HasSameRequest(calls.Name, wait.Keys[0], ticket) && await TryAsync().ConfigureAwait(false) is { Found: true } first)
             return first;
 
-        List<(AwaitedKey Key, LinkedListNode<WaitTicket> Place)> places = waiter.Join(calls, wait, ticket);
+        places = waiter.Join(calls, wait, ticket);
         try
         {
             // The watch may have ended during the failed attempt, and the caller's next wait must also check the shard first.
@@ -65,9 +74,12 @@ internal sealed class KeyWaiter
             while (await ticket.WaitAsync().ConfigureAwait(false))
             {
                 if (await TryAsync().ConfigureAwait(false) is { Found: true } found)
+                {
+                    hasFound = true;
                     return found;
-                foreach ((AwaitedKey key, _) in places)
-                    key.IsIdle = true;
+                }
+
+                places.ForEach(static place => place.Key.IsIdle = true);
                 if (!hasFailed)
                     continue;
                 await Task.Delay(RetryDelay, calls.Dispatcher.Clock.Time, token).ConfigureAwait(false);
@@ -79,8 +91,8 @@ internal sealed class KeyWaiter
         }
         finally
         {
-            foreach ((AwaitedKey key, LinkedListNode<WaitTicket> place) in places)
-                key.Leave(place);
+            foreach (WaitPlace place in places)
+                place.Key.Leave(place, hasChangedKey: hasFound && places.Count == 1);
         }
 
         async ValueTask<GridValue<T>> TryAsync()
@@ -88,6 +100,8 @@ internal sealed class KeyWaiter
             ticket.OnAttempt();
             try
             {
+                if (places is { Count: <= MaxKeysForTurns } && wait.Source is { } source)
+                    return await TryInTurnAsync(source).ConfigureAwait(false);
                 if (wait.Line is not null && (hasFailed || waiter.AreIdle(calls.Name, wait)))
                     await CheckShardAsync(calls, wait.Keys[0], ticket).ConfigureAwait(false);
                 hasFailed = false;
@@ -100,6 +114,32 @@ internal sealed class KeyWaiter
                 return default;
             }
         }
+
+        // The question is a read, so it also checks the shard.
+        async ValueTask<GridValue<T>> TryInTurnAsync(byte[] source)
+        {
+            bool isTurn = await IsTurnAsync(places, ticket, source, checksShard: hasFailed).ConfigureAwait(false);
+            hasFailed = false;
+            GridValue<T> result = isTurn ? await attempt(ticket).ConfigureAwait(false) : default;
+            if (isTurn && !result.Found)
+                places.ForEach(place => place.Line.OnEmpty(source));
+            return result;
+        }
+    }
+
+    /// <summary>Returns whether any of a caller's keys has an element for it. An outage of a later key's shard does not hold up an earlier key.</summary>
+    private static async ValueTask<bool> IsTurnAsync(List<WaitPlace> places, WaitTicket ticket, byte[] source, bool checksShard)
+    {
+        foreach (Task<Turn> asking in places.ConvertAll(place => place.Line.AskAsync(ticket, source, checksShard)))
+        {
+            Turn turn = await asking.ConfigureAwait(false);
+            if (turn is Turn.Now or Turn.Backlog)
+                return true;
+            if (turn == Turn.Later)
+                ticket.WakeAfter(TurnPollDelay);
+        }
+
+        return false;
     }
 
     /// <summary>
@@ -137,9 +177,9 @@ internal sealed class KeyWaiter
         _keys.Count == 0 ? null : _keys.GetValueOrDefault((keyspace, Encoding.Latin1.GetString(key)));
 
     /// <summary>Joins the lines of all keys in one step, so that callers have the same order in each of them.</summary>
-    private List<(AwaitedKey, LinkedListNode<WaitTicket>)> Join(KeyspaceCalls calls, in KeyWait wait, WaitTicket ticket)
+    private List<WaitPlace> Join(KeyspaceCalls calls, in KeyWait wait, WaitTicket ticket)
     {
-        List<(AwaitedKey, LinkedListNode<WaitTicket>)> places = new(wait.Keys.Length);
+        List<WaitPlace> places = new(wait.Keys.Length);
         lock (_lock)
         {
             for (int i = 0; i < wait.Keys.Length; i++)
@@ -153,7 +193,7 @@ internal sealed class KeyWaiter
                     awaited.Start(usesFeed: _keys.Count <= MaxWatchedKeys);
                 }
 
-                places.Add((awaited, awaited.Join(ticket)));
+                places.Add(awaited.Join(ticket));
             }
         }
 

@@ -9,7 +9,9 @@ internal sealed class WaitTicket : IRecipient, IDisposable
     private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromDays(45);
 
     private readonly CancellationToken _token;
+    private readonly TimeProvider _time;
     private readonly ITimer? _timer;
+    private ITimer? _reminder;
     private TaskCompletionSource _woken = NewSignal();
     private TimeSpan _timerRest;
     private volatile bool _hasTimedOut;
@@ -19,7 +21,7 @@ internal sealed class WaitTicket : IRecipient, IDisposable
     public WaitTicket(KeyWait wait, TimeProvider time, CancellationToken token)
     {
         (Line, Request, _token, _timerRest) = (wait.Line ?? "", wait.Request, token, wait.Timeout);
-        _hasTimedOut = wait.Timeout == TimeSpan.Zero;
+        (_hasTimedOut, _time, SinceTicks) = (wait.Timeout == TimeSpan.Zero, time, time.GetUtcNow().UtcTicks);
         if (wait.Timeout <= TimeSpan.Zero)
             return;
         _timer = time.CreateTimer(static self => ((WaitTicket)self!).OnTimer(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -31,6 +33,9 @@ internal sealed class WaitTicket : IRecipient, IDisposable
 
     /// <inheritdoc cref="KeyWait.Request"/>
     public ulong Request { get; }
+
+    /// <summary>The wall-clock time at which the wait began. It orders the callers of different clients.</summary>
+    public long SinceTicks { get; }
 
     /// <summary>Whether the last attempt ignored an error that a new caller must get.</summary>
     public bool IgnoresError { get; set; }
@@ -49,6 +54,13 @@ internal sealed class WaitTicket : IRecipient, IDisposable
 
     public void Wake() => Volatile.Read(ref _woken).TrySetResult();
 
+    /// <summary>Schedules a wake-up in place of any earlier one. Only the waiting caller calls this.</summary>
+    public void WakeAfter(TimeSpan delay)
+    {
+        _reminder?.Dispose();
+        _reminder = _time.CreateTimer(static self => ((WaitTicket)self!).Wake(), this, delay, Timeout.InfiniteTimeSpan);
+    }
+
     /// <summary>Waits for a wake-up and consumes it. An attempt that starts afterward covers every wake-up so far.</summary>
     /// <returns>False if the timeout has elapsed.</returns>
     public async ValueTask<bool> WaitAsync()
@@ -60,7 +72,11 @@ internal sealed class WaitTicket : IRecipient, IDisposable
         return !_hasTimedOut;
     }
 
-    public void Dispose() => _timer?.Dispose();
+    public void Dispose()
+    {
+        _timer?.Dispose();
+        _reminder?.Dispose();
+    }
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -25,6 +25,7 @@ internal static class BatchCommands
         new("GRID.MULTI", -3, KeyAccess.None, Multi) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
         new("GRID.TRY", -4, KeyAccess.None, Try) { Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
         AcrossCommand.Spec,
+        TurnCommand.Spec,
         .. PriorityCommands.All,
     ];
 

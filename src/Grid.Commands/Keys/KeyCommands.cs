@@ -98,7 +98,7 @@ internal static class KeyCommands
     }
 
     /// <summary>Moves a value and its expiry. Strings are copied, and so are collections between shards or below format level 3.</summary>
-    private static bool TryMove(CommandContext context, Entry source, Entry destination, bool replaces)
+    internal static bool TryMove(CommandContext context, Entry source, Entry destination, bool replaces)
     {
         if (source.Type is null or EntryType.String || (destination.Exists && !replaces) || !CanMove(context, source, destination))
             return TryCopy(source, destination, replaces) && source.Delete();

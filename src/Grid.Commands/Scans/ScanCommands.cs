@@ -21,9 +21,6 @@ internal static class ScanCommands
     /// <summary>A page ends with the element that reaches this size.</summary>
     private const int MaxPageBytes = 4 << 20;
 
-    /// <summary>The steps of <see cref="Glob"/> that count as one of <see cref="Transaction.Spend"/>.</summary>
-    private const int GlobStepsPerStep = 4;
-
     public static CommandSpec[] All =>
     [
         new("HSCAN", -3, KeyAccess.Read, static (c, a) => Scan(c, a, EntryType.Hash)),
@@ -55,7 +52,7 @@ internal static class ScanCommands
         (int page, long values) = (reply.BeginAggregate(), 0);
         for (long rank = first; rank < end; rank++)
         {
-            if (elements.TryGet(rank, out Item item) && (pattern == 0 || IsMatch(context.Transaction, arguments[pattern], NameOf(item, type))))
+            if (elements.TryGet(rank, out Item item) && (pattern == 0 || context.Transaction.IsMatch(arguments[pattern], NameOf(item, type))))
                 values += Write(reply, item, type, withValues);
         }
 
@@ -151,13 +148,6 @@ internal static class ScanCommands
         return 2;
     }
 
-    private static bool IsMatch(Transaction transaction, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
-    {
-        bool isMatch = Glob.IsMatch(pattern, text, transaction.RemainingSteps * GlobStepsPerStep, out long steps);
-        transaction.Spend(1 + (steps / GlobStepsPerStep));
-        return isMatch;
-    }
-
     /// <summary>The consecutive items that are the elements of a hash, set or sorted set, in byte order.</summary>
     private readonly struct Elements
     {
@@ -202,7 +192,7 @@ internal static class ScanCommands
 
         public void OnEntry(ReadOnlySpan<byte> key, in EntryView entry)
         {
-            if ((type is not null && entry.Type.Visible() != type) || !IsMatch(transaction, pattern, key))
+            if ((type is not null && entry.Type.Visible() != type) || !transaction.IsMatch(pattern, key))
                 return;
             page.Bulk(key);
             Count++;

@@ -37,6 +37,7 @@ internal sealed class EventRecorder
     private static string EventsOf(string command, CommandArguments arguments, Entry entry, string added) =>
         Removal(command, arguments, entry) is { } removal ? removal + added + (entry.Exists ? "" : Deleted)
         : command is "RENAME" or "RENAMENX" or "GRID.MOVE" ? $"g{(command[0] == 'R' ? "rename" : "move")}_{(entry.Exists ? "to" : "from")} "
+        : command is "GRID.DB.FLUSHDB" or "GRID.DB.FLUSHALL" or "GRID.DB.SWAPDB" ? ""
         : entry.Exists ? Addition(command, arguments, entry) + added
         : Deleted;
 

@@ -9,6 +9,9 @@ internal interface IShardRules
     /// <summary>Returns the shard of a key that does not belong to this one, or -1 if calls cannot use the key.</summary>
     int ShardOf(string keyspace, ReadOnlySpan<byte> key) => -1;
 
+    /// <summary>Returns the shards that can have keys of a keyspace. There are none if calls cannot use it.</summary>
+    ShardRange ShardsOf(string keyspace) => ShardRange.Only;
+
     /// <summary>Returns the time to live of entries that are created without one, or 0 if they do not expire.</summary>
     long DefaultTimeToLiveMs(string keyspace);
 
@@ -17,4 +20,11 @@ internal interface IShardRules
 
     /// <summary>Whether calls must record their keyspace events, because a watcher asks for them.</summary>
     bool RecordsEvents => false;
+}
+
+/// <summary>Consecutive shards, and the number of the shard on which the call runs, which need not be among them.</summary>
+internal readonly record struct ShardRange(int First, int Count, int Own)
+{
+    /// <summary>The range for a store that has all keys.</summary>
+    public static ShardRange Only => new(0, 1, 0);
 }

@@ -45,7 +45,9 @@ internal static class KeyFetches
         while (reader.MoveNext())
         {
             PartKey key = reader.Current;
-            if (transaction.Owns(key.Keyspace, key.Key))
+            if (KeyPage.IsPage(key.Keyspace))
+                WritePage(transaction, reader, reply);
+            else if (transaction.Owns(key.Keyspace, key.Key))
                 Write(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: false), reader, reply);
             else
                 reply.WriteByte((byte)FetchedState.Misrouted);
@@ -56,6 +58,19 @@ internal static class KeyFetches
 
     /// <summary>Enumerates the keys of a request. A key is marked as written if an earlier evaluation of the call changed it.</summary>
     public static Reader KeysOf(ReadOnlySpan<byte> request) => new(request);
+
+    private static void WritePage(Transaction transaction, in Reader request, PooledBuffer reply)
+    {
+        ulong version = KeyPage.VersionOf(transaction);
+        bool hasValue = !(version == request.KnownVersion && request.Flags.HasFlag(FetchFlags.HasValue)) && reply.Length < FullReplyBytes;
+        reply.WriteByte((byte)(hasValue ? FetchedState.StringWithValue : FetchedState.String));
+        reply.WriteUInt64(version);
+
+        // It has no expiry, no stored bytes and no watcher.
+        reply.Write([(byte)EntryType.String, 0, 0, 0]);
+        if (hasValue)
+            reply.WriteBytes(KeyPage.Parse(request.Current.Key).Read(transaction));
+    }
 
     private static void Write(Transaction transaction, Entry entry, in Reader request, PooledBuffer reply)
     {

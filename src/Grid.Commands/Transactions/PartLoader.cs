@@ -35,7 +35,7 @@ internal static class PartLoader
             conflict = check == PartCheck.None || transaction.Owns(key.Keyspace, key.Key)
                 ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: check == PartCheck.None)
                 : null;
-            if (conflict is null || !IsAsRead(conflict, part.Read, part.Version, check))
+            if (conflict is null || !(KeyPage.IsPage(key.Keyspace) ? KeyPage.Validate(transaction, part.Version) : IsAsRead(conflict, part.Read, part.Version, check)))
             {
                 transaction.Rollback();
                 return false;

@@ -70,7 +70,7 @@ internal sealed partial class Transaction
     /// <exception cref="CommandException">The call exceeds one.</exception>
     internal void CheckRemoteLimits(int replyBytes)
     {
-        if (HasScanned)
+        if (HasScanned && _listing is null)
             throw new CommandException("ERR A call that scans a shard cannot use keys of other shards");
         if (WrittenBytes > 0 && WrittenBytes + replyBytes > MaxWrittenBytes)
         {
@@ -82,7 +82,11 @@ internal sealed partial class Transaction
     private Entry OpenRemote(string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
         int shard = rules.ShardOf(keyspace, key);
-        RemoteEntry remote = shard >= 0 ? FindRemote(shard, keyspace, key, hash) : throw CommandException.CrossShard();
+        return OpenRemote(shard >= 0 ? FindRemote(shard, keyspace, key, hash) : throw CommandException.CrossShard());
+    }
+
+    private Entry OpenRemote(RemoteEntry remote)
+    {
         if (remote.Opened is { } opened)
             return opened;
         DemandRoomForKey();

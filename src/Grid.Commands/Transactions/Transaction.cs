@@ -84,6 +84,9 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>The positions of unfinished scans. They outlive the call.</summary>
     public ScanBookmarks Bookmarks => field ??= new ScanBookmarks();
 
+    /// <summary>The clients that wait for the elements of keys. They outlive the call.</summary>
+    public WaitingLines Lines => field ??= new WaitingLines();
+
     /// <summary>The epoch of the primary that runs the commands.</summary>
     public long Epoch { get; init; }
 
@@ -243,7 +246,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         Entries.Clear();
         Scratch.Trim();
         _moves.Clear();
-        (Reservation, PriorityMs) = (null, null);
+        (Reservation, PriorityMs, _listing) = (null, null, null);
         _moves.Capacity = Math.Min(_moves.Capacity, MaxPooledEntries);
         (_index, WrittenBytes, _createdBytes, HasScanned, _hasImported) = (null, 0, 0, false, false);
     }

@@ -13,11 +13,7 @@ internal static class FunctionPayload
         PooledBuffer payload = PooledBuffer.Rent(256);
         RdbWriter rdb = new(payload);
         foreach (byte[] code in libraries)
-        {
-            rdb.WriteByte(RdbFormat.Function2);
-            rdb.WriteString(code);
-        }
-
+            rdb.WriteFunctionLibrary(code);
         DumpPayload.Seal(payload, Version);
         byte[] bytes = payload.Span.ToArray();
         payload.Release();

@@ -126,6 +126,13 @@ public sealed class RdbWriter
         sink.Advance(RdbFormat.ChecksumBytes);
     }
 
+    /// <summary>Writes the code of a function library, which Redis 7.0 and later read.</summary>
+    internal void WriteFunctionLibrary(ReadOnlySpan<byte> code)
+    {
+        WriteByte(RdbFormat.Function2);
+        WriteString(code);
+    }
+
     /// <summary>Writes the expiry, type and key of an entry whose value follows.</summary>
     internal void WriteKey(byte type, ReadOnlySpan<byte> key, long expiryUnixMs)
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
@@ -27,6 +28,12 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     /// <summary>Returns the shard of a key, or -1 if no shard serves its keyspace.</summary>
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) =>
         _routing.IsFrozen(keyspace) ? -1 : _routing.HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home ? home : shardOf(key, shardCount);
+
+    /// <summary>Returns the shards that serve a keyspace.</summary>
+    public ShardRange ShardsOf(string keyspace) =>
+        _routing.IsFrozen(keyspace) ? default
+        : _routing.HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home ? new(home, 1, term.Copy.Shard)
+        : new(0, shardCount, term.Copy.Shard);
 
     /// <summary>Returns whether a client may have ordered its operations on a keyspace by a routing that no longer holds.</summary>
     public bool IsOutdated(long clientVersion, string keyspace) => clientVersion != 0 && clientVersion <= _routing.Version

@@ -58,6 +58,8 @@ internal sealed class Coordinator(
         // The client relies on the order of its operations with one routing key, even if they don't open it.
         Locks.Claim(call, call.Keyspace, call.Key, KeyHash.Compute(call.Key), isExclusive, now);
         Locks.Claim(call, transaction, isExclusive, now);
+        if (transaction.HasScanned)
+            Locks.ClaimForScan(call);
         if (call.View is { IsComplete: false })
             Fetch(call, now);
         else if (call.IsGranted)

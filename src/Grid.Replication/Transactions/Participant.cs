@@ -46,7 +46,12 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
         {
             bool isExclusive = (request.Flags & TransactionFlags.Exclusive) != 0;
             foreach (PartKey key in KeyFetches.KeysOf(request.Body))
-                Locks.Claim(transaction, key.Keyspace, key.Key, KeyHash.Compute(key.Key), isExclusive, now);
+            {
+                if (KeyPage.IsPage(key.Keyspace))
+                    Locks.ClaimForScan(transaction);
+                else
+                    Locks.Claim(transaction, key.Keyspace, key.Key, KeyHash.Compute(key.Key), isExclusive, now);
+            }
         }
 
         if (transaction.IsGranted)

@@ -96,6 +96,13 @@ internal static class BlockingCommands
     private static async Task RunAsync(RespSession session, CommandSpec spec, RespRequest request, Wait wait, RespWriter reply)
     {
         int[] keys = [.. ShardCommands.FindKeys(spec, request.Arguments)];
+        if (keys.Length == 0)
+        {
+            // The command is invalid, and the shard says why.
+            reply.Raw(await ShardCommands.CallAsync(session, request).ConfigureAwait(false));
+            return;
+        }
+
         bool spansShards = ShardCommands.SpansShards(session, spec, request.Arguments);
         RespRequest attempt = wait.PinsIds ? await PinIdsAsync(session, request, keys).ConfigureAwait(false) : request;
 
@@ -104,6 +111,7 @@ internal static class BlockingCommands
         awaited = awaited with
         {
             Line = spansShards && wait.Line is not null ? $"{wait.Line} on {string.Join(' ', ShardsOf(session, request, keys))}" : wait.Line,
+            Source = wait.Line is null ? null : Encoding.Latin1.GetBytes(wait.Line),
             Request = HashOf(session, request, wait),
         };
         GridValue<byte[]> found = default;

@@ -26,14 +26,14 @@ internal static class ClusterCommands
         Create("READWRITE", 1, static (_, _, reply) => reply.Ok()),
     ];
 
+    /// <summary>Creates the error for a command of the cluster port on another port.</summary>
+    public static CommandException Disabled() =>
+        new("ERR This instance has cluster support disabled. Cluster clients connect to Grid:RespClusterPort.");
+
     private static RespCommand Create(string name, int arity, Action<Topology, CommandArguments, RespWriter> run) => new(name, arity)
     {
-        Handler = (session, arguments, reply) => run(
-            session.State.Role == PortRole.Cluster
-                ? session.Server.Cluster.Topology
-                : throw new CommandException("ERR This instance has cluster support disabled. Cluster clients connect to Grid:RespClusterPort."),
-            arguments,
-            reply),
+        Handler = (session, arguments, reply) =>
+            run(session.State.Role == PortRole.Cluster ? session.Server.Cluster.Topology : throw Disabled(), arguments, reply),
     };
 
     private static void Info(Topology topology, CommandArguments arguments, RespWriter reply) => reply.Verbatim(Invariant(

@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Commands.Transactions;
-using Grid.Formats.Commands;
+using Grid.Commands.Databases;
 using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
@@ -30,11 +29,10 @@ internal static class FlushCommands
     {
         return new RespCommand(name, -1)
         {
-            Traits = CommandTraits.AllShards,
             Guard = (session, keyspace, _) => Authorize(session, keyspace),
             AsyncHandler = async (session, request, reply) =>
             {
-                CheckOptions(request.Arguments);
+                DatabaseCalls.CheckFlushOptions(request.Arguments);
                 await ClearAsync(session.Server, name, Authorize(session, session.State.Keyspace)).ConfigureAwait(false);
                 reply.Ok();
             },
@@ -47,12 +45,6 @@ internal static class FlushCommands
                 session.Server.Demand(session.State, GridPermissions.Delete, name, keyspace);
             return keyspaces;
         }
-    }
-
-    private static void CheckOptions(CommandArguments arguments)
-    {
-        if (arguments.Count > 2 || (arguments.Count == 2 && !arguments.Is(1, "SYNC"u8) && !arguments.Is(1, "ASYNC"u8)))
-            throw CommandException.Syntax();
     }
 
     private static async Task ClearAsync(RespServer server, string name, IReadOnlyList<string> keyspaces)

@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Sessions;
@@ -12,13 +13,26 @@ internal static class IntrospectionCommands
     [
         new("COMMAND", -1) { Handler = static (session, _, reply) => Describe([.. session.Server.Commands.All], reply) },
         new("COMMAND COUNT", 2) { Handler = static (session, _, reply) => reply.Integer(session.Server.Commands.All.Count()) },
-        new("COMMAND LIST", 2) { Handler = List },
+        new("COMMAND LIST", -2) { Handler = List },
         new("COMMAND INFO", -2) { Handler = Info },
         new("COMMAND GETKEYS", -3) { Handler = GetKeys },
     ];
 
-    private static void List(RespSession session, CommandArguments arguments, RespWriter reply) =>
-        reply.Strings([.. session.Server.Commands.Indexed.Select(static command => command.FullName)]);
+    private static void List(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        IEnumerable<string> names = session.Server.Commands.Indexed.Select(static command => command.FullName);
+        if (arguments.Count > 2)
+        {
+            if (arguments.Count != 5 || !arguments.Is(2, "FILTERBY"u8))
+                throw CommandException.Syntax();
+            if (arguments.Is(3, "ACLCAT"u8))
+                throw new CommandException("ERR Grid's commands have no ACL categories. Filter by PATTERN.");
+            byte[] pattern = Encoding.UTF8.GetBytes(CommandException.Quote(arguments[4]).ToLowerInvariant());
+            names = arguments.Choice(3, "PATTERN"u8, "MODULE"u8) ? names.Where(name => Glob.IsMatch(pattern, Encoding.ASCII.GetBytes(name))) : [];
+        }
+
+        reply.Strings([.. names]);
+    }
 
     private static void Info(RespSession session, CommandArguments arguments, RespWriter reply)
     {

@@ -1,9 +1,11 @@
 using System.Buffers.Binary;
-using System.Buffers.Text;
+using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
+using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
 
@@ -12,23 +14,19 @@ namespace Grid.Resp.Commands;
 /// <summary>The commands on a whole database, which visit all of its shards, and those that name another database.</summary>
 internal static class KeyspaceCommands
 {
-    /// <summary>
-    /// A SCAN cursor has the shard above the first bits of a hash. It stays below 2^53, because JavaScript clients keep it in a number.
-    /// </summary>
-    private const int PositionBits = 40;
-    private const int DroppedBits = 64 - PositionBits;
-
-    private const int DefaultCount = 10;
-    private const int KeysPerPage = 4096;
     private const int RandomCandidates = 16;
+
+    private static readonly KeyScan Everything = new(0, 0, KeyScan.MaxCount, [(byte)'*'], []);
 
     public static RespCommand[] All =>
     [
-        new("SCAN", -2) { AsyncHandler = ScanAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
-        new("KEYS", 2) { AsyncHandler = ListAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
-        new("RANDOMKEY", 1) { AsyncHandler = PickAsync, Guard = CheckScan, Traits = CommandTraits.AllShards },
-        new("DBSIZE", 1) { AsyncHandler = CountAsync, Guard = CheckCount, Traits = CommandTraits.AllShards },
-        .. FlushCommands.All,
+        OnAllShards(new("SCAN", -2) { AsyncHandler = ScanAsync, Guard = CheckScan }),
+        OnAllShards(new("KEYS", 2) { AsyncHandler = ListAsync, Guard = CheckScan }),
+        OnAllShards(new("RANDOMKEY", 1) { AsyncHandler = PickAsync, Guard = CheckScan }),
+        OnAllShards(new("DBSIZE", 1) { AsyncHandler = CountAsync, Guard = CheckCount }),
+        .. FlushCommands.All.Select(OnAllShards),
+        new("CLUSTERSCAN", -2) { AsyncHandler = ScanClusterAsync, Traits = CommandTraits.NotInTransaction },
+        new("SWAPDB", 3) { Spec = DatabaseCalls.Find("SWAPDB"u8), Translator = Translate, Traits = CommandTraits.Barrier },
     ];
 
     /// <summary>Replaces the database number of MOVE with its keyspace.</summary>
@@ -49,6 +47,16 @@ internal static class KeyspaceCommands
         }
     });
 
+    /// <summary>Adds the engine's command, which a transaction uses if data commands follow.</summary>
+    private static RespCommand OnAllShards(RespCommand command) => command with
+    {
+        Spec = DatabaseCalls.Find(Encoding.ASCII.GetBytes(command.Name)),
+        Translator = Translate,
+    };
+
+    private static RespRequest Translate(RespSession session, RespRequest request) =>
+        RespRequest.Build(command => DatabaseCalls.Translate(request.Arguments, () => session.Server.Databases, command));
+
     private static string Destination(RespSession session, RespRequest request, int index) =>
         session.Server.Databases[ConnectionCommands.ParseDatabase(session.Server, request.Arguments, index)];
 
@@ -58,51 +66,45 @@ internal static class KeyspaceCommands
     private static void CheckCount(RespSession session, string keyspace, CommandArguments arguments) =>
         session.Server.Demand(session.State, GridPermissions.View, "DBSIZE", keyspace);
 
-    private static async Task ScanAsync(RespSession session, RespRequest request, RespWriter reply)
+    private static Task ScanAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        (ulong cursor, Query query) = ParseScan(request.Arguments);
-        int[] shards = cursor != 0 || session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [];
-        (ulong shard, ulong position) = (cursor >> PositionBits, cursor << DroppedBits);
+        KeyScan scan = KeyScan.Parse(request.Arguments);
+        return ScanAsync(session, scan, !scan.IsStart || session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [], reply);
+    }
+
+    /// <summary>Any silo continues any cursor, so it does not matter to which one a client routes it.</summary>
+    private static Task ScanClusterAsync(RespSession session, RespRequest request, RespWriter reply)
+    {
+        KeyScan scan = session.State.Role == PortRole.Cluster ? KeyScan.Parse(request.Arguments, allowsSlot: true) : throw ClusterCommands.Disabled();
+        return scan.Slot is < 0 or >= Topology.SlotCount
+            ? throw new CommandException("ERR Invalid or out of range slot")
+            : ScanAsync(session, scan, session.Server.Data.ShardsOf(session.State.Keyspace), reply);
+    }
+
+    private static async Task ScanAsync(RespSession session, KeyScan scan, int[] shards, RespWriter reply)
+    {
+        (int shard, ulong position) = (scan.Shard, scan.Position);
         List<byte[]> keys = [];
-        while (shard < (ulong)shards.Length && keys.Count < query.Count)
+        for (; shard < shards.Length && keys.Count < scan.Count; shard++)
         {
             ulong start = position;
-            position = await ReadPageAsync(session, shards[shard], position, query, keys).ConfigureAwait(false);
-
-            // Dropping bits moves the position back, which can only repeat a key, but the cursor must still advance.
-            while (position != 0 && position >> DroppedBits == start >> DroppedBits)
-                position = await ReadPageAsync(session, shards[shard], position, query, keys).ConfigureAwait(false);
+            do
+                position = await ReadPageAsync(session, shards[shard], position, scan, keys).ConfigureAwait(false);
+            while (!KeyScan.CanStop(start, position));
             if (position != 0)
                 break;
-            shard++;
         }
 
+        keys.RemoveAll(key => scan.Slot is { } slot && Topology.SlotOf(key) != slot);
         reply.Array(2);
-        reply.Bulk(shard < (ulong)shards.Length ? (long)((shard << PositionBits) | (position >> DroppedBits)) : 0);
+        reply.Bulk(KeyScan.CursorOf(shard, shards.Length, position));
         reply.Array(keys.Count);
         keys.ForEach(key => reply.Bulk(key));
     }
 
-    private static (ulong Cursor, Query Query) ParseScan(CommandArguments arguments)
-    {
-        if (!Utf8Parser.TryParse(arguments[1], out ulong cursor, out int read) || read != arguments[1].Length)
-            throw new CommandException("ERR invalid cursor");
-        Query query = new(DefaultCount, "*"u8.ToArray(), []);
-        for (int i = 2; i < arguments.Count; i += 2)
-        {
-            query = i + 1 == arguments.Count ? throw CommandException.Syntax()
-                : arguments.Is(i, "COUNT"u8) && arguments.Integer(i + 1) is >= 1 and var count ? query with { Count = count }
-                : arguments.Is(i, "MATCH"u8) ? query with { Pattern = arguments[i + 1].ToArray() }
-                : arguments.Is(i, "TYPE"u8) ? query with { Type = arguments[i + 1].ToArray() }
-                : throw CommandException.Syntax();
-        }
-
-        return (cursor, query with { Count = Math.Min(query.Count, KeysPerPage) });
-    }
-
     private static async Task ListAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        Query query = new(KeysPerPage, request.Arguments[1].ToArray(), []);
+        KeyScan query = Everything with { Pattern = request.Arguments[1].ToArray() };
         (int start, long count) = (reply.BeginAggregate(), 0);
         foreach (int shard in session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [])
         {
@@ -125,7 +127,7 @@ internal static class KeyspaceCommands
     {
         int[] shards = [.. session.Server.Data.ShardsOf(session.State.Keyspace)];
         Random.Shared.Shuffle(shards);
-        Query query = new(RandomCandidates, "*"u8.ToArray(), []);
+        KeyScan query = Everything with { Count = RandomCandidates };
         List<byte[]> keys = [];
         foreach (int shard in shards)
         {
@@ -148,7 +150,7 @@ internal static class KeyspaceCommands
 
     /// <summary>Adds one page of a shard's keys to a list.</summary>
     /// <returns>The next position, or 0 at the end of the shard.</returns>
-    private static async Task<ulong> ReadPageAsync(RespSession session, int shard, ulong position, Query query, List<byte[]> keys)
+    private static async Task<ulong> ReadPageAsync(RespSession session, int shard, ulong position, KeyScan query, List<byte[]> keys)
     {
         byte[] cursor = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(cursor, position);
@@ -170,6 +172,4 @@ internal static class KeyspaceCommands
             ? (await session.Server.Data.GetKeyspace(session.State.Keyspace).GetStatisticsAsync().ConfigureAwait(false)).Entries
             : 0);
     }
-
-    private sealed record Query(long Count, byte[] Pattern, byte[] Type);
 }

@@ -1,4 +1,5 @@
 using Grid.Commands;
+using Grid.Resp.Protocol;
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
 
@@ -16,6 +17,7 @@ internal static class RespCommands
     [
         .. engine.All.Where(static spec => !spec.Name.StartsWith(InternalPrefix, StringComparison.Ordinal)).Select(Expose),
         new RespCommand("MOVE", 3) { Spec = engine.Find("GRID.MOVE"u8), Translator = KeyspaceCommands.TranslateMove, Traits = CommandTraits.Barrier },
+        new RespCommand("RESTORE-ASKING", -4) { Spec = engine.Find("RESTORE"u8), Translator = static (_, request) => Rename(request, "RESTORE") },
         ScriptLoading.ByHash("EVALSHA", engine.Find("EVAL"u8)!),
         ScriptLoading.ByHash("EVALSHA_RO", engine.Find("EVAL_RO"u8)!),
         .. ScriptLoading.Subcommands(scripts.CheckSyntax),
@@ -36,7 +38,10 @@ internal static class RespCommands
         .. SentinelCommands.All,
         InfoCommand.Command,
         MonitorCommand.Command,
+        .. new SyncCommands().All,
     ]);
+
+    private static RespRequest Rename(RespRequest request, string name) => RespRequest.Build(command => command.Add(name).AddFrom(request.Arguments, 1));
 
     private static RespCommand Expose(CommandSpec spec)
     {

@@ -8,7 +8,7 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>SLOWLOG, which merges the logs of all silos.</summary>
+/// <summary>SLOWLOG and COMMANDLOG, which merge the logs of all silos.</summary>
 internal static class SlowLogCommands
 {
     /// <summary>The argument is 1 to clear the log first. The reply has <see cref="FieldCount"/> strings for each entry.</summary>
@@ -22,6 +22,9 @@ internal static class SlowLogCommands
         new("SLOWLOG GET", -2) { AsyncHandler = ListAsync, Permissions = GridPermissions.View },
         new("SLOWLOG LEN", 2) { AsyncHandler = CountAsync, Permissions = GridPermissions.View },
         new("SLOWLOG RESET", 2) { AsyncHandler = ClearAsync, Permissions = GridPermissions.Administer },
+        new("COMMANDLOG GET", 4) { AsyncHandler = ForSlowType(ListAsync), Permissions = GridPermissions.View },
+        new("COMMANDLOG LEN", 3) { AsyncHandler = ForSlowType(CountAsync), Permissions = GridPermissions.View },
+        new("COMMANDLOG RESET", 3) { AsyncHandler = ForSlowType(ClearAsync), Permissions = GridPermissions.Administer },
     ];
 
     public static void Serve(RespServer server, CommandArguments arguments, RespWriter reply)
@@ -40,6 +43,12 @@ internal static class SlowLogCommands
             reply.Bulk(entry.Client);
         }
     }
+
+    /// <summary>COMMANDLOG has the arguments of SLOWLOG, followed by the type of the log.</summary>
+    private static AsyncRespHandler ForSlowType(AsyncRespHandler handler) => (session, request, reply) =>
+        request.Arguments.Is(request.Arguments.Count - 1, "SLOW"u8)
+            ? handler(session, request, reply)
+            : throw new CommandException("ERR type should be slow: Grid does not log large requests and replies");
 
     private static async Task ListAsync(RespSession session, RespRequest request, RespWriter reply)
     {

@@ -9,7 +9,8 @@ namespace Grid.Resp.Commands;
 
 /// <summary>
 /// One EXEC. Its data commands run atomically as one batch. The port's own commands, such as PUBLISH, run afterward if the batch did,
-/// and the replies are merged in the queued order.
+/// and the replies are merged in the queued order. A command on a whole database is part of the batch only if a data command follows it,
+/// because the port's own variant has no limit on the number of keys.
 /// </summary>
 internal sealed class TransactionRun
 {
@@ -18,19 +19,15 @@ internal sealed class TransactionRun
     private readonly WatchedKeys? _watched;
     private readonly (string Keyspace, byte[] Key)? _route;
 
-    /// <exception cref="CommandException">A command is refused or cannot run in its order.</exception>
+    /// <exception cref="CommandException">A command is refused.</exception>
     public TransactionRun(RespSession session, QueuedTransaction transaction, WatchedKeys? watched)
     {
         (_session, _watched) = (session, watched);
-        RespCommand? wide = null;
+        int lastData = transaction.Commands.FindLastIndex(static queued => queued.Command is { Spec: not null, AsyncHandler: null });
         foreach ((RespCommand command, RespRequest request, string keyspace) in transaction.Commands)
         {
             Readmit(command, request, keyspace);
-            Step step = Plan(command, request, keyspace);
-            _steps.Add(step);
-            wide ??= command.Has(CommandTraits.AllShards) ? command : null;
-            if (step.IsAtShard && wide is not null)
-                throw new CommandException($"EXECABORT Transaction discarded because {wide.Name} uses all shards and must follow the data commands.");
+            _steps.Add(command.Spec is null || _steps.Count > lastData ? new Step(command, request, keyspace) : Plan(command, request, keyspace));
         }
 
         // The batch goes to a shard that it writes, because every other shard that it writes must log twice.
@@ -91,8 +88,8 @@ internal sealed class TransactionRun
         try
         {
             return command.Name is "EVALSHA" or "EVALSHA_RO"
-                ? new Step(command, request, keyspace) { Script = ScriptLoading.Find(_session, request) }
-                : new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace);
+                ? new Step(command, request, keyspace) { Script = ScriptLoading.Find(_session, request), IsAtShard = true }
+                : new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace) { IsAtShard = true };
         }
         catch (CommandException error)
         {
@@ -160,6 +157,6 @@ internal sealed class TransactionRun
         /// <summary>The script of an EVALSHA, which is not translated.</summary>
         public byte[]? Script { get; init; }
 
-        public bool IsAtShard => Error is null && Command.Spec is not null;
+        public bool IsAtShard { get; init; }
     }
 }

@@ -13,4 +13,7 @@ internal interface IAuditLog
 
     /// <summary>Logs an administrative action.</summary>
     void Administers(string user, string what);
+
+    /// <summary>Logs an export of the data.</summary>
+    void Exports(string user, string what);
 }

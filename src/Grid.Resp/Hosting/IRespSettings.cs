@@ -8,6 +8,12 @@ internal interface IRespSettings
     /// <summary>The keyspace of each database.</summary>
     string[] RespKeyspaces { get; }
 
+    string RespDatabases { get; }
+
+    int RespPort { get; }
+
+    bool RespPersistedWrites { get; }
+
     string RespKeyspaceEvents { get; }
 
     string RespSentinelName { get; }

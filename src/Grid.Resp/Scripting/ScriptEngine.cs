@@ -33,7 +33,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     /// <exception cref="CommandException">The script failed.</exception>
     public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite, bool isFunction)
     {
-        using ScriptCall call = new(context, topics, logger);
+        using ScriptCall call = new(context, topics, options, logger);
         Sandbox sandbox = Begin(call);
         try
         {
@@ -62,7 +62,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     /// <exception cref="CommandException">The library is invalid.</exception>
     public void Describe(CommandContext context, ReadOnlySpan<byte> source)
     {
-        using ScriptCall call = new(context, topics, logger);
+        using ScriptCall call = new(context, topics, options, logger);
         (Sandbox sandbox, RespWriter reply) = (Begin(call), context.Reply);
         try
         {

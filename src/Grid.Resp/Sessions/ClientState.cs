@@ -31,6 +31,9 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
     /// <summary>The state of CLIENT TRACKING, or null while it is off.</summary>
     public Tracker? Tracker { get; set; }
 
+    /// <summary>The options of REPLCONF.</summary>
+    public SyncOptions Sync { get; set; }
+
     public int Database { get; set; }
 
     /// <summary>The keyspace of <see cref="Database"/>.</summary>
@@ -77,4 +80,26 @@ internal enum ReplyMode
     On,
     Off,
     Skip,
+}
+
+/// <summary>What a client has said about itself before SYNC.</summary>
+[Flags]
+internal enum SyncOptions
+{
+    None = 0,
+
+    /// <summary>It accepts a file that ends with a mark instead of starting with its length.</summary>
+    EndMark = 1,
+
+    /// <summary>It wants only the file, and no writes afterward.</summary>
+    OnlyFile = 2,
+
+    /// <summary>It is a server that would go on to serve the data.</summary>
+    Replica = 4,
+
+    WithoutKeys = 8,
+    WithoutFunctions = 16,
+
+    /// <summary>It reads the types of Valkey 9.</summary>
+    Valkey = 32,
 }

@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Formats.Operations;
+using Grid.Formats.Rdb;
 
 namespace Grid.Resp.Sessions;
 
@@ -28,6 +29,16 @@ internal interface IRespData
     ValueTask<GridValue<byte[]>> WaitAsync(
         string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation);
 
+    /// <summary>Writes an RDB file that tears no transaction. It reads only as fast as <paramref name="write"/> completes.</summary>
+    /// <exception cref="GridUnavailableException">A shard could not be read to its end.</exception>
+    Task ExportAsync(SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation);
+
     /// <summary>Returns a number of replicas that have every acknowledged write. It may be less exact once it reaches the wanted number.</summary>
     Task<int> CountReplicasAsync(long wanted);
 }
+
+/// <summary>The contents of an RDB file for a Redis client.</summary>
+/// <param name="HasKeys">Whether it has the keys of all databases.</param>
+/// <param name="Functions">The code of its function libraries.</param>
+/// <param name="FieldExpiry">The encoding of hashes with expiring fields.</param>
+internal sealed record SnapshotContents(bool HasKeys, IReadOnlyList<byte[]> Functions, FieldExpiryEncoding FieldExpiry);

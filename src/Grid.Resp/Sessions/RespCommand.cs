@@ -54,17 +54,15 @@ internal enum CommandTraits
     /// <summary>It can touch keys that it does not name; see <see cref="ShardCall.IsBarrier"/>.</summary>
     Barrier = 16,
 
-    /// <summary>It uses all shards, so in a transaction it runs after the batch, and no data command may follow it.</summary>
-    AllShards = 32,
-
     /// <summary>Its reply is a message, which CLIENT REPLY does not suppress.</summary>
-    NeverMuted = 64,
+    NeverMuted = 32,
 
     /// <summary>It may join the connection's <see cref="DirectGets"/>. Every other command flushes them before it starts.</summary>
-    DirectGet = 128,
+    DirectGet = 64,
 }
 
 /// <summary>A command of the RESP port. It has a <see cref="Spec"/> if a shard runs it, and otherwise a handler.</summary>
+/// <remarks>A command on a whole database has both. The shard runs it only in a transaction in which a data command follows.</remarks>
 /// <param name="Name">The name in uppercase. That of a subcommand has two words.</param>
 /// <param name="Arity">The number of arguments including the name, or its negation if that is the minimum.</param>
 internal sealed record RespCommand(string Name, int Arity)

@@ -1,6 +1,9 @@
 using System.IO.Hashing;
 using Grid.Client;
 using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
+using Grid.Commands.Transactions;
+using Grid.Formats.Operations;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Collections;
@@ -20,6 +23,33 @@ public sealed class KeyWaiterTests : InProcessTest
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
         AssertItems([0, 1, 2, 3, 4], (await Task.WhenAll(pops)).Select(static pop => pop.Value));
+    }
+
+    [Fact]
+    public async Task A_caller_leaves_an_element_to_an_older_one_of_another_client_for_a_limited_time()
+    {
+        await ReportOlderCallerAsync();
+        Task<GridValue<int>> pop = Queue.WaitAndPopAsync(Timeout.InfiniteTimeSpan).AsTask();
+        await Queue.PushAsync(7);
+        int waitedMs = 0;
+        await Until.TrueAsync(
+            () =>
+            {
+                bool isDone = pop.IsCompleted;
+                Time.Advance(TimeSpan.FromMilliseconds(isDone ? 0 : 25));
+                waitedMs += isDone ? 0 : 25;
+                return isDone;
+            },
+            static () => "The caller has not got the element.");
+        Assert.Equal(Found(7), await pop);
+        Assert.InRange(waitedMs, WaitingLines.GraceMs, int.MaxValue);
+
+        ValueTask<bool> ReportOlderCallerAsync()
+        {
+            using CommandBuilder report = CommandBuilder.Start("GRID.TURN"u8).Add(Queue.Key.Span).Add("list").Add(1).Add(0).Add(1).Add(1);
+            Operation read = new() { Kind = OperationKind.ReadCommand, Value = report.Written };
+            return ClusterChannel.Of(Keys).Calls.Command(Queue.Key.Span, read, Readers.IsOk, null, default, default);
+        }
     }
 
     [Fact]

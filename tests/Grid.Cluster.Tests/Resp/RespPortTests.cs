@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Client;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
+using Grid.Testing;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -95,6 +96,33 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
         await pusher.CallAsync("RPUSH jobs first second");
         Assert.Equal(("jobs first", "1"), (await waiter.ReadAsync(), await waiter.ReadAsync()));
         Assert.Equal("nil", await waiter.CallAsync("BLPOP empty 0.001"));
+    }
+
+    [Fact]
+    public async Task A_swap_wakes_blocked_clients_and_shows_in_the_keyspaces()
+    {
+        using RespClient worker = await RespClient.ConnectAsync(silo.Port), client = await RespClient.ConnectAsync(silo.Port);
+        await worker.CallAsync("SELECT 5");
+        await worker.SendAsync("BLPOP jobs 0");
+        await client.WaitForBlockedAsync(1);
+        Assert.Equal("OK;1;OK;OK", await client.CallAsync("SELECT 6", "RPUSH jobs x", "SET color green", "SWAPDB 5 6"));
+        Assert.Equal("jobs x", await worker.ReadAsync());
+        Assert.Equal("green"u8.ToArray(), await EmbeddedHost.GridOf(silo.Host).GetKeyspace("db5").GetAsync("color"u8, cancellationToken: Token));
+    }
+
+    [Fact]
+    public async Task Redis_loads_the_file_that_its_client_downloads()
+    {
+        using RespClient client = await RespClient.ConnectAsync(silo.Port);
+        const string Library = "\"#!lua name=saved\\nredis.register_function('seven', function() return 7 end)\"";
+        Assert.Equal("OK;OK;2;saved", await client.CallAsync("SELECT 7", "SET text v", "RPUSH list x y", $"FUNCTION LOAD {Library}"));
+        using TemporaryDirectory home = new();
+        string folder = home.Sub("redis");
+        await using ChildProcess download = ChildProcess.Start(Tool.Need("redis-cli"), ["-p", $"{silo.Port}", "--rdb", "dump.rdb"], folder);
+        Assert.Equal(0, await download.ExitAsync(Until.Limit));
+        await using RedisServer redis = await RedisServer.StartAsync(folder);
+        redis.Call("SELECT", 7);
+        Assert.Equal("2 2 7", $"{redis.Call("DBSIZE")} {redis.Call("LLEN", "list")} {redis.Call("FCALL", "seven", 0)}");
     }
 
     [Fact]

@@ -138,13 +138,14 @@ public sealed class TransactionOperationsTests
             async (shard, _) => new ExportRead(await OperatorOf(silo).OpenExportAsync(shard)),
             new CutSettings { Attempts = 60 },
             TimeProvider.System);
-        ExportSettings settings = new(SnapshotCodec.None, ListpackDialect.Original, new HashSet<string>(), new DatabaseNumbers([], ""), []);
+        ExportSettings settings = new(
+            SnapshotCodec.None, ListpackDialect.Original, new HashSet<string>(), new DatabaseNumbers([], ""), new Dictionary<string, byte[]>());
         using MemoryStream file = new();
         await cut.RunAsync(
             () =>
             {
                 file.SetLength(0);
-                return new RdbExport(cut, Shards, settings, TimeProvider.System).RunAsync(file, static _ => { }, Token);
+                return new RdbExport(cut, Shards, settings, TimeProvider.System).RunAsync(file.WriteAsync, static _ => { }, Token);
             },
             Token);
         Balances imported = new();

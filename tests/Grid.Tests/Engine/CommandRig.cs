@@ -44,6 +44,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
     /// <summary>Replaces <see cref="ForeignPrefix"/>. It returns the shard of a key, or -1 for this one.</summary>
     public Func<string, ReadOnlySpan<byte>, int>? OtherShardOf { get; set; }
 
+    public ShardRange Shards { get; init; } = ShardRange.Only;
+
     /// <summary>The version of the last mutation.</summary>
     public ulong Version { get; private set; }
 
@@ -126,6 +128,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
         : !Ascii.Equals(key[..Math.Min(key.Length, ForeignPrefix.Length)], ForeignPrefix);
 
     int IShardRules.ShardOf(string keyspace, ReadOnlySpan<byte> key) => OtherShardOf?.Invoke(keyspace, key) ?? -1;
+
+    ShardRange IShardRules.ShardsOf(string keyspace) => Shards;
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => 0;
 

@@ -50,7 +50,7 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("MULTI;SET a 1;SET b 1;EXEC", "-CROSSSLOT")]
     [InlineData("WATCH b;MULTI;SET a 1;EXEC", "-CROSSSLOT")]
     [InlineData("MULTI;SET a 1;nonsense;EXEC", "-EXECABORT")]
-    [InlineData("MULTI;KEYS *;SET a 1;EXEC", "-EXECABORT")]
+    [InlineData("MULTI;KEYS *;SET a 1;EXEC", "needs format level 3")]
     [InlineData("SUBSCRIBE news;SET a 1", "-ERR Can't execute 'set'")]
     [InlineData("CONFIG SET maxmemory 1", "-ERR CONFIG SET failed: 'maxmemory' cannot be set")]
     [InlineData("SCRIPT LOAD 'return ('", "-ERR Error compiling script")]

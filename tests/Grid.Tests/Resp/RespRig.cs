@@ -45,7 +45,7 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30, RespRig? joins = null)
     {
         AuditLog audit = new(NullLoggerFactory.Instance);
-        ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions());
+        ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions { RespPort = 6379 });
         Format.Adopt(FormatLevels.Commands);
         SiloCommands commands = new([new RespServices.ScriptProvider(scripts)], _callers, audit, Format);
         CommandHost shardHost = commands.Host with { RequestFormatLevel = static _ => "silo old is too old" };
@@ -87,6 +87,9 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
 
     /// <summary>The number of keys in each request for direct reads.</summary>
     public List<int> DirectReads { get; } = [];
+
+    /// <summary>Writes the file for SYNC.</summary>
+    public Func<SnapshotContents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask>, CancellationToken, Task>? Export { get; set; }
 
     public long RoutingVersion => 0;
 
@@ -165,6 +168,9 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
         string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation) =>
         throw new NotSupportedException("The tests with a silo cover this.");
 
+    public Task ExportAsync(SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation) =>
+        Export!(contents, write, cancellation);
+
     public Task<int> CountReplicasAsync(long wanted) => Task.FromResult(1);
 
     public void Dispose()
@@ -205,7 +211,10 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
             Session.ReceiveAsync(Encoding.Latin1.GetBytes(string.Concat(commands.Select(static command => $"{command}\r\n")))).IsCompleted;
 
         /// <summary>Takes the output, with spaces in place of its line breaks.</summary>
-        public string Read()
+        public string Read() => ReadRaw().Replace("\r\n", " ", StringComparison.Ordinal).TrimEnd();
+
+        /// <summary>Takes the output.</summary>
+        public string ReadRaw()
         {
             StringBuilder text = new();
             while (Session.Replies.Take() is PooledBuffer output)
@@ -215,7 +224,7 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
             }
 
             Session.OnWritten();
-            return text.Replace("\r\n", " ").ToString().TrimEnd();
+            return text.ToString();
         }
 
         /// <summary>Sends commands, runs their calls and returns the replies.</summary>

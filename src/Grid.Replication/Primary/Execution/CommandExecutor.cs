@@ -156,6 +156,8 @@ internal sealed class CommandExecutor(
         return KeyCheck.ShardOf(keyspace, key);
     }
 
+    ShardRange IShardRules.ShardsOf(string keyspace) => KeyCheck is null ? ShardRange.Only : Coordinator is null ? default : KeyCheck.ShardsOf(keyspace);
+
     bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => KeyCheck?.Owns(keyspace, key) ?? true;
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => term.Options.Keyspaces.GetValueOrDefault(keyspace)?.TimeToLiveMs ?? 0;

@@ -1,7 +1,9 @@
 using System.Text;
 using Grid.Client.Topics;
 using Grid.Commands;
+using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Resp.Scripting.Runtime;
 
@@ -17,17 +19,63 @@ internal static class ScriptedCommands
     /// <returns>The error if the script may not call the command, and otherwise null.</returns>
     public static string? Run(ScriptCall run, ReadOnlySpan<byte> command, RespWriter reply)
     {
-        CommandContext context = run.Context;
         CommandArguments arguments = CommandArguments.Parse(command, run.Ranges);
         if (CommandTable.Standard.Find(arguments[0]) is not { } spec)
-            return RunWithoutData(run, arguments, reply);
+            return DatabaseCalls.Find(arguments[0]) is { } whole ? RunOnDatabase(run, whole, arguments, reply) : RunWithoutData(run, arguments, reply);
         if (spec.Name.StartsWith("GRID.", StringComparison.Ordinal))
             return NotAllowed;
-        if (!spec.Accepts(arguments.Count))
-            return WrongArity;
+        return spec.Accepts(arguments.Count) ? Call(run, spec, command, reply) : WrongArity;
+    }
+
+    private static string? Call(ScriptCall run, CommandSpec spec, ReadOnlySpan<byte> command, RespWriter reply)
+    {
         if (spec.CanWrite && !run.CanWrite)
             return "ERR Write commands are not allowed from read-only scripts.";
-        context.TryCall(context.Keyspace, command, reply);
+        run.Context.TryCall(run.Keyspace, command, reply);
+        return null;
+    }
+
+    private static string? RunOnDatabase(ScriptCall run, CommandSpec spec, CommandArguments arguments, RespWriter reply)
+    {
+        // The flushes have other arguments after their translation.
+        if (!spec.Accepts(arguments.Count) && (spec.Access & KeyAccess.Delete) == 0)
+            return WrongArity;
+        PooledBuffer translated = PooledBuffer.Rent(256);
+        try
+        {
+            return Translate(run, arguments, translated) ?? Call(run, spec, translated.Span, reply);
+        }
+        finally
+        {
+            translated.Release();
+        }
+    }
+
+    private static string? Translate(ScriptCall run, CommandArguments arguments, PooledBuffer translated)
+    {
+        try
+        {
+            DatabaseCalls.Translate(arguments, run.GetDatabases, new CommandWriter(translated));
+            return null;
+        }
+        catch (CommandException invalid)
+        {
+            return invalid.Message;
+        }
+    }
+
+    private static string? Select(ScriptCall run, CommandArguments arguments, RespWriter reply)
+    {
+        try
+        {
+            run.Keyspace = DatabaseCalls.KeyspaceOf(arguments.Integer(1), run.GetDatabases());
+        }
+        catch (CommandException invalid)
+        {
+            return invalid.Message;
+        }
+
+        reply.Ok();
         return null;
     }
 
@@ -62,14 +110,26 @@ internal static class ScriptedCommands
                 return null;
             case ("PUBLISH" or "SPUBLISH", 3):
                 return Publish(run, arguments[1].ToArray(), arguments[2].ToArray(), reply);
-            case ("PING" or "ECHO" or "TIME" or "PUBLISH" or "SPUBLISH", _):
+            case ("SELECT", 2):
+                return Select(run, arguments, reply);
+
+            // No replica or disk has the script's writes yet.
+            case ("WAIT", 3):
+                reply.Integer(0);
+                return null;
+            case ("WAITAOF", 4):
+                reply.Raw("*2\r\n:0\r\n:0\r\n"u8);
+                return null;
+            case ("PING" or "ECHO" or "TIME" or "PUBLISH" or "SPUBLISH" or "SELECT" or "WAIT" or "WAITAOF", _):
                 return WrongArity;
             case ("EVAL" or "EVAL_RO" or "EVALSHA" or "EVALSHA_RO" or "SCRIPT", _):
-            case ("FCALL" or "FCALL_RO" or "FUNCTION" or "MULTI" or "EXEC" or "WATCH", _):
+            case ("FCALL" or "FCALL_RO" or "FUNCTION" or "MULTI" or "EXEC" or "DISCARD" or "WATCH" or "UNWATCH", _):
+            case ("SUBSCRIBE" or "PSUBSCRIBE" or "SSUBSCRIBE" or "UNSUBSCRIBE" or "PUNSUBSCRIBE" or "SUNSUBSCRIBE", _):
+            case ("ACL" or "AUTH" or "CLIENT" or "CLUSTER" or "CONFIG" or "HELLO" or "MONITOR" or "QUIT" or "RESET" or "ROLE" or "SYNC", _):
                 return NotAllowed;
             default:
                 return $"ERR Unknown command called from script: '{Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(name))}' " +
-                    "does not exist, or needs all shards or a connection";
+                    "does not exist, or needs a connection";
         }
     }
 }

@@ -1,11 +1,14 @@
 using Grid.Commands;
+using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
+using Grid.Resp.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Resp.Scripting.Runtime;
 
 /// <summary>The state of one run of a script. Everything that a library lets a script change is here, and ends with the run.</summary>
-internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? topics, ILogger logger) : IDisposable
+internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? topics, Func<IRespSettings> options, ILogger logger)
+    : IDisposable
 {
     private const int MaxLogMessages = 16;
     private const int MaxLogLength = 1024;
@@ -14,6 +17,9 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
     private int _logged;
 
     public CommandContext Context => context;
+
+    /// <summary>The keyspace of the script's commands.</summary>
+    public string Keyspace { get; set; } = context.Keyspace;
 
     public bool CanWrite { get; set; }
 
@@ -41,6 +47,13 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
     public long? RandomState { get; set; }
 
     public JsonSettings Json => field ??= new JsonSettings();
+
+    /// <summary>Returns the keyspace of each database.</summary>
+    /// <exception cref="CommandException">This silo may not have the setting that the port used.</exception>
+    public string[] GetDatabases() => options() is var settings && (settings.RespPort != 0 || settings.RespDatabases.Length > 0)
+        ? settings.RespKeyspaces
+        : throw new CommandException(
+            "ERR The script runs on a silo without a Redis port, which doesn't know the databases. Set Grid:RespDatabases on all silos, if only to 0=default");
 
     /// <summary>Returns the number that <c>tostring</c> shows for an object. Scripts use such text as a unique key.</summary>
     public int AddressOf(object value)

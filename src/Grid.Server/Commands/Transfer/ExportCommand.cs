@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;
 using Grid.Silo;
 using Grid.Silo.Cuts;
@@ -67,7 +68,8 @@ internal static class ExportCommand
                 new DatabaseNumbers(
                     chosen.Length > 0 ? chosen : known.Keyspaces.Select(static one => one.Name),
                     await ReadRespDatabasesAsync(cluster.Operator, cancellation)),
-                await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? [])
+                (await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? [])
+                    .ToDictionary(static one => one.Name, static one => one.ToJson(), StringComparer.Ordinal))
             { FieldExpiry = parsed.GetValue(fieldExpiry) };
             ConsistentCut<ExportRead> cut = new(
                 perShard.SourceOf(parsed, cluster.Operator, status),
@@ -111,9 +113,10 @@ internal static class ExportCommand
                     : "Only Grid and Redis 7.4 or later can load this file; for other servers, choose another --field-expiry."));
         }
 
-        if (report.DialectDependentKey is { } key)
+        if (report.DialectDependentKey is ({ } keyspaceOfKey, var key))
         {
-            Terminal.Note($"warning: stream {key} has a value of a size that servers encode differently. " +
+            Terminal.Note($"warning: stream '{EntryText.Line(key)}' in keyspace '{keyspaceOfKey}' has a value of a size that servers " +
+                "encode differently. " +
                 (settings.Dialect == ListpackDialect.Original
                     ? "Redis 8.8, Valkey 9.1 and later crash when they read it from this file; for those, export with --new-listpacks."
                     : "Servers before Redis 8.8 and Valkey 9.1 crash when they read it from this file; for those, omit --new-listpacks."));
@@ -146,7 +149,7 @@ internal static class ExportCommand
         {
             if (target.CanRestart)
                 stream.SetLength(0);
-            return new RdbExport(cut, shards, settings, TimeProvider.System).RunAsync(stream, progress, cancellation);
+            return new RdbExport(cut, shards, settings, TimeProvider.System).RunAsync(stream.WriteAsync, progress, cancellation);
         }
     }
 

@@ -5,6 +5,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Queries;
 using Grid.Server.Terminals;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 
@@ -18,7 +19,7 @@ internal sealed record KeyspaceDefinition
     };
 
     /// <summary>The AUX field that holds a definition in an export.</summary>
-    public static ReadOnlySpan<byte> FieldName => "grid-keyspace-definition"u8;
+    public static ReadOnlySpan<byte> FieldName => RdbExport.DefinitionField;
 
     public required string Name { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Grid.Silo;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 
@@ -8,8 +9,8 @@ namespace Grid.Server.Commands.Transfer;
 /// </summary>
 internal static class KeyspaceNames
 {
-    /// <summary>The AUX field in which Grid's files store the keyspace of the entries that follow.</summary>
-    public static ReadOnlySpan<byte> Field => "grid-keyspace"u8;
+    /// <inheritdoc cref="RdbExport.KeyspaceField"/>
+    public static ReadOnlySpan<byte> Field => RdbExport.KeyspaceField;
 
     /// <summary>Returns the default keyspace name for a database.</summary>
     public static string Of(int database) => GridOptions.DefaultKeyspaceOf(database);

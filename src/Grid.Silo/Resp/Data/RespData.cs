@@ -9,7 +9,10 @@ using Grid.Client.Pipelines;
 using Grid.Client.Routing;
 using Grid.Client.Serialization;
 using Grid.Formats.Operations;
+using Grid.Formats.Rdb;
+using Grid.Formats.Snapshots;
 using Grid.Resp.Sessions;
+using Grid.Silo.Cuts;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Requests;
 using Microsoft.Extensions.Logging;
@@ -111,6 +114,35 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     public ValueTask<GridValue<byte[]>> WaitAsync(
         string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation) =>
         KeyWaiter.WaitAsync(Open(keyspace).Calls, wait, attempt, cancellation);
+
+    public async Task ExportAsync(
+        SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation)
+    {
+        (IGridOperatorGrain grid, GridOptions options) = (_grains.GetGrain<IGridOperatorGrain>(0), _settings.Current);
+        int shards = contents.HasKeys ? _dispatcher.ShardCount : 0;
+        ConsistentCut<ExportRead> cut = new(
+            contents.HasKeys ? new OperatorCutSource(grid, formatLevel: 0) : null,
+            shards,
+            async (shard, token) => new ExportRead(await grid.OpenExportAsync(shard).WaitAsync(token).ConfigureAwait(false)),
+            new CutSettings { MaxRuns = 1 },
+            _dispatcher.Clock.Time);
+        ExportSettings settings = new(
+            SnapshotCodec.None,
+            ListpackDialect.Original,
+            options.RespKeyspaces.ToHashSet(StringComparer.Ordinal),
+            new DatabaseNumbers(options.RespKeyspaces, options.RespDatabases),
+            new Dictionary<string, byte[]>())
+        { FieldExpiry = contents.FieldExpiry, Functions = contents.Functions };
+        try
+        {
+            RdbExport export = new(cut, shards, settings, _dispatcher.Clock.Time);
+            await cut.RunAsync(() => export.RunAsync(write.Invoke, static _ => { }, cancellation), cancellation).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is CutException || CutPoint.IsTransient(failure))
+        {
+            throw new GridUnavailableException($"The snapshot failed: {failure.Message}", failure);
+        }
+    }
 
     public Task<int> CountReplicasAsync(long wanted)
     {

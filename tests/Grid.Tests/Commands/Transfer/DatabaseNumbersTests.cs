@@ -1,4 +1,4 @@
-using Grid.Server.Commands.Transfer;
+using Grid.Silo.Cuts;
 using Xunit;
 
 namespace Grid.Tests.Commands.Transfer;

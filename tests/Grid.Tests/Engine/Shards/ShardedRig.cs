@@ -22,6 +22,7 @@ internal sealed class ShardedRig : IDisposable
         Shards = [.. Enumerable.Range(0, shards).Select(own => new CommandRig
         {
             Host = host ?? CommandHost.Default,
+            Shards = new ShardRange(0, shards, own),
             OtherShardOf = (keyspace, key) => shardOf(keyspace, Encoding.Latin1.GetString(key)) is var shard && shard != own ? shard : -1,
         })];
     }

@@ -1,7 +1,6 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Cuts;
 
-namespace Grid.Server.Commands.Transfer;
+namespace Grid.Silo.Cuts;
 
 /// <summary>The export of one shard, as part of a cut.</summary>
 internal sealed class ExportRead(IExportGrain grain) : IShardRead

@@ -1,7 +1,6 @@
 using System.Globalization;
-using Grid.Silo;
 
-namespace Grid.Server.Commands.Transfer;
+namespace Grid.Silo.Cuts;
 
 /// <summary>
 /// Assigns database numbers for an export. A keyspace keeps the number under which Redis clients reach it. Any other keyspace gets the
@@ -21,7 +20,7 @@ internal sealed class DatabaseNumbers
     public DatabaseNumbers(IEnumerable<string> keyspaces, string respDatabases)
     {
         _respKeyspaces = new GridOptions { RespDatabases = respDatabases }.RespKeyspaces;
-        IEnumerable<int> listed = Enumerable.Range(0, _respKeyspaces.Length).Where(number => _respKeyspaces[number] != KeyspaceNames.Of(number));
+        IEnumerable<int> listed = Enumerable.Range(0, _respKeyspaces.Length).Where(number => _respKeyspaces[number] != GridOptions.DefaultKeyspaceOf(number));
         _reserved = [0, .. listed, .. keyspaces.Select(OwnNumberOf).OfType<int>()];
     }
 
@@ -50,7 +49,7 @@ internal sealed class DatabaseNumbers
         return keyspace.StartsWith("db", StringComparison.Ordinal)
             && int.TryParse(keyspace.AsSpan(2), NumberStyles.None, CultureInfo.InvariantCulture, out int number)
             && number >= _respKeyspaces.Length
-            && KeyspaceNames.Of(number) == keyspace
+            && GridOptions.DefaultKeyspaceOf(number) == keyspace
             ? number
             : null;
     }

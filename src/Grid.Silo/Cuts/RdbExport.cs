@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Threading.Channels;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
@@ -6,10 +7,8 @@ using Grid.Formats.Collections;
 using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Formats.Snapshots;
-using Grid.Server.Commands.Entries;
-using Grid.Silo.Cuts;
 
-namespace Grid.Server.Commands.Transfer;
+namespace Grid.Silo.Cuts;
 
 /// <summary>The result of an export.</summary>
 internal sealed record ExportReport
@@ -39,7 +38,7 @@ internal sealed record ExportReport
     public IReadOnlyDictionary<string, int> Databases { get; set; } = new Dictionary<string, int>();
 
     /// <summary>The first stream that only the servers of the chosen listpack dialect can read, or null.</summary>
-    public string? DialectDependentKey { get; set; }
+    public (string Keyspace, byte[] Key)? DialectDependentKey { get; set; }
 
     /// <summary>The number of hashes that have fields with an expiry.</summary>
     public long HashesWithFieldExpiry { get; set; }
@@ -50,18 +49,24 @@ internal sealed record ExportReport
 /// <param name="Dialect">The encoding of streams.</param>
 /// <param name="Keyspaces">The keyspaces to export. If empty, all are exported.</param>
 /// <param name="Databases">Assigns the database numbers.</param>
-/// <param name="Definitions">The definitions of the cluster's keyspaces.</param>
+/// <param name="Definitions">The definitions of the cluster's keyspaces in JSON, by name.</param>
 internal sealed record ExportSettings(
     SnapshotCodec Codec,
     ListpackDialect Dialect,
     IReadOnlySet<string> Keyspaces,
     DatabaseNumbers Databases,
-    IReadOnlyList<KeyspaceDefinition> Definitions)
+    IReadOnlyDictionary<string, byte[]> Definitions)
 {
     public FieldExpiryEncoding FieldExpiry { get; init; }
 
+    /// <summary>The code of the function libraries that the file has in the way of Redis.</summary>
+    public IReadOnlyList<byte[]> Functions { get; init; } = [];
+
     public bool Includes(string keyspace) => Keyspaces.Count == 0 || Keyspaces.Contains(keyspace);
 }
+
+/// <summary>Writes the next bytes of a file.</summary>
+internal delegate ValueTask ExportWriter(ReadOnlyMemory<byte> bytes, CancellationToken cancellation);
 
 /// <summary>
 /// Writes all shards to one RDB file. Each shard is read page by page at a fixed offset, a few shards at a time. Pages of different shards
@@ -77,15 +82,20 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
 
     /// <summary>The definitions that have not been written yet, by keyspace.</summary>
-    private readonly Dictionary<string, KeyspaceDefinition> _definitions =
-        settings.Definitions.Where(one => settings.Includes(one.Name)).ToDictionary(static one => one.Name, StringComparer.Ordinal);
+    private readonly Dictionary<string, byte[]> _definitions = new(settings.Definitions.Where(one => settings.Includes(one.Key)), StringComparer.Ordinal);
 
     private readonly ExportReport _report = new();
     private int _shardsDone;
     private bool _isCollectionExpired;
 
+    /// <summary>The AUX field that names the keyspace of the entries that follow.</summary>
+    public static ReadOnlySpan<byte> KeyspaceField => "grid-keyspace"u8;
+
+    /// <summary>The AUX field that holds the definition of a keyspace.</summary>
+    public static ReadOnlySpan<byte> DefinitionField => "grid-keyspace-definition"u8;
+
     /// <summary>Runs the export. The file is complete when this method returns.</summary>
-    public async Task<ExportReport> RunAsync(Stream file, Action<double> progress, CancellationToken cancellation)
+    public async Task<ExportReport> RunAsync(ExportWriter file, Action<double> progress, CancellationToken cancellation)
     {
         Channel<ExportPage> pages = Channel.CreateBounded<ExportPage>(PagesAhead);
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -158,7 +168,7 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
         Interlocked.Increment(ref _shardsDone);
     }
 
-    private async Task WriteAsync(Stream file, ChannelReader<ExportPage> pages, Action<double> progress, CancellationToken cancellation)
+    private async Task WriteAsync(ExportWriter file, ChannelReader<ExportPage> pages, Action<double> progress, CancellationToken cancellation)
     {
         using SnapshotPayloadEncoder encoder = new(settings.Codec);
         PooledBuffer plain = PooledBuffer.Rent(2 << 20);
@@ -169,6 +179,8 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
         else
             rdb.WriteExportHeader();
         rdb.WriteAux("grid-export", time.GetUtcNow().ToString("O", CultureInfo.InvariantCulture));
+        foreach (byte[] code in settings.Functions)
+            rdb.WriteFunctionLibrary(code);
         string? keyspace = null;
         await foreach (ExportPage page in pages.ReadAllAsync(cancellation))
         {
@@ -179,8 +191,8 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
             progress(Volatile.Read(ref _shardsDone));
         }
 
-        foreach (KeyspaceDefinition empty in _definitions.Values)
-            rdb.WriteAux(KeyspaceDefinition.FieldName, empty.ToJson());
+        foreach (byte[] empty in _definitions.Values)
+            rdb.WriteAux(DefinitionField, empty);
         rdb.WriteEnd();
         encoder.Write(plain.Span);
         plain.Release();
@@ -196,9 +208,9 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
         {
             keyspace = page.Keyspace;
             rdb.WriteSelectDb(settings.Databases.Of(keyspace));
-            rdb.WriteAux(System.Text.Encoding.UTF8.GetString(KeyspaceNames.Field), keyspace);
-            if (_definitions.Remove(keyspace, out KeyspaceDefinition? definition))
-                rdb.WriteAux(KeyspaceDefinition.FieldName, definition.ToJson());
+            rdb.WriteAux(KeyspaceField, Encoding.UTF8.GetBytes(keyspace));
+            if (_definitions.Remove(keyspace, out byte[]? definition))
+                rdb.WriteAux(DefinitionField, definition);
         }
 
         long now = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -219,7 +231,7 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
                 isExpired |= collections.WasEmpty;
                 _report.HashesWithFieldExpiry += !isExpired && collections.HadFieldExpiries ? 1 : 0;
                 if (!isExpired && collections.DependsOnDialect)
-                    _report.DialectDependentKey ??= $"'{EntryText.Line(piece.Key)}' in keyspace '{keyspace}'";
+                    _report.DialectDependentKey ??= (keyspace, piece.Key.ToArray());
             }
             else if (!isExpired)
             {
@@ -234,18 +246,18 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
         _report.ByKeyspace[keyspace] = _report.ByKeyspace.GetValueOrDefault(keyspace) + written;
     }
 
-    private static async Task EncodeAsync(SnapshotPayloadEncoder encoder, PooledBuffer plain, Stream file, CancellationToken cancellation)
+    private static async Task EncodeAsync(SnapshotPayloadEncoder encoder, PooledBuffer plain, ExportWriter file, CancellationToken cancellation)
     {
         encoder.Write(plain.Span);
         plain.Truncate(0);
         await FlushAsync(encoder, file, cancellation);
     }
 
-    private static async Task FlushAsync(SnapshotPayloadEncoder encoder, Stream file, CancellationToken cancellation)
+    private static async Task FlushAsync(SnapshotPayloadEncoder encoder, ExportWriter file, CancellationToken cancellation)
     {
         while (encoder.TryTakeChunk(out PooledBuffer? chunk))
         {
-            await file.WriteAsync(chunk.Memory, cancellation);
+            await file(chunk.Memory, cancellation);
             chunk.Release();
         }
     }

@@ -1,0 +1,47 @@
+using Grid.Formats.Commands;
+using Grid.Formats.Mutations;
+using Grid.Storage;
+
+namespace Grid.Commands.Transactions;
+
+/// <content>A call that lists the keys of a keyspace on all of its shards.</content>
+internal sealed partial class Transaction
+{
+    /// <summary>The steps of <see cref="Glob"/> that count as one of <see cref="Spend"/>.</summary>
+    private const int GlobStepsPerStep = 4;
+
+    private KeyListing? _listing;
+
+    /// <summary>The listing of the running evaluation.</summary>
+    public KeyListing Listing => _listing ??= new KeyListing(this);
+
+    /// <summary>Returns the entries of a keyspace that the call has changed on any shard.</summary>
+    internal List<Entry> ChangesOf(string keyspace)
+    {
+        Spend(Entries.Count + _remoteEntries.Count);
+        return [.. Entries.Concat(_remoteEntries).Where(entry => entry.IsChanged && entry.Keyspace == keyspace)];
+    }
+
+    /// <summary>Matches a pattern, and counts the work.</summary>
+    /// <exception cref="CommandException">The call must end.</exception>
+    public bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
+    {
+        bool isMatch = Glob.IsMatch(pattern, text, RemainingSteps * GlobStepsPerStep, out long steps);
+        Spend(1 + (steps / GlobStepsPerStep));
+        return isMatch;
+    }
+
+    /// <exception cref="CommandException">Calls cannot use the keyspace.</exception>
+    internal ShardRange ShardsOf(string keyspace) =>
+        rules.ShardsOf(keyspace) is { Count: > 0 } shards ? shards : throw CommandException.CrossShard();
+
+    /// <summary>Returns the value of a page, which is empty if the page has yet to be fetched.</summary>
+    internal ReadOnlySpan<byte> ReadPage(KeyPage page)
+    {
+        if (page.Shard == ShardsOf(page.Keyspace).Own)
+            return page.Read(this);
+        byte[] key = page.ToKey();
+        OpenRemote(FindRemote(page.Shard, StagingKeyspace.Name, key, KeyHash.Compute(key))).TryGetString(out ReadOnlySpan<byte> value);
+        return value;
+    }
+}
