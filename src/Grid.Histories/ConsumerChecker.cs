@@ -6,15 +6,14 @@ namespace Grid.Histories;
 /// only if the consumer could not learn the outcome of its call, for example because it disconnected.
 /// </param>
 /// <param name="OutOfReach">
-/// The elements that cannot have been popped before the consumer was gone: they were pushed afterwards, or their shard did not respond
-/// until then.
+/// The elements that an unknown pop cannot explain, because the server had not sent them by the time the consumer was gone.
 /// </param>
 public sealed record ConsumerHistory(QueueHistory Queue, IReadOnlyList<long> OutOfReach);
 
 /// <summary>Checks that a consumer that leaves takes no element with it.</summary>
 /// <remarks>
-/// As in Redis, an element can be lost if its pop had been executed when the connection closed. No other can. A consumer that cancels its
-/// call or times out loses none.
+/// As in Redis, an element can be lost if the server sends it before it notices that the connection is closed. No other can. A consumer
+/// that cancels its call or times out loses none.
 /// </remarks>
 public static class ConsumerChecker
 {

@@ -156,7 +156,7 @@ internal sealed class ConsumerLoad : IAsyncDisposable
             visit.Result.IsUnknown ? 1 : 0,
             IsDrained: true);
         bool isGone = visit is { Result.IsGone: true, Silo: { } silo, Process: { } process } && _cluster.Silo(silo) == process;
-        return new ConsumerHistory(queue, !isGone ? [] : visit.Result.WasShardSilent ? [Early, Late] : [Late]);
+        return new ConsumerHistory(queue, isGone ? [Early, Late] : []);
     }
 
     /// <summary>One consumer and the pushes to its queue. A consumer on the Redis port has a silo and its process.</summary>

@@ -10,21 +10,23 @@ namespace Grid.Harness.Chaos.Load;
 /// <param name="IsUnknown">Whether it may have popped an element that it did not receive.</param>
 internal readonly record struct ConsumerResult(long? Element, bool IsUnknown = false)
 {
-    /// <summary>Whether it disconnected without a reply, and its silo has had time to notice that.</summary>
+    /// <summary>Whether it disconnected, and its silo has had time to notice that and has sent it no element.</summary>
     public bool IsGone { get; init; }
-
-    /// <summary>Whether the queue's shard did not respond to that silo from before the call until the consumer was gone.</summary>
-    public bool WasShardSilent { get; init; }
 }
 
 /// <summary>A consumer on the Redis port that blocks in BLPOP and then disconnects.</summary>
+/// <remarks>
+/// It closes only its sending side. The port cannot distinguish that from a full close, and the consumer still sees an element that the
+/// port sends before it notices the close, which Redis would lose too.
+/// </remarks>
 internal static class RespConsumer
 {
     /// <summary>Longer than any freeze of a silo.</summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(15);
 
-    /// <summary>Twice the time for which the port still runs the commands of a client that has closed its socket.</summary>
-    private static readonly TimeSpan NoticeTime = TimeSpan.FromMilliseconds(500);
+    /// <summary>Together, the pauses take three times as long as the port still runs the commands of a client that has closed its socket.</summary>
+    private const int NoticePauses = 6;
+    private static readonly TimeSpan NoticePause = TimeSpan.FromMilliseconds(125);
 
     /// <summary>Sends BLPOP, and closes the connection after the reply or after <paramref name="stay"/>.</summary>
     public static async Task<ConsumerResult> WaitAndLeaveAsync(IPEndPoint silo, string key, TimeSpan stay)
@@ -32,18 +34,21 @@ internal static class RespConsumer
         using CancellationTokenSource timeout = new(MaxDuration);
         try
         {
-            using Socket probe = await SendAsync(silo, $"LLEN {key}", timeout.Token).ConfigureAwait(false);
-            using (Socket consumer = await SendAsync(silo, $"BLPOP {key} 0", timeout.Token).ConfigureAwait(false))
+            using Socket consumer = await SendAsync(silo, $"BLPOP {key} 0", timeout.Token).ConfigureAwait(false);
+            await Task.Delay(stay, timeout.Token).ConfigureAwait(false);
+            if (consumer.Available > 0)
+                return Parse(await ReceiveAsync(consumer, timeout.Token).ConfigureAwait(false));
+            consumer.Shutdown(SocketShutdown.Send);
+
+            // A frozen silo notices nothing, so each pause counts only once the silo has answered after it.
+            for (int i = 0; i < NoticePauses; i++)
             {
-                await Task.Delay(stay, timeout.Token).ConfigureAwait(false);
-                if (consumer.Available > 0)
-                    return Parse(await ReceiveAsync(consumer, timeout.Token).ConfigureAwait(false));
+                await Task.Delay(NoticePause, timeout.Token).ConfigureAwait(false);
+                using Socket ping = await SendAsync(silo, "", timeout.Token).ConfigureAwait(false);
             }
 
-            // A frozen silo notices nothing until it runs again.
-            using Socket ping = await SendAsync(silo, "PING", timeout.Token).ConfigureAwait(false);
-            await Task.Delay(NoticeTime, timeout.Token).ConfigureAwait(false);
-            return new ConsumerResult(null, IsUnknown: true) { IsGone = true, WasShardSilent = probe.Available == 0 };
+            long? element = consumer.Available > 0 ? Parse(await ReceiveAsync(consumer, timeout.Token).ConfigureAwait(false)).Element : null;
+            return new ConsumerResult(element, IsUnknown: element is null) { IsGone = element is null };
         }
         catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException)
         {
@@ -59,7 +64,7 @@ internal static class RespConsumer
         _ => new ConsumerResult(null, IsUnknown: true),
     };
 
-    /// <summary>Sends a command on a new connection, after a PING whose reply shows that the silo has read both.</summary>
+    /// <summary>Sends a command, which may be empty, on a new connection, after a PING whose reply shows that the silo has read both.</summary>
     private static async Task<Socket> SendAsync(IPEndPoint silo, string command, CancellationToken cancellation)
     {
         Socket socket = new(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
