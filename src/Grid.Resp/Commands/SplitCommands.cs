@@ -7,10 +7,10 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>Runs multi-key commands whose keys are on several shards while the cluster is below format level 3.</summary>
+/// <summary>Runs multi-key commands whose keys are on several shards as one call for each shard, which is not atomic.</summary>
 /// <remarks>
-/// The command is first sent whole, which raises the level. If older silos prevent that, it runs as they run it: as one call for each shard,
-/// which is not atomic.
+/// That is needed for a command that is too large for a transaction, and while older silos keep the cluster below format level 3. Any other
+/// command is first sent whole, which raises the level.
 /// </remarks>
 internal static class SplitCommands
 {
@@ -31,8 +31,11 @@ internal static class SplitCommands
 
     private static async Task RunAsync(RespSession session, RespRequest request, AsyncRespHandler split, RespWriter reply)
     {
-        byte[] whole = await ShardCommands.CallAsync(session, request).ConfigureAwait(false);
-        if (RespErrors.IsCrossShard(whole))
+        CommandSpec spec = session.Server.Commands.Resolve(request.Arguments).Spec!;
+        byte[]? whole = ShardCommands.ExceedsTransaction(spec, request.Arguments, request.Encoded)
+            ? null
+            : await ShardCommands.CallAsync(session, request).ConfigureAwait(false);
+        if (whole is null || RespErrors.IsCrossShard(whole))
             await split(session, request, reply).ConfigureAwait(false);
         else
             reply.Raw(whole);

@@ -76,7 +76,7 @@ internal sealed record RespCommand(string Name, int Arity)
     /// <summary>Starts the command outside a transaction, in place of the default.</summary>
     public RespRouter? Router { get; init; }
 
-    /// <summary>Runs the command if its keys are on several shards and the format level may not allow transactions.</summary>
+    /// <summary>Runs the command if its keys are on several shards and its size or the format level may not allow a transaction.</summary>
     public RespRouter? Splitter { get; init; }
 
     /// <summary>Converts the command to the one that the shard runs.</summary>

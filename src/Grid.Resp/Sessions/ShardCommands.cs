@@ -11,6 +11,9 @@ namespace Grid.Resp.Sessions;
 /// <summary>Sends an engine command to the shard of its first key on behalf of a connection. That shard reaches the other keys.</summary>
 internal static class ShardCommands
 {
+    /// <summary>The size up to which a command that can be split is one transaction. It stays well within the limits on a call.</summary>
+    public const int MaxAtomicKeys = 100_000, MaxAtomicBytes = 32 << 20;
+
     private const int MaxRetainedKeys = 1024;
 
     [ThreadStatic]
@@ -23,7 +26,9 @@ internal static class ShardCommands
     /// <exception cref="CommandException">The command cannot be sent.</exception>
     public static void Forward(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
-        if (command.Splitter is { } splitter && session.Server.FormatLevel < FormatLevels.Extended && SpansShards(session, command.Spec!, arguments))
+        if (command.Splitter is { } splitter
+            && (session.Server.FormatLevel < FormatLevels.Extended || ExceedsTransaction(command.Spec!, arguments, encoded))
+            && SpansShards(session, command.Spec!, arguments))
         {
             splitter(session, command, arguments, encoded);
             return;
@@ -75,6 +80,10 @@ internal static class ShardCommands
         spec.FindKeys(arguments, keys);
         return CollectionsMarshal.AsSpan(keys);
     }
+
+    /// <summary>Returns whether a command is too large to run as one transaction on several shards.</summary>
+    public static bool ExceedsTransaction(CommandSpec spec, CommandArguments arguments, ReadOnlySpan<byte> encoded) =>
+        encoded.Length > MaxAtomicBytes || (arguments.Count > MaxAtomicKeys && FindKeys(spec, arguments).Length > MaxAtomicKeys);
 
     /// <summary>Returns whether the keys of a command are on several shards.</summary>
     /// <exception cref="CommandException">An argument is not a valid key.</exception>

@@ -1,3 +1,4 @@
+using System.Text;
 using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Xunit;
@@ -45,6 +46,31 @@ public sealed class RespCrossShardTests : IDisposable
         _rig.Run(_rig.InFlight.Single());
         Assert.Empty(_rig.InFlight);
         Assert.Matches("^[+*:]", client.Read());
+    }
+
+    [Theory]
+    [InlineData(ShardCommands.MaxAtomicKeys, 1)]
+    [InlineData(ShardCommands.MaxAtomicKeys + 1, 2)]
+    public void A_command_with_too_many_keys_for_a_transaction_is_split_by_shard(int keys, int calls)
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        RespRig.Client client = _rig.Connect();
+        client.Call("MSET a 1 b 2");
+        _ = client.Session.ReceiveAsync(Encoding.ASCII.GetBytes(
+            $"*{keys + 1}\r\n$3\r\nDEL\r\n$1\r\na\r\n{string.Concat(Enumerable.Repeat("$1\r\nb\r\n", keys - 1))}"));
+        Assert.Equal(calls, _rig.Calls.Length);
+        _rig.RunAll();
+        Assert.Equal(":2", client.Read());
+    }
+
+    [Fact]
+    public void A_command_with_too_many_bytes_for_a_transaction_is_split_by_shard()
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        string value = $"${ShardCommands.MaxAtomicBytes / 2}\r\n{new string('x', ShardCommands.MaxAtomicBytes / 2)}\r\n";
+        _ = _rig.Connect().Session.ReceiveAsync(Encoding.ASCII.GetBytes($"*5\r\n$4\r\nMSET\r\n$1\r\na\r\n{value}$1\r\nb\r\n{value}"));
+        _rig.RunAll();
+        Assert.InRange(_rig.LastSent.Command.Length, value.Length / 2, ShardCommands.MaxAtomicBytes);
     }
 
     [Fact]
