@@ -17,6 +17,18 @@ internal sealed class CallPeers
     /// <summary>A shard that has not answered, or null.</summary>
     public int? Awaited => _peers.Find(static peer => peer.Request is not null)?.Shard;
 
+    /// <summary>Returns a silent shard that has not answered, or null.</summary>
+    public int? FindSilent(SilentShards silent, int maxWaitMs)
+    {
+        foreach (Peer peer in _peers)
+        {
+            if (peer.Request is not null && silent.Contains(peer.Shard, maxWaitMs))
+                return peer.Shard;
+        }
+
+        return null;
+    }
+
     /// <summary>Starts a round. Answers to earlier ones no longer count.</summary>
     /// <param name="keepsVotes">Whether the round continues the attempt for which the votes were given.</param>
     public void BeginRound(bool keepsVotes = false)
@@ -45,12 +57,14 @@ internal sealed class CallPeers
         }
     }
 
-    public void ResendDue(CrossShardCall call, Outbox outbox, Instant now)
+    public void ResendDue(CrossShardCall call, Outbox outbox, SilentShards silent, Instant now)
     {
         foreach (Peer peer in _peers)
         {
-            if (peer.Request is not null && peer.Timer.TryFire(now))
-                Send(call, outbox, peer);
+            if (peer.Request is null || !peer.Timer.TryFire(now))
+                continue;
+            silent.OnAwaited(peer.Shard, now);
+            Send(call, outbox, peer);
         }
     }
 

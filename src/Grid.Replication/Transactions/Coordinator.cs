@@ -26,6 +26,8 @@ internal sealed class Coordinator(
 
     private LockTable Locks => term.Locks;
 
+    private SilentShards Silent => executor.SilentShards;
+
     private CommandExecutor Commands => executor.Commands;
 
     /// <summary>Takes a call out of its batch after an evaluation has reached another shard. The batch continues without it.</summary>
@@ -126,12 +128,12 @@ internal sealed class Coordinator(
         foreach (CrossShardCall call in calls.ToArray())
         {
             call.Run.Now = now;
-            if (call.IsOverdue(now.MonotonicMs))
+            if (call.IsOverdue(now.MonotonicMs) || WaitsForSilentShard(call))
                 TimeOut(call);
             else if (call.Phase == CallPhase.Delayed)
                 Evaluate(call, now);
             else
-                call.Peers.ResendDue(call, outbox, now);
+                call.Peers.ResendDue(call, outbox, Silent, now);
         }
     }
 
@@ -173,12 +175,18 @@ internal sealed class Coordinator(
     {
         if (call.Run.Reply.Length > 0)
             Abort(call);
+        else if (WaitsForSilentShard(call))
+            TimeOut(call);
         else if (call.Run.MustWait)
             call.Phase = call.Run.HasYielded ? CallPhase.Yielded : CallPhase.Delayed;
         else
             return false;
         return true;
     }
+
+    private bool WaitsForSilentShard(CrossShardCall call) =>
+        !Silent.IsEmpty
+        && (call.Peers.FindSilent(Silent, call.Run.MaxWaitMs) is not null || Silent.FindBlocker(call, call.Run.MaxWaitMs) is not null);
 
     private void Fetch(CrossShardCall call, Instant now)
     {
@@ -332,7 +340,9 @@ internal sealed class Coordinator(
 
     private void TimeOut(CrossShardCall call)
     {
-        if (call.Peers.Awaited is { } shard)
+        if (Silent.FindBlocker(call, call.Run.MaxWaitMs) is { } blocker)
+            LockGate.AnswerLocked(call.Run, blocker);
+        else if ((call.Peers.FindSilent(Silent, call.Run.MaxWaitMs) ?? call.Peers.Awaited) is { } shard)
             call.Run.AnswerOverloaded($"shard {shard} is unavailable, or its keys stayed locked: retry later, and run 'grid status'");
         else if (call.IsGranted)
             call.Run.AnswerOverloaded("the transaction did not finish in time: retry later, or split it");

@@ -102,8 +102,7 @@ internal sealed class CrossShardCall : LockOwner
     public static bool HasWideScope(in Operation operation) => operation.Scope is OperationScope.Keyspace or OperationScope.Shard;
 
     /// <summary>Returns whether the call has used up its own time or that of its request.</summary>
-    public bool IsOverdue(long nowMs) =>
-        nowMs - SinceMs >= (Run.Header.TimeoutMs > 0 ? Math.Min(Run.Header.TimeoutMs, LockTable.MaxWaitMs) : LockTable.MaxWaitMs);
+    public bool IsOverdue(long nowMs) => nowMs - SinceMs >= Run.MaxWaitMs;
 }
 
 /// <summary>The result of a complete evaluation.</summary>

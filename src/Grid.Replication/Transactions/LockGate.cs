@@ -13,7 +13,7 @@ namespace Grid.Replication.Transactions;
 /// starve. Its batch waits in <see cref="WaitingWrites"/>, which keeps the client's order.
 /// </summary>
 /// <remarks>A method that returns false has set <see cref="BatchRun.MustWait"/> or written a rejection.</remarks>
-internal sealed class LockGate(LockTable locks)
+internal sealed class LockGate(LockTable locks, SilentShards silent)
 {
     /// <summary>Returns whether an operation may run. A command must also pass the other overload, once its keys are known.</summary>
     public bool TryPass(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
@@ -90,12 +90,13 @@ internal sealed class LockGate(LockTable locks)
         return new LockOwner(id, priorityMs ?? startedMs, now.MonotonicMs);
     }
 
-    /// <summary>Behind a lock that is already overdue, an operation fails at once, so that the client's other keys stay available.</summary>
+    /// <summary>Behind a lock that is overdue or whose home is silent, an operation fails at once, so that later ones can run.</summary>
     private bool Wait(ref BatchRun run)
     {
         LockOwner waiter = run.Waiter!;
         LockOwner? blocker = locks.FindBlocker(waiter);
-        if (run.Now.MonotonicMs - Math.Min(waiter.SinceMs, blocker?.SinceMs ?? long.MaxValue) >= LockTable.MaxWaitMs)
+        if (run.Now.MonotonicMs - Math.Min(waiter.SinceMs, blocker?.SinceMs ?? long.MaxValue) >= LockTable.MaxWaitMs
+            || (blocker is not null && silent.Contains(blocker.Id.Home, run.MaxWaitMs)))
         {
             AnswerLocked(run, blocker);
             return false;

@@ -112,6 +112,14 @@ internal sealed class PartExecutor(
         }
     }
 
+    /// <summary>Ends a call that waits for a lock.</summary>
+    public void RejectLocked(Participation owner, LockOwner blocker, Instant now)
+    {
+        BatchRun run = BeginRun(owner, now);
+        LockGate.AnswerLocked(run, blocker);
+        Reject(owner, run);
+    }
+
     private BatchRun BeginRun(Participation owner, Instant now) => new(_answer.Buffer, default, term.Copy.Name.Silo, now)
     {
         Round = owner.LedgerRound,

@@ -8,7 +8,7 @@ using Grid.Storage;
 namespace Grid.Replication.Transactions;
 
 /// <summary>A primary's side of the transactions that other shards coordinate. See src/docs/internals/transactions.md.</summary>
-internal sealed class Participant(PrimaryTerm term, PartExecutor parts, TransactionLog log, Outbox outbox)
+internal sealed class Participant(PrimaryTerm term, PartExecutor parts, TransactionLog log, Outbox outbox, SilentShards silent)
 {
     /// <summary>How long intents outlast the home's last request. They only prevent conflicts, so losing them is safe.</summary>
     public const int IntentMs = 2000;
@@ -62,6 +62,7 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
 
         transaction.Fetch = request.Body.ToArray();
         Locks.Park(transaction);
+        RejectIfHeldUp(transaction, now);
     }
 
     /// <summary>Answers a fetch whose turn has come.</summary>
@@ -115,10 +116,24 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
         foreach (Participation transaction in _transactions.Values)
         {
             if (transaction.IsPinned && transaction.Timer.TryFire(now))
-                Vote(transaction, now);
+                RepeatVote(transaction, now);
             else if (!transaction.IsPinned && now.MonotonicMs - transaction.RequestedAtMs >= IntentMs)
                 Remove(transaction);
+            else if (transaction.Fetch is not null)
+                RejectIfHeldUp(transaction, now);
         }
+    }
+
+    private void RepeatVote(Participation transaction, Instant now)
+    {
+        silent.OnAwaited(transaction.Id.Home, now);
+        Vote(transaction, now);
+    }
+
+    private void RejectIfHeldUp(Participation transaction, Instant now)
+    {
+        if (silent.FindBlocker(transaction, LockTable.MaxWaitMs) is { } blocker)
+            parts.RejectLocked(transaction, blocker, now);
     }
 
     /// <summary>Finds or creates the state for a request. The home has abandoned all lower rounds, including a prepare.</summary>

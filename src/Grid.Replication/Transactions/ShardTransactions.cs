@@ -23,7 +23,8 @@ internal sealed class ShardTransactions
         (_term, _executor, _outbox, Calls) = (term, executor, new Outbox(term, replies), new RunningCalls(term));
         TransactionLog log = new(term, executor.Keyspaces, executor.Entries, executor.Limits);
         _decisions = new Decisions(term, log, _outbox);
-        _participant = new Participant(term, new PartExecutor(term, executor.Commands, log, _outbox, replies, admission), log, _outbox);
+        PartExecutor parts = new(term, executor.Commands, log, _outbox, replies, admission);
+        _participant = new Participant(term, parts, log, _outbox, executor.SilentShards);
         executor.Sessions.Evicted = Calls.OnSessionEvicted;
         Coordinator = new Coordinator(term, executor, Calls, _decisions, _outbox, admission);
     }
@@ -50,7 +51,8 @@ internal sealed class ShardTransactions
     public TransactionCounts Counts => Coordinator.Counts;
 
     /// <summary>Whether no transaction needs a tick.</summary>
-    public bool IsIdle => Calls.IsEmpty && _participant.IsEmpty && _decisions.IsEmpty && _executor.Commands.Reserved.IsEmpty;
+    public bool IsIdle =>
+        Calls.IsEmpty && _participant.IsEmpty && _decisions.IsEmpty && _executor.Commands.Reserved.IsEmpty && _executor.SilentShards.IsEmpty;
 
     /// <summary>Whether <see cref="Continue"/> has work.</summary>
     public bool CanContinue => _term.Locks.HasGranted || Calls.WakesBatches;
@@ -71,6 +73,7 @@ internal sealed class ShardTransactions
 
     public void OnMessage(in TransactionMessage message, Instant now)
     {
+        _executor.SilentShards.OnMessage(message.Sender);
         switch (message.Kind)
         {
             case TransactionMessageKind.Fetch:
@@ -101,6 +104,7 @@ internal sealed class ShardTransactions
     {
         if (IsIdle)
             return;
+        _executor.SilentShards.Tick(_outbox, now);
         Coordinator.Tick(now);
         _participant.Tick(now);
         _decisions.Tick(now);

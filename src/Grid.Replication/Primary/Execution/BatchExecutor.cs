@@ -45,7 +45,8 @@ internal sealed partial class BatchExecutor
         _logStall = new LogStall(term);
         Waiting = new WaitingWrites(term);
         _plainSets = new PlainSetWriter(term, Limits, admission);
-        _gate = new LockGate(term.Locks);
+        SilentShards = new SilentShards(term.Locks);
+        _gate = new LockGate(term.Locks, SilentShards);
         Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits, _gate);
         Transactions = new ShardTransactions(term, this, replies, admission);
         Expiry = new ActiveExpiry(term, Keyspaces, Entries);
@@ -67,6 +68,8 @@ internal sealed partial class BatchExecutor
     public Deduplicator Sessions => _sessions;
 
     public ShardTransactions Transactions { get; }
+
+    public SilentShards SilentShards { get; }
 
     public ActiveExpiry Expiry { get; }
 

@@ -81,6 +81,9 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether a resend in a later term could apply a write twice or, without operation numbers, out of order.</summary>
     public readonly bool MayBeApplied => Writes || Open is { Writes: true } || (MeansToWrite && Header.FirstOperation == 0);
 
+    /// <summary>How long a call may wait for other shards.</summary>
+    public readonly int MaxWaitMs => Header.TimeoutMs > 0 ? Math.Min(Header.TimeoutMs, LockTable.MaxWaitMs) : LockTable.MaxWaitMs;
+
     public void Observe(long offset) => Observed = Math.Max(Observed, offset);
 
     /// <summary>Records the offset at which an expired entry was deleted, or <see cref="PrimaryTerm.NoMemory"/>.</summary>

@@ -44,6 +44,9 @@ internal sealed class ShardGroup : IShardMessenger
     /// <summary>Every message that was sent.</summary>
     public List<Envelope> Sent { get; } = [];
 
+    /// <summary>The timeout of further requests.</summary>
+    public int TimeoutMs { get; set; } = int.MaxValue;
+
     public PrimaryRig this[int shard] => _rigs[shard];
 
     /// <summary>Returns a command whose home is the shard of its first key.</summary>
@@ -67,7 +70,7 @@ internal sealed class ShardGroup : IShardMessenger
         int shard, Op[] operations, ulong client, long firstOperation, bool repeats = false, WriteDurability durability = WriteDurability.Replicated)
     {
         PooledBuffer request = Requests.Build(operations, durability, client, shard: shard, firstOperation: firstOperation, repeats: repeats);
-        RequestHeader.PatchOrder(request, ++_batches, this[shard].Core.Epoch, acknowledgedBelow: _batches, int.MaxValue);
+        RequestHeader.PatchOrder(request, ++_batches, this[shard].Core.Epoch, acknowledgedBelow: _batches, TimeoutMs);
         return this[shard].Execute(request);
     }
 
