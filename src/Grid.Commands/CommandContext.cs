@@ -228,6 +228,10 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         }
     }
 
+    /// <summary>Returns whether the caller may write or delete keys of a keyspace.</summary>
+    public bool MayChange(string keyspace) =>
+        _call.Principal == 0 || (_call.Host.Permissions(_call.Principal, keyspace) & (KeyAccess.Write | KeyAccess.Delete)) != 0;
+
     /// <summary>Returns whether the cluster has a format level, without raising it.</summary>
     public bool HasFormatLevel(int level) => _call.Host.FormatLevel() >= level;
 

@@ -9,8 +9,8 @@ namespace Grid.Storage;
 /// <remarks>
 /// <para>
 /// No version is issued twice, and none equals that of an entry: they belong to one epoch and count down from its highest offset. Forgetting
-/// a key is therefore always safe, because the key then appears to have changed. There are two generations of keys: when the newer one is
-/// full, the older one is dropped.
+/// a key is therefore always safe, because the key then appears to have changed. The keys that clients watch and those that other shards
+/// fetch have separate limits, so that reads cannot displace a watch.
 /// </para>
 /// <para>Writes don't check the keys. The store reports an entry only when it removes it. Only the store's writer can use this type.</para>
 /// </remarks>
@@ -19,38 +19,43 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
     /// <summary>The number of other keys that can be watched before a key is forgotten.</summary>
     public const int GenerationKeys = 16_384;
 
-    private Dictionary<(string Keyspace, ulong Hash), Absence> _newer = [];
-    private Dictionary<(string Keyspace, ulong Hash), Absence> _older = [];
+    private readonly Generations _watched = new();
+    private readonly Generations _fetched = new();
     private long _issued;
 
     public long Epoch => epoch;
 
-    private bool IsEmpty => _newer.Count + _older.Count == 0;
-
-    /// <summary>Drops the older generation if the newer one is full. Call this before each group of keys that must be kept together.</summary>
-    public void MakeRoom()
-    {
-        if (_newer.Count >= GenerationKeys)
-            (_older, _newer) = (_newer, []);
-    }
-
     /// <summary>Returns the version of a key that is missing or expired, and issues one if it has none.</summary>
     public ulong Watch(string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
-        Absence absence = Find(keyspace, key, hash)
-            ?? new Absence(EntryVersion.Pack(epoch, EntryVersion.OffsetMax - _issued++), store.LastVersion);
+        Absence absence = Find(keyspace, key, hash) ?? Issue();
         Forget(keyspace, hash);
-        _newer.Add((keyspace, hash), absence);
+        _watched.MakeRoom();
+        _watched.Newer.Add((keyspace, hash), absence);
         return absence.Version;
     }
 
-    /// <summary>Returns the version of a key that has not been written since <see cref="Watch"/>, or otherwise 0.</summary>
+    /// <summary>Starts a group of calls of <see cref="Fetch"/>. Its keys are kept together, however many they are.</summary>
+    public void BeginFetch() => _fetched.MakeRoom();
+
+    /// <summary>Like <see cref="Watch"/>, for a version that is needed only until a running call has validated it.</summary>
+    public ulong Fetch(string keyspace, ReadOnlySpan<byte> key, ulong hash)
+    {
+        Absence absence = Find(keyspace, key, hash) ?? Issue();
+        if (_watched.Find(keyspace, hash) is not null)
+            return absence.Version;
+        _fetched.Remove(keyspace, hash);
+        _fetched.Newer.Add((keyspace, hash), absence);
+        return absence.Version;
+    }
+
+    /// <summary>Returns the version of a key that has not been written since it was issued, or otherwise 0.</summary>
     public ulong VersionOf(string keyspace, ReadOnlySpan<byte> key, ulong hash) => Find(keyspace, key, hash)?.Version ?? 0;
 
     public void Forget(string keyspace, ulong hash)
     {
-        if (!IsEmpty && !_newer.Remove((keyspace, hash)))
-            _older.Remove((keyspace, hash));
+        _watched.Remove(keyspace, hash);
+        _fetched.Remove(keyspace, hash);
     }
 
     /// <summary>Reports an entry that is about to be removed.</summary>
@@ -60,8 +65,10 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
     public void BeforeClear(Keyspace keyspace)
     {
         DeleteSink sink = new(this, keyspace);
-        ReportEntries(_newer, keyspace, sink);
-        ReportEntries(_older, keyspace, sink);
+        ReportEntries(_watched.Newer, keyspace, sink);
+        ReportEntries(_watched.Older, keyspace, sink);
+        ReportEntries(_fetched.Newer, keyspace, sink);
+        ReportEntries(_fetched.Older, keyspace, sink);
     }
 
     /// <remarks>A clear must work when memory is short, so the keys are not copied. A dictionary allows removals during enumeration.</remarks>
@@ -74,10 +81,12 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
         }
     }
 
+    private Absence Issue() => new(EntryVersion.Pack(epoch, EntryVersion.OffsetMax - _issued++), store.LastVersion);
+
     /// <summary>Finds a watched key, and forgets it instead if the store has an entry for it that was written later.</summary>
     private Absence? Find(string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
-        if (IsEmpty || !(_newer.TryGetValue((keyspace, hash), out Absence absence) || _older.TryGetValue((keyspace, hash), out absence)))
+        if ((_watched.Find(keyspace, hash) ?? _fetched.Find(keyspace, hash)) is not { } absence)
             return null;
         if (store.Find(keyspace) is not { } data || data.Lookup(key, hash, nowMs: 0, out EntryView entry) == EntryState.Missing
             || entry.Version <= absence.Since)
@@ -92,6 +101,33 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
     /// <param name="Version">The key's version.</param>
     /// <param name="Since">The store's version when the key was first watched. An entry up to this version had already expired.</param>
     private readonly record struct Absence(ulong Version, ulong Since);
+
+    /// <summary>Two generations of keys. When the newer one is full, the older one is dropped.</summary>
+    private sealed class Generations
+    {
+        public Dictionary<(string Keyspace, ulong Hash), Absence> Newer { get; private set; } = [];
+
+        public Dictionary<(string Keyspace, ulong Hash), Absence> Older { get; private set; } = [];
+
+        private bool IsEmpty => Newer.Count + Older.Count == 0;
+
+        public void MakeRoom()
+        {
+            if (Newer.Count >= GenerationKeys)
+                (Older, Newer) = (Newer, []);
+        }
+
+        public Absence? Find(string keyspace, ulong hash) =>
+            !IsEmpty && (Newer.TryGetValue((keyspace, hash), out Absence absence) || Older.TryGetValue((keyspace, hash), out absence))
+                ? absence
+                : null;
+
+        public void Remove(string keyspace, ulong hash)
+        {
+            if (!IsEmpty && !Newer.Remove((keyspace, hash)))
+                Older.Remove((keyspace, hash));
+        }
+    }
 
     private sealed class DeleteSink(AbsentKeys keys, Keyspace keyspace) : IEntrySink
     {

@@ -44,10 +44,8 @@ internal sealed partial class Entry
     {
         if (Exists)
             return Version;
-        if (_remote is not null)
-            return _remote.Version;
-        transaction.AbsentKeys.MakeRoom();
-        return transaction.AbsentKeys.Watch(Keyspace, Key, Hash);
+        _isWatched = true;
+        return _remote?.Version ?? transaction.AbsentKeys.Watch(Keyspace, Key, Hash);
     }
 
     /// <summary>Returns whether the key has a version from <see cref="Version"/> or <see cref="Watch"/>.</summary>
@@ -64,7 +62,7 @@ internal sealed partial class Entry
         (Keyspace, Hash, _remote, _isUntouched, remote.Opened) = (remote.Keyspace, remote.Hash, remote, true, this);
         _key.Buffer.Write(remote.Key);
 
-        // Only the key's own shard decides whether it has expired, when it validates the read.
+        // Only the key's own shard decides whether it has expired, when it answers the fetch.
         StoredState = remote.Type is null ? EntryState.Missing : EntryState.Live;
         if (StoredState == EntryState.Live)
             (_type, _version, _expiry, _origin, _storedBytes) = (remote.Type, remote.Version, remote.Expiry, this, remote.StoredBytes);
@@ -95,17 +93,17 @@ internal sealed partial class Entry
     }
 
     /// <summary>Makes the result of the call depend on the stored entry, even if the call has replaced it.</summary>
-    private void ReadStored()
+    private void ReadStored(bool mayNeedContents = false)
     {
         if (_remote is null || _isRead)
             return;
         (_isRead, _isUntouched) = (true, false);
-        _remote.Demand();
+        _remote.Demand(mayNeedContents);
     }
 
     private EntryType? ReadStoredType()
     {
-        ReadStored();
+        ReadStored(mayNeedContents: true);
         return _type;
     }
 }

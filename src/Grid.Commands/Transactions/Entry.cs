@@ -46,10 +46,20 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>The type, or null if the entry does not exist.</summary>
     public EntryType? Type => _isUntouched ? ReadStoredType() : _isCollectionOpen && _collection!.Count == 0 ? null : _type;
 
-    public bool Exists => Type is not null;
+    public bool Exists
+    {
+        get
+        {
+            if (_isUntouched)
+                ReadStored();
+            return Type is not null;
+        }
+    }
 
     /// <summary>The expiry in wall-clock Unix milliseconds, or 0 for never.</summary>
-    public long ExpiresAtMs => Exists ? transaction.ToWall(_expiry) : 0;
+    /// <remarks>Commands rely on it being in the future, so that holds even for an entry that has expired since it was fetched.</remarks>
+    public long ExpiresAtMs =>
+        !Exists || _expiry == 0 ? 0 : transaction.ToWall(_remote is null ? _expiry : Math.Max(_expiry, transaction.ClockMs + 1));
 
     /// <summary>Whether the transaction changes the entry, by a move or by its <see cref="Change"/>.</summary>
     public bool IsChanged => _isMoved || Change is not null;

@@ -41,7 +41,7 @@ internal static class KeyFetches
     {
         Reader reader = new(request);
         reply.WriteVarInt(reader.Round);
-        transaction.AbsentKeys.MakeRoom();
+        transaction.AbsentKeys.BeginFetch();
         while (reader.MoveNext())
         {
             PartKey key = reader.Current;
@@ -77,7 +77,7 @@ internal static class KeyFetches
         if (entry.Type is not { } type)
         {
             reply.WriteByte((byte)FetchedState.Missing);
-            reply.WriteUInt64(transaction.AbsentKeys.Watch(entry.Keyspace, entry.Key, entry.Hash));
+            reply.WriteUInt64(transaction.AbsentKeys.Fetch(entry.Keyspace, entry.Key, entry.Hash));
             return;
         }
 
@@ -85,7 +85,7 @@ internal static class KeyFetches
         bool hasValue = type == EntryType.String && !(isKnown && request.Flags.HasFlag(FetchFlags.HasValue))
             && (request.Flags.HasFlag(FetchFlags.WantsValue)
                 ? reply.Length < FullReplyBytes
-                : reply.Length < LargeReplyBytes && entry.StringLength <= MaxUnrequestedStringBytes);
+                : TakesUnrequested(request, reply) && entry.StringLength <= MaxUnrequestedStringBytes);
         reply.WriteByte((byte)(type != EntryType.String ? FetchedState.Collection : hasValue ? FetchedState.StringWithValue : FetchedState.String));
         reply.WriteUInt64(entry.Version);
         reply.WriteByte((byte)type);
@@ -102,11 +102,14 @@ internal static class KeyFetches
             reply.WriteBytes(value);
     }
 
+    private static bool TakesUnrequested(in Reader request, PooledBuffer reply) =>
+        reply.Length < LargeReplyBytes && !request.Flags.HasFlag(FetchFlags.OnlyRequested);
+
     private static void WriteCollection(Collection items, EntryType type, in Reader request, bool isKnown, PooledBuffer reply)
     {
         reply.WriteVarLong(items.Count);
         reply.WriteByte(items.IsTree ? (byte)1 : (byte)0);
-        if (!isKnown && reply.Length < LargeReplyBytes)
+        if (!isKnown && TakesUnrequested(request, reply))
             WriteLikelyItems(items, type, reply);
         SpanReader requests = new(request.ItemRequests);
         int neighbors = request.ItemRequestCount <= MaxRequestsWithNeighbors ? NeighborItems / 2 : 1;
@@ -211,6 +214,7 @@ internal enum FetchFlags : byte
     Written = 1,
     WantsValue = 2,
     HasValue = 4,
+    OnlyRequested = 8,
 }
 
 /// <summary>What a reply has for a key. The numbers are part of the protocol.</summary>

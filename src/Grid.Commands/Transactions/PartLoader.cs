@@ -33,9 +33,9 @@ internal static class PartLoader
         {
             PartKey key = part.Current;
             conflict = check == PartCheck.None || transaction.Owns(key.Keyspace, key.Key)
-                ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: check == PartCheck.None)
+                ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: check == PartCheck.None || part.Read == KeyRead.Present)
                 : null;
-            if (conflict is null || !(KeyPage.IsPage(key.Keyspace) ? KeyPage.Validate(transaction, part.Version) : IsAsRead(conflict, part.Read, part.Version, check)))
+            if (conflict is null || !IsAsRead(transaction, conflict, part.Read, part.Version, check))
             {
                 transaction.Rollback();
                 return false;
@@ -51,7 +51,24 @@ internal static class PartLoader
         return true;
     }
 
-    private static bool IsAsRead(Entry entry, KeyRead read, ulong version, PartCheck check) =>
-        check == PartCheck.None || read == KeyRead.None
-        || (read == KeyRead.Absent && check == PartCheck.Locking ? !entry.Exists : entry.HasVersion(version));
+    private static bool IsAsRead(Transaction transaction, Entry entry, KeyRead read, ulong version, PartCheck check) => read switch
+    {
+        _ when KeyPage.IsPage(entry.Keyspace) => KeyPage.Validate(transaction, version),
+        _ when check == PartCheck.None => true,
+        KeyRead.None => true,
+        KeyRead.Present => entry.Version == version && !IsSeenExpired(transaction, entry),
+        KeyRead.Absent when check == PartCheck.Locking => !entry.Exists,
+
+        // The reply may have given the version to a client, so other fetches must not displace it.
+        KeyRead.WatchedAbsent => entry.HasVersion(version) && entry.Watch() == version,
+        _ => entry.HasVersion(version),
+    };
+
+    /// <summary>
+    /// An entry that has expired since its fetch is still valid, or a call on many expiring keys would never finish. The call then precedes
+    /// the expiry, so no other call may have seen that. Any other read of the key than a fetch would have deleted the entry.
+    /// </summary>
+    private static bool IsSeenExpired(Transaction transaction, Entry entry) =>
+        entry.StoredExpiry != 0 && entry.StoredExpiry <= transaction.ClockMs
+        && transaction.AbsentKeys.VersionOf(entry.Keyspace, entry.Key, entry.Hash) != 0;
 }

@@ -15,6 +15,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     private int _answeredRequests;
     private int _sentRequests;
     private bool _wantsValue;
+    private bool _mayNeedContents;
     private ReadOnlyMemory<byte>? _value;
 
     public string Keyspace => keyspace;
@@ -82,8 +83,10 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     }
 
     /// <summary>Reports a miss unless the entry has been fetched.</summary>
-    public void Demand()
+    /// <param name="mayNeedContents">False if the command only tests or deletes the key, or uses its version or expiry.</param>
+    public void Demand(bool mayNeedContents)
     {
+        _mayNeedContents |= mayNeedContents;
         if (Version != 0)
             return;
         view.Miss(this);
@@ -127,7 +130,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     {
         PartKey.Write(request, keyspace, key, ref previousKeyspace);
         request.WriteByte((byte)((WasWritten ? FetchFlags.Written : 0) | (_wantsValue ? FetchFlags.WantsValue : 0)
-            | (_value is not null ? FetchFlags.HasValue : 0)));
+            | (_value is not null ? FetchFlags.HasValue : 0) | (_mayNeedContents || view.HasFewKeys ? 0 : FetchFlags.OnlyRequested)));
         request.WriteUInt64(Version);
         request.WriteVarInt(_answeredRequests);
         request.WriteVarInt(_sentRequests = _requests.Count);

@@ -17,6 +17,7 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>The limit on the memory of the fetched data.</summary>
     public const int MaxFetchedBytes = 256 << 20;
 
+    private const int MaxFewKeys = 64;
     private const int InitialReach = 1024;
     private const int MaxReach = 1 << 22;
 
@@ -42,6 +43,9 @@ internal sealed class RemoteView(ulong seed)
 
     /// <summary>How many guesses an evaluation may make. It grows geometrically, so that reading n items takes O(log n) rounds.</summary>
     internal int Reach { get; private set; } = InitialReach;
+
+    /// <summary>Whether it is cheap to fetch even the contents of keys that are only tested, which a script often reads next.</summary>
+    internal bool HasFewKeys => _entries.Count <= MaxFewKeys;
 
     /// <summary>Returns the requests for what the evaluations have missed, one for each shard. Earlier requests become obsolete.</summary>
     public List<(int Shard, byte[] Request)> TakeFetches()

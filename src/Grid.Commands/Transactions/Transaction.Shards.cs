@@ -44,7 +44,7 @@ internal sealed partial class Transaction
     public void Prefetch(string keyspace, ReadOnlySpan<byte> key)
     {
         if (IsValid(key) && !Owns(keyspace, key) && rules.ShardOf(keyspace, key) is >= 0 and var shard)
-            FindRemote(shard, keyspace, key, KeyHash.Compute(key)).Demand();
+            FindRemote(shard, keyspace, key, KeyHash.Compute(key)).Demand(mayNeedContents: true);
     }
 
     /// <summary>Like <see cref="Open"/>, for a command that works only on the key's own shard.</summary>

@@ -94,10 +94,7 @@ public sealed class PrimaryWatchTests
         {
             Assert.True(Holds(_rig, "k", version));
             for (ulong i = 0; i < AbsentKeys.GenerationKeys; i++)
-            {
-                keys.MakeRoom();
                 keys.Watch("ks", "other"u8, (generation << 32) | i);
-            }
         }
 
         Watch("k");

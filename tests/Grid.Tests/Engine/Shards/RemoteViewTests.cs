@@ -128,12 +128,84 @@ public sealed class RemoteViewTests : IDisposable
         Assert.Equal(0, _rig.Conflicts);
     }
 
-    [Fact]
-    public void A_key_that_expires_after_the_fetch_is_not_edited()
+    [Theory]
+    [InlineData("RPUSH 1list new", "[2 1]")]
+    [InlineData("HPEXPIRE 1hash 5000 FIELDS 1 f", "[[1] 1]")]
+    public void A_call_precedes_an_expiry_that_follows_its_fetch(string command, string expected)
     {
-        Batch("RPUSH 1list old", "PEXPIRE 1list 10");
-        AfterFetchOf(1, () => _rig.Shards[1].NowMs += 10);
-        Assert.Equal("[1 -1]", Batch("RPUSH 1list new", "PTTL 1list"));
+        Batch("RPUSH 1list old", "PEXPIRE 1list 10", "HSET 1hash f v", "PEXPIRE 1hash 10");
+        AfterFetchOf(1, () => Advance(20));
+        Assert.Equal(expected, Batch(command, "PTTL 1list"));
+        Advance(1);
+        Assert.Equal("0", Text("EXISTS", "1list", "1hash"));
+    }
+
+    [Fact]
+    public void A_call_does_not_precede_an_expiry_that_another_call_has_seen()
+    {
+        _rig.Run("SET", "1a", "x", "PX", "10");
+        AfterFetchOf(1, () =>
+        {
+            Advance(10);
+            _rig.Shards[1].Store.AbsentKeysOf(0).Fetch("default", "1a"u8, KeyHash.Compute("1a"u8));
+        });
+        Assert.Equal(("nil", 1), (Text("GET", "1a"), _rig.Conflicts));
+    }
+
+    [Theory]
+    [InlineData("DEL")]
+    [InlineData("EXISTS")]
+    public void A_call_on_keys_that_keep_expiring_is_not_repeated(string command)
+    {
+        string[] keys = [.. Enumerable.Range(1, 200).Select(static i => $"1k{i}")];
+        Batch([.. keys.Select(static key => $"SET {key} x PX {key[2..]}")]);
+        _rig.OnFetched = _ => Advance(1);
+        Assert.Equal(("200", 0), (Text([command, .. keys]), _rig.Conflicts));
+    }
+
+    [Theory]
+    [InlineData("DEL", false)]
+    [InlineData("EXISTS", false)]
+    [InlineData("MGET", true)]
+    public void A_call_on_many_keys_fetches_their_contents_only_if_it_may_use_them(string command, bool usesContents)
+    {
+        string[] keys = [.. Enumerable.Range(0, 100).Select(static i => $"1k{i}")];
+        Batch([.. keys.Select(static (key, i) => $"{(i % 2 == 0 ? "SET" : "RPUSH")} {key} {new string('x', 1000)}")]);
+        _rig.Run([command, .. keys]);
+        Assert.Equal((1, usesContents), (_rig.Rounds, _rig.FetchedBytes > 5000));
+    }
+
+    [Fact]
+    public void A_call_on_many_keys_can_read_those_that_it_has_tested()
+    {
+        string[] keys = [.. Enumerable.Range(0, 100).Select(static i => $"1k{i}")];
+        Batch("SET 1k0 a", "RPUSH 1k1 b");
+        Assert.Equal("[2 a [b]]", Batch($"EXISTS {string.Join(' ', keys)}", "GET 1k0", "LRANGE 1k1 0 -1"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Reads_of_missing_keys_do_not_end_a_watch(int watchingShard)
+    {
+        string version = Reply.Parse(Encoding.Latin1.GetString(_rig.Run(_rig.Shards[watchingShard], CommandRig.Encode("GRID.WATCH", "1a")))).Text!;
+        for (int generation = 0; generation < 3; generation++)
+            _rig.Run(["MGET", generation == 0 ? "1a" : "1b", .. Enumerable.Range(0, AbsentKeys.GenerationKeys).Select(i => $"1k{generation}:{i}")]);
+        Assert.Equal("[OK]", Text("GRID.BATCH", "MULTI", "1", "default", "1a", "VERSION", version, "default", Encode("SET 1a 2")));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_user_who_may_write_can_make_writers_wait(bool mayWrite)
+    {
+        CommandRig home = _rig.Shards[0];
+        (home.Principal, home.Host) = (1, home.Host with { Permissions = (_, _) => mayWrite ? KeyAccess.All : KeyAccess.Read });
+        Transaction transaction = home.Begin();
+        Assert.Equal((byte)':', home.Evaluate(CommandRig.Encode("GRID.RESERVE", "0a", "1", "0", "100"))[0]);
+        home.Evaluate(CommandRig.Encode("GRID.PRIORITY", "1", Encode("GET 1a")));
+        Assert.Equal((mayWrite, mayWrite), (transaction.Reservation is not null, transaction.PriorityMs is not null));
+        transaction.End();
     }
 
     [Fact]
@@ -204,6 +276,8 @@ public sealed class RemoteViewTests : IDisposable
 
     private string Batch(params string[] commands) =>
         Text(["GRID.BATCH", "ATOMIC", "0", .. commands.SelectMany(static command => new[] { "default", Encode(command) })]);
+
+    private void Advance(int ms) => Array.ForEach(_rig.Shards, shard => shard.NowMs += ms);
 
     private void AfterFetchOf(int shard, Action change) => _rig.OnFetched = fetched =>
     {
