@@ -121,7 +121,9 @@ internal static class FrameworkScenarios
     public static async Task HangfireAsync(LibraryRun run)
     {
         await using ConnectionMultiplexer redis = await run.ConnectAsync();
-        RedisStorageOptions options = new() { Prefix = $"{run.Tag}hangfire:", FetchTimeout = TimeSpan.FromSeconds(1) };
+
+        // Without a hash tag, Hangfire's transactions span all shards.
+        RedisStorageOptions options = new() { Prefix = "jobs:", FetchTimeout = TimeSpan.FromSeconds(1) };
         RedisStorage storage = await LibraryRun.BlockAsync(() => new RedisStorage(redis, options));
         BackgroundJobClient jobs = new(storage);
         string first = await LibraryRun.BlockAsync(() => jobs.Enqueue(() => Math.Max(1, 2)));
