@@ -11,8 +11,9 @@ namespace Grid.Resp.Sessions;
 /// <summary>Sends an engine command to the shard of its first key on behalf of a connection. That shard reaches the other keys.</summary>
 internal static class ShardCommands
 {
-    /// <summary>The size up to which a command that can be split is one transaction. It stays well within the limits on a call.</summary>
-    public const int MaxAtomicKeys = 100_000, MaxAtomicBytes = 32 << 20;
+    /// <summary>The size up to which a command that can be split is one transaction.</summary>
+    /// <remarks>A transaction occupies its home for all of its keys. One on 100,000 can take longer than the port's timeout.</remarks>
+    public const int MaxAtomicKeys = 10_000, MaxAtomicBytes = 32 << 20;
 
     private const int MaxRetainedKeys = 1024;
 
