@@ -21,6 +21,8 @@ internal static class AclCommands
         new("ACL LIST", 2) { Handler = List, Permissions = GridPermissions.Administer },
         new("ACL GETUSER", 3) { Handler = GetUser, Permissions = GridPermissions.Administer },
         new("ACL GENPASS", -2) { Handler = GeneratePassword },
+        new("ACL CAT", -2) { Handler = ListCategories },
+        new("ACL DELUSER", -3) { Handler = ConfirmMissing, Permissions = GridPermissions.Administer },
     ];
 
     /// <summary>Without users, every client acts as Redis' default user.</summary>
@@ -46,6 +48,27 @@ internal static class AclCommands
         reply.Map(2);
         reply.Field("flags").Strings(found.Flags);
         reply.Field("grants").Strings(found.Grants);
+    }
+
+    private static void ListCategories(RespSession session, CommandArguments arguments, RespWriter reply) => reply.Strings(arguments.Count switch
+    {
+        2 => [.. CommandCategories.All],
+        3 => [.. CommandCategories.NamesIn(session.Server.Commands, arguments[2])],
+        _ => throw CommandException.WrongArity("acl|cat"),
+    });
+
+    /// <summary>Lets cleanup code delete users that don't exist. Only Grid's own API changes users.</summary>
+    private static void ConfirmMissing(RespSession session, CommandArguments arguments, RespWriter reply)
+    {
+        Account[] accounts = AccountsOf(session.Server.Users);
+        for (int i = 2; i < arguments.Count; i++)
+        {
+            string name = Encoding.UTF8.GetString(arguments[i]);
+            if (Array.Exists(accounts, account => account.Name == name))
+                throw new CommandException($"ERR The Redis port can't delete the user '{name}'. Use 'grid user'.");
+        }
+
+        reply.Integer(0);
     }
 
     private static void GeneratePassword(RespSession session, CommandArguments arguments, RespWriter reply)

@@ -47,7 +47,13 @@ internal static class BlockingCommands
             return;
         }
 
-        Wait wait = new(ToTimeout(timeoutMs), group) { TimeoutIndex = timeoutIndex, EndsOnWrongType = group is not null, PinsIds = group is null };
+        Wait wait = new(ToTimeout(timeoutMs), group)
+        {
+            TimeoutIndex = timeoutIndex,
+            EndsOnWrongType = group is not null,
+            EndsOnDelete = group is not null,
+            PinsIds = group is null,
+        };
         Defer(session, command, encoded, wait);
     }
 
@@ -140,6 +146,7 @@ internal static class BlockingCommands
     {
         bool hasWaited = false;
         RespRequest[] attempts = [request];
+        (blocked.Keys, blocked.EndsOnDelete) = (awaited.Keys, wait.EndsOnDelete);
         awaited = awaited with { OnJoined = () => blocked.IsWaiting = !blocked.Token.IsCancellationRequested };
         return session.Server.Data.WaitAsync(session.State.Keyspace, awaited, AttemptAsync, blocked.Token);
 
@@ -211,6 +218,9 @@ internal static class BlockingCommands
 
         /// <summary>Whether a key that gets another type during the wait ends it with an error.</summary>
         public bool EndsOnWrongType { get; init; }
+
+        /// <inheritdoc cref="BlockedCommand.EndsOnDelete"/>
+        public bool EndsOnDelete { get; init; }
 
         public bool PinsIds { get; init; }
     }

@@ -35,7 +35,7 @@ internal static class ConfigCommands
         new("save", static _ => ""),
         new("slowlog-log-slower-than", static session => session.Server.SlowLog.ThresholdMicroseconds, PrepareSlowLog),
         new("slowlog-max-len", static session => session.Server.SlowLog.MaxLength, PrepareSlowLogLength),
-        new("timeout", static _ => 0),
+        new("timeout", static session => session.Server.IdleTimeout.Seconds, PrepareTimeout),
         .. Encodings.SelectMany(static encoding => new[] { encoding.Name, encoding.Name.Replace("listpack", "ziplist", StringComparison.Ordinal) }
             .Distinct().Select(name => new Setting(name, session => session.Server.Settings.Find(encoding.Name) as object ?? encoding.Default, PrepareEncoding)
             {
@@ -155,6 +155,17 @@ internal static class ConfigCommands
         NumberText.TryParse(Encoding.UTF8.GetBytes(value), out long length) && length is >= 0 and <= SlowLog.LengthLimit
             ? () => Task.FromResult(server.SlowLog.MaxLength = (int)length)
             : null;
+
+    private static Func<Task>? PrepareTimeout(RespServer server, string value)
+    {
+        return NumberText.TryParse(Encoding.UTF8.GetBytes(value), out long seconds) && seconds is >= 0 and <= int.MaxValue ? Apply : null;
+
+        Task Apply()
+        {
+            server.IdleTimeout.Set((int)seconds, server.Clients);
+            return Task.CompletedTask;
+        }
+    }
 
     private static Func<Task>? PrepareEncoding(RespServer server, string value) =>
         NumberText.TryParse(Encoding.UTF8.GetBytes(value), out long _) ? static () => Task.CompletedTask : null;

@@ -28,7 +28,8 @@ internal static class InfoCommand
     [
         new("Server", static (session, _) => Server(session)) { IsOnSentinel = true },
         new("Clients", static (_, sums) => Pick(sums,
-            "connected_clients", "maxclients", "blocked_clients", "tracking_clients", "pubsub_clients", "watching_clients", "total_watched_keys"))
+            "connected_clients", "maxclients", "blocked_clients", "tracking_clients", "pubsub_clients", "watching_clients", "total_watched_keys",
+            "total_blocking_keys", "total_blocking_keys_on_nokey"))
         { NeedsSums = true },
         new("Memory", Memory) { NeedsSums = true },
         new("Persistence", static (session, _) => [("loading", 0), ("aof_enabled", session.Server.Options.DataDirectory.Length > 0 ? 1 : 0)]),
@@ -44,7 +45,25 @@ internal static class InfoCommand
         new("Cluster", static (session, _) => [("cluster_enabled", session.State.Role == PortRole.Cluster ? 1 : 0)]),
     ];
 
-    public static RespCommand Command => new("INFO", -1) { AsyncHandler = RunAsync };
+    public static RespCommand[] All =>
+    [
+        new("INFO", -1) { AsyncHandler = RunAsync },
+        new("MEMORY STATS", 2) { AsyncHandler = MeasureAsync },
+    ];
+
+    /// <summary>Replies with the memory figures of INFO, under the names that MEMORY STATS has for them.</summary>
+    private static async Task MeasureAsync(RespSession session, RespRequest request, RespWriter reply)
+    {
+        PortStatistics sums = await CollectAsync(session).ConfigureAwait(false);
+        (long total, long data) = (sums["used_memory"], sums["used_memory_dataset"]);
+        reply.Map(3);
+        reply.Field("total.allocated").Integer(total);
+        reply.Field("overhead.total").Integer(Math.Max(total - data, 0));
+        reply.Field("dataset.bytes").Integer(data);
+    }
+
+    private static Task<PortStatistics> CollectAsync(RespSession session) =>
+        PortStatistics.CollectAsync(session.Server, includesOthers: session.State.Role == PortRole.Standalone);
 
     private static async Task RunAsync(RespSession session, RespRequest request, RespWriter reply)
     {
@@ -57,7 +76,7 @@ internal static class InfoCommand
         Section[] sections = Array.FindAll(Sections, section => (section.IsOnSentinel || role != PortRole.Sentinel)
             && (wantsAll || (wantsDefault && section.IsDefault) || wanted.Contains(section.Name)));
         PortStatistics sums = Array.Exists(sections, static section => section.NeedsSums)
-            ? await PortStatistics.CollectAsync(session.Server, includesOthers: role == PortRole.Standalone).ConfigureAwait(false)
+            ? await CollectAsync(session).ConfigureAwait(false)
             : new PortStatistics();
         StringBuilder text = new();
         foreach (Section section in sections)

@@ -25,10 +25,9 @@ internal static class IntrospectionCommands
         {
             if (arguments.Count != 5 || !arguments.Is(2, "FILTERBY"u8))
                 throw CommandException.Syntax();
-            if (arguments.Is(3, "ACLCAT"u8))
-                throw new CommandException("ERR Grid's commands have no ACL categories. Filter by PATTERN.");
             byte[] pattern = Encoding.UTF8.GetBytes(CommandException.Quote(arguments[4]).ToLowerInvariant());
-            names = arguments.Choice(3, "PATTERN"u8, "MODULE"u8) ? names.Where(name => Glob.IsMatch(pattern, Encoding.ASCII.GetBytes(name))) : [];
+            names = arguments.Is(3, "ACLCAT"u8) ? CommandCategories.NamesIn(session.Server.Commands, arguments[4])
+                : arguments.Choice(3, "PATTERN"u8, "MODULE"u8) ? names.Where(name => Glob.IsMatch(pattern, Encoding.ASCII.GetBytes(name))) : [];
         }
 
         reply.Strings([.. names]);
@@ -45,11 +44,15 @@ internal static class IntrospectionCommands
     private static void GetKeys(RespSession session, CommandArguments arguments, RespWriter reply)
     {
         arguments = arguments.From(2);
-        RespCommand command = session.Server.Commands.Find(arguments[0]) ?? throw new CommandException("ERR Invalid command specified");
+        RespCommand command = session.Server.Commands.Find(arguments[0]) is null
+            ? throw new CommandException("ERR Invalid command specified")
+            : session.Server.Commands.Identify(arguments);
         if (!command.Accepts(arguments.Count))
             throw new CommandException("ERR Invalid number of arguments specified for command");
         ReadOnlySpan<int> keys = command.Spec is null ? [] : ShardCommands.FindKeys(command.Spec, arguments);
-        reply.Array(keys.IsEmpty ? throw new CommandException("ERR The command has no key arguments") : keys.Length);
+        if (keys.IsEmpty && (command.Spec is null || CommandCategories.Of(command) != CommandCategories.Scripting))
+            throw new CommandException("ERR The command has no key arguments");
+        reply.Array(keys.Length);
         foreach (int index in keys)
             reply.Bulk(arguments[index]);
     }
@@ -69,7 +72,10 @@ internal static class IntrospectionCommands
     private static void Describe(RespCommand command, RespWriter reply)
     {
         (int first, int last, int step) = command.Spec is { KeyFinder: null, Keys: { First: > 0 } keys } ? keys : default;
-        string[] flags = command.Spec is not { } spec ? [] : [spec.CanWrite ? "write" : "readonly", .. spec.KeyFinder is null ? [] : (string[])["movablekeys"]];
+        string? category = CommandCategories.Of(command);
+        string[] flags = command.Spec is not { } spec
+            ? category == CommandCategories.PubSub ? [category] : []
+            : [spec.CanWrite ? "write" : "readonly", .. spec.KeyFinder is null ? [] : (string[])["movablekeys"]];
         reply.Array(10);
         reply.Bulk(command.FullName);
         reply.Integer(command.Arity);
@@ -79,9 +85,11 @@ internal static class IntrospectionCommands
         reply.Integer(first);
         reply.Integer(last);
         reply.Integer(step);
+        reply.Set(category is null ? 0 : 1);
+        if (category is not null)
+            reply.Status(Encoding.ASCII.GetBytes($"@{category}"));
 
-        // There are no ACL categories, tips or key specifications.
-        reply.Set(0);
+        // There are no tips or key specifications.
         reply.Set(0);
         reply.Set(0);
         Describe(command.Subcommands, reply);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Hashing;
 using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
@@ -80,6 +81,8 @@ internal sealed class PortStatistics
             ("connected_clients", clients.Length),
             ("maxclients", server.Options.MaxRespConnections),
             ("blocked_clients", clients.Count(static client => client.Blocked is { IsWaiting: true })),
+            ("total_blocking_keys", CountAwaitedKeys(clients, static _ => true)),
+            ("total_blocking_keys_on_nokey", CountAwaitedKeys(clients, static blocked => blocked.EndsOnDelete)),
             ("pubsub_clients", clients.Count(static client => client.IsSubscribed)),
             ("tracking_clients", clients.Count(static client => client.Tracker is not null)),
             ("watching_clients", clients.Count(static client => client.Watched is not null)),
@@ -110,6 +113,11 @@ internal sealed class PortStatistics
             .. counters.Errors.Select(static error => (ErrorsPrefix + error.Key, error.Value)),
         ];
     }
+
+    private static int CountAwaitedKeys(ClientState[] clients, Func<BlockedCommand, bool> counts) => clients
+        .SelectMany(client => client.Blocked is { IsWaiting: true } blocked && counts(blocked) ? blocked.Keys : [],
+            static (client, key) => (client.Keyspace, XxHash3.HashToUInt64(key)))
+        .Distinct().Count();
 
     private void Add(string name, long value) => _sums[name] = this[name] + value;
 }

@@ -36,7 +36,7 @@ internal static class RespCommands
         .. AclCommands.All,
         .. ClusterCommands.All,
         .. SentinelCommands.All,
-        InfoCommand.Command,
+        .. InfoCommand.All,
         MonitorCommand.Command,
         .. new SyncCommands().All,
     ]);
@@ -59,6 +59,7 @@ internal static class RespCommands
             "XREAD" or "XREADGROUP" => command with { Router = BlockingCommands.ReadStreams },
             "COPY" => command with { Translator = KeyspaceCommands.TranslateCopy, Traits = CommandTraits.Barrier },
             "EVAL" or "EVAL_RO" => command with { Translator = ScriptLoading.Remember, Traits = CommandTraits.Barrier },
+            "MEMORY" => new RespCommand("MEMORY USAGE", -3) { Spec = spec },
             "SORT" or "SORT_RO" => command with { Traits = CommandTraits.Barrier },
             _ => command,
         };

@@ -13,6 +13,12 @@ internal sealed class BlockedCommand(CancellationToken connection) : IDisposable
     /// <summary>Whether the command has to wait, as opposed to making its first attempt.</summary>
     public bool IsWaiting { get; set; }
 
+    /// <summary>The keys that can end the wait.</summary>
+    public byte[][] Keys { get; set; } = [];
+
+    /// <summary>Whether the deletion of a key ends the wait with an error.</summary>
+    public bool EndsOnDelete { get; set; }
+
     /// <summary>The wait for keys, once it has made an attempt.</summary>
     public IRecipient? Wait { get; set; }
 

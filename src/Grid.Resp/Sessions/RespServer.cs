@@ -81,6 +81,8 @@ internal sealed partial class RespServer(
 
     public SharedSettings Settings { get; } = new(time);
 
+    public IdleTimeout IdleTimeout { get; } = new(time);
+
     public MonitorFeed Monitor { get; } = new(time);
 
     public bool IsAuthenticated(ClientState state) => Users is { HasUsers: false } || Users.Find(state.User) is not null;
@@ -169,7 +171,11 @@ internal sealed partial class RespServer(
         return $"ERR internal error ({failure.GetType().Name}): {failure.Message}";
     }
 
-    public void Dispose() => _events?.Dispose();
+    public void Dispose()
+    {
+        _events?.Dispose();
+        IdleTimeout.Dispose();
+    }
 
     private static void ReplyWithError(RespSession session, string error) => session.Reply((_, _, reply) => reply.Error(error), default);
 

@@ -135,6 +135,7 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
             await reader.SendAsync("XREADGROUP GROUP g idle BLOCK 0 STREAMS tasks >");
             await popper.SendAsync("BLPOP idle 0");
             await client.WaitForBlockedAsync(2);
+            Assert.Contains("total_blocking_keys:2\r\ntotal_blocking_keys_on_nokey:1\r", await client.CallAsync("INFO clients"), StringComparison.Ordinal);
             Assert.Equal("tasks 1-0 f v", await client.CallAsync("XREADGROUP GROUP g restarted BLOCK 0 STREAMS tasks 0"));
             Assert.StartsWith("ERR", await client.CallAsync("XREADGROUP GROUP g other COUNT x BLOCK 0 STREAMS tasks >"), StringComparison.Ordinal);
             Assert.StartsWith("ERR", await client.CallAsync("BLMPOP 0 1 idle MIDDLE"), StringComparison.Ordinal);

@@ -87,6 +87,27 @@ public sealed class OneServerTests : IDisposable
     }
 
     [Fact]
+    public void The_timeout_closes_idle_clients_on_all_silos_but_none_that_waits()
+    {
+        (RespRig.Client subscriber, RespRig.Client waiting) = (_there.Connect(), _there.Connect());
+        subscriber.Call("SUBSCRIBE news");
+        waiting.Send("GET a");
+        Assert.Equal("+OK", _near.Call("CONFIG SET timeout 10"));
+        Assert.Equal((false, false, false), ClosedAfter(seconds: 9));
+        Assert.Equal((true, false, false), ClosedAfter(seconds: 20));
+        _there.RunAll();
+        Assert.Equal("$-1", waiting.Read());
+        Assert.Equal((true, false, false), ClosedAfter(seconds: 9));
+        Assert.Equal((true, false, true), ClosedAfter(seconds: 3));
+
+        (bool, bool, bool) ClosedAfter(int seconds)
+        {
+            _there.Time.AdvanceTo(_there.Time.NowMs + (seconds * 1000));
+            return (_far.IsClosed, subscriber.IsClosed, waiting.IsClosed);
+        }
+    }
+
+    [Fact]
     public void Statistics_add_up_and_are_reset_everywhere()
     {
         _here.Node.Usage = new SiloUsage(10, 100, 5, Hits: 1, 0, 0, 0);
@@ -96,6 +117,8 @@ public sealed class OneServerTests : IDisposable
         HasFields("connected_clients:2", "used_memory:40", "maxmemory:200", "keyspace_hits:3", "number_of_cached_scripts:1", "grid_silos:2");
         HasFields("errorstat_WRONGTYPE:count=1", "errorstat_MY_CODE:count=1", "total_error_replies:5");
         HasFields(Counts("set", 2, 0, 0), Counts("lpush", 1, 0, 1), Counts("get", 0, 1, 0), Counts("select", 1, 0, 1));
+
+        Assert.Equal("*6 $15 total.allocated :40 $14 overhead.total :30 $13 dataset.bytes :10", _near.Call("MEMORY STATS"));
 
         Assert.Equal("+OK", _near.Call("CONFIG RESETSTAT"));
         _there.Node.Usage = new SiloUsage(30, LimitBytes: 0, 5, Hits: 6, 0, 0, 0);

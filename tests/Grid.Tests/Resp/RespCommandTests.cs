@@ -42,6 +42,9 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("SUBSCRIBE a b;PING;UNSUBSCRIBE a", "*3 $9 subscribe $1 a :1 *3 $9 subscribe $1 b :2 *2 $4 pong $0  *3 $11 unsubscribe $1 a :1")]
     [InlineData("MULTI;UNSUBSCRIBE a;EXEC", "+OK +QUEUED *1 *3 $11 unsubscribe $1 a :0")]
     [InlineData("SLOWLOG HELP", "*5 +SLOWLOG <subcommand> [<arg> ...]. Subcommands are: +GET +LEN +RESET +HELP")]
+    [InlineData("COMMAND GETKEYS EVAL x 0 a;COMMAND GETKEYS MEMORY USAGE a;COMMAND GETKEYS PING", "*0 *1 $1 a -ERR The command has no key arguments")]
+    [InlineData("COMMAND INFO publish", "*1 *10 $7 publish :3 *1 +pubsub :0 :0 :0 *1 +@pubsub *0 *0 *0")]
+    [InlineData("ACL CAT Transaction;ACL DELUSER nobody", "*5 $7 discard $4 exec $5 multi $7 unwatch $5 watch :0")]
     public void Commands_reply_as_in_Redis(string commands, string replies) => Assert.Equal(replies, _client.Call(commands.Split(';')));
 
     [Theory]
@@ -55,6 +58,8 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("CONFIG SET maxmemory 1", "-ERR CONFIG SET failed: 'maxmemory' cannot be set")]
     [InlineData("SCRIPT LOAD 'return ('", "-ERR Error compiling script")]
     [InlineData("CLIENT PAUSE 1", "-ERR unknown subcommand 'PAUSE'")]
+    [InlineData("ACL DELUSER nobody default", "-ERR The Redis port can't delete the user 'default'")]
+    [InlineData("ACL CAT slow", "-ERR Unknown category 'slow'")]
     public void A_rejected_command_writes_nothing(string commands, string error)
     {
         Assert.Contains(error, _client.Call(commands.Split(';')), StringComparison.Ordinal);
