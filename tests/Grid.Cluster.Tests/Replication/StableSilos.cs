@@ -1,3 +1,4 @@
+using Grid.Cluster.Tests.Server;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Replication;
@@ -9,6 +10,7 @@ namespace Grid.Cluster.Tests.Replication;
 public sealed class StableSilos() : StartedSilos(3, static options =>
 {
     GridCluster.Small(Shards)(options);
+    options.RespPort = Ports.Free(1)[0];
 
     // A replica that a test delays or that stalls must not be replaced, and a handover must reach its receiver however slowly it responds.
     options.ReplicaTimeoutMs = 20_000;

@@ -1,52 +1,56 @@
 using System.Globalization;
 using System.Net;
-using Grid.Cluster.Tests.Embedding;
+using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
 using Grid.Commands;
 using Grid.Commands.Streams;
 using Grid.Tests.Engine;
 using Grid.Tests.Engine.Differential;
-using Microsoft.Extensions.Hosting;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp.Differential;
 
 /// <summary>Sends the same generated commands, including invalid ones, to the RESP port and a real server, and compares the results.</summary>
-/// <remarks>The keys are spread over the shards of one silo. To compare with Valkey, set GRID_REDIS_SERVER to its path.</remarks>
-public sealed class DifferentialTests
+/// <remarks>
+/// The keys are spread over the shards of three silos, and each command goes to any of their ports. To compare with Valkey, and to
+/// include the commands that an older Redis lacks, set GRID_REDIS_SERVER to its path.
+/// </remarks>
+[Collection(SharedSilos.Name)]
+public sealed class DifferentialTests(StableSilos live)
 {
     private const int Rounds = 8;
-    private const int CommandsPerRound = 750;
+    private const int CommandsPerRound = 500;
     private const int FewMembers = 12;
     private const int ManyMembers = 400;
 
     /// <summary>An earlier expiry was given as a duration, so it depends on when the command ran.</summary>
     private const long FirstAbsoluteSeconds = 4_900_000_000;
 
+    /// <summary>The function declares no keys, so its shard finds them only while it runs.</summary>
+    private const string Library = "#!lua name=proxy\nredis.register_function('run', function(_, words) return redis.pcall(unpack(words)) end)";
+
+    private enum Route
+    {
+        Direct,
+        Transaction,
+        Function,
+    }
+
     [Fact]
     public async Task Replies_and_data_equal_those_of_a_real_server()
     {
         using TemporaryDirectory home = new();
         await using RedisServer redis = await RedisServer.StartAsync(home.Sub("redis"));
-        int port = Ports.Free(1)[0];
-        IHost silo = await EmbeddedHost.StartSiloAsync($"Grid:RespPort={port}", "Grid:ShardCount=4");
-        try
+        GridCluster cluster = await live.HealthyAsync();
+        int[] ports = [.. cluster.Silos.Select(silo => cluster.SettingsOf(silo).Current.RespPort)];
+        await OnOwnThreadAsync(() =>
         {
-            // The connections block, so they get a thread of their own instead of one that the silo needs.
-            await Task.Factory.StartNew(
-                () =>
-                {
-                    for (int seed = 0; seed < Rounds; seed++)
-                        RunRound(seed, redis.Port, port);
-                },
-                TestContext.Current.CancellationToken,
-                TaskCreationOptions.LongRunning,
-                TaskScheduler.Default);
-        }
-        finally
-        {
-            await EmbeddedHost.StopAsync(silo);
-        }
+            using RespConnection server = Connect(redis.Port, seed: 0), first = Connect(ports[0], seed: 0), second = Connect(ports[1], seed: 0);
+            Compare(server, first, ["FUNCTION", "LOAD", Library]);
+            Compare(server, second, ["FUNCTION", "LIST", "WITHCODE"]);
+        });
+        await Task.WhenAll(Enumerable.Range(0, Rounds).Select(seed => OnOwnThreadAsync(() => RunRound(seed, redis.Port, ports))));
+        await cluster.UntilDigestsAreEqualAsync(copies: 2);
     }
 
     [Fact]
@@ -59,32 +63,64 @@ public sealed class DifferentialTests
             static name => !name.StartsWith("GRID.", StringComparison.Ordinal));
     }
 
-    /// <summary>Runs commands from an empty database on. The seed also selects the protocol and the size of collections.</summary>
-    private static void RunRound(int seed, int serverPort, int gridPort)
-    {
-        using RespConnection server = new(new IPEndPoint(IPAddress.Loopback, serverPort), isResp3: seed % 2 == 0);
-        using RespConnection grid = new(new IPEndPoint(IPAddress.Loopback, gridPort), isResp3: seed % 2 == 0);
-        CommandGenerator generator = new(new Random(seed), seed % 4 < 2 ? FewMembers : ManyMembers);
-        Compare(server, grid, ["FLUSHDB"]);
-        for (int i = 0; i < CommandsPerRound; i++)
-        {
-            // A blocking command does not block in a transaction.
-            if (generator.Next() is var command && !KnownDifferences.Lacks(server, command))
-                Compare(server, grid, command, inTransaction: command[0] is ['B', not 'I', ..] || i % 10 == 0);
-        }
+    /// <summary>The connections block, so they get a thread of their own instead of one that the silos need.</summary>
+    private static Task OnOwnThreadAsync(Action calls) =>
+        Task.Factory.StartNew(calls, TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-        CompareData(server, grid);
+    /// <summary>The seed selects the protocol, and a database that no other round or test uses.</summary>
+    private static RespConnection Connect(int port, int seed)
+    {
+        RespConnection connection = new(new IPEndPoint(IPAddress.Loopback, port), isResp3: seed % 2 == 0);
+        Assert.Equal("OK", connection.Send("SELECT", $"{1 + seed}").Text);
+        return connection;
     }
 
-    private static void Compare(RespConnection server, RespConnection grid, string[] command, bool inTransaction = false)
+    /// <summary>Runs commands from an empty database on. The seed also selects the size of collections.</summary>
+    private static void RunRound(int seed, int serverPort, int[] gridPorts)
     {
-        Reply actual = inTransaction ? grid.SendInTransaction(command) : grid.Send(command);
+        using RespConnection server = Connect(serverPort, seed);
+        RespConnection[] silos = [.. gridPorts.Select(port => Connect(port, seed))];
+        try
+        {
+            CommandGenerator generator = new(new Random(seed), seed % 4 < 2 ? FewMembers : ManyMembers);
+            for (int i = 0; i < CommandsPerRound; i++)
+            {
+                if (generator.Next() is var command && !KnownDifferences.Lacks(server, command))
+                    Compare(server, silos[i % silos.Length], command, RouteOf(command, i));
+            }
+
+            CompareData(server, silos[0]);
+        }
+        finally
+        {
+            Array.ForEach(silos, static silo => silo.Dispose());
+        }
+    }
+
+    /// <summary>A blocking command does not block in a transaction.</summary>
+    private static Route RouteOf(string[] command, int index) =>
+        command[0] is ['B', not 'I', ..] || index % 10 == 0 ? Route.Transaction : index % 10 == 5 ? Route.Function : Route.Direct;
+
+    private static Reply Send(RespConnection connection, string[] command, Route route) => route switch
+    {
+        Route.Transaction => connection.SendInTransaction(command),
+
+        // Lua rounds the largest integers up to 2^63, whose conversion C leaves undefined.
+        Route.Function => connection.Send(["FCALL", "run", "0", .. command]).Map(static text => text == $"{long.MinValue}" ? $"{long.MaxValue}" : text),
+        _ => connection.Send(command),
+    };
+
+    private static void Compare(RespConnection server, RespConnection grid, string[] command, Route route = Route.Direct)
+    {
+        Reply actual = Send(grid, command, route);
         if (actual.IsError && KnownDifferences.IsStricter(server, command, actual.Text!))
             return;
-        Reply expected = inTransaction ? server.SendInTransaction(command) : server.Send(command);
+        Reply expected = Send(server, command, route);
         string expectedText = Normalize(command[0], expected).ToString(), actualText = Normalize(command[0], actual).ToString();
-        if (expectedText != actualText)
-            Assert.Fail($"'{string.Join("' '", command)}'\nserver: {expectedText}\nGrid:   {actualText}");
+
+        // Redis names itself in the errors of scripts.
+        if (expectedText.Replace("Redis command", "command", StringComparison.Ordinal) != actualText)
+            Assert.Fail($"{route}: '{string.Join("' '", command)}'\nserver: {expectedText}\nGrid:   {actualText}");
         if (command[0] != "SPOP" || expected.IsError)
             return;
 
