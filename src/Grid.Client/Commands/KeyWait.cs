@@ -15,7 +15,7 @@ internal readonly record struct KeyWait(byte[][] Keys, string? Line, TimeSpan Ti
     public string[]? Keyspaces { get; init; }
 
     /// <summary>
-    /// What the caller takes from its keys, by the name in <c>GRID.TURN</c>. It then takes turns with the callers of other clients. Otherwise null.
+    /// What the caller takes from its keys, by the name in <c>GRID.TURN</c>. If null, it takes no turns with other clients.
     /// </summary>
     public byte[]? Source { get; init; }
 

@@ -127,7 +127,7 @@ internal sealed class KeyWaiter
         }
     }
 
-    /// <summary>Returns whether any of a caller's keys has an element for it. An outage of a later key's shard does not hold up an earlier key.</summary>
+    /// <summary>Returns whether any key has an element for a caller. An outage of a later key does not hold up an earlier one.</summary>
     private static async ValueTask<bool> IsTurnAsync(List<WaitPlace> places, WaitTicket ticket, byte[] source, bool checksShard)
     {
         foreach (Task<Turn> asking in places.ConvertAll(place => place.Line.AskAsync(ticket, source, checksShard)))

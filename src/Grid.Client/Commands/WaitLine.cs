@@ -5,8 +5,8 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
 
-/// <summary>This client's callers that compete for the elements of one key, oldest first, and their place among those of other clients.</summary>
-/// <remarks>The key's shard keeps that place, and says whose turn it is. The members that don't take the lock need it.</remarks>
+/// <summary>This client's callers that compete for the elements of one key, oldest first.</summary>
+/// <remarks>The key's shard keeps their place among the callers of other clients. The lock guards <see cref="Callers"/>.</remarks>
 internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
 {
     /// <summary>A shard that reports an error, as one of version 0.2 does, has no order to keep.</summary>
@@ -32,7 +32,11 @@ internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
         (long other, int callers) = Describe(source, except: ticket);
         Turn turn = await SendAsync(source, ticket.SinceTicks, other, callers, ticket).ConfigureAwait(false);
         lock (sharedLock)
-            (_hasBacklog, _endsWithChange, _listedSource) = (turn == Turn.Backlog, turn == Turn.Now && other == 0, turn == Turn.Backlog ? null : source);
+        {
+            _hasBacklog = turn == Turn.Backlog;
+            (_listedSource, _endsWithChange) = (_hasBacklog ? null : source, turn == Turn.Now && other == 0);
+        }
+
         return turn;
     }
 
@@ -75,7 +79,8 @@ internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
 
         ValueTask<Turn> Start()
         {
-            using CommandBuilder command = CommandBuilder.Start("GRID.TURN"u8).Add(key).Add(source).Add(_owner).Add(asker).Add(other).Add(callers);
+            using CommandBuilder command = CommandBuilder.Start("GRID.TURN"u8).Add(key).Add(source)
+                .Add(_owner).Add(asker).Add(other).Add(callers);
             Operation read = new() { Kind = OperationKind.ReadCommand, Value = command.Written };
             return calls.Command(key, read, TurnReader, null, new() { ReadMode = ReadMode.Linearizable }, default, recipient: recipient);
         }

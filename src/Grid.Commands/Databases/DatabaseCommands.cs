@@ -14,7 +14,7 @@ internal static class DatabaseCommands
 
     private const int RandomCandidates = 16;
 
-    /// <summary>How many keys of a call's limit a swapped key counts as. A larger swap would run out of time while it blocks both keyspaces.</summary>
+    /// <summary>The weight of a swapped key in a call's limit. A larger swap would block its keys until it runs out of time.</summary>
     private const int SwapCost = 8;
 
     private static readonly byte[] Any = [(byte)'*'];
@@ -76,7 +76,8 @@ internal static class DatabaseCommands
         (KeyListing listing, int shards) = (context.Transaction.Listing, context.Transaction.ShardsOf(context.Keyspace).Count);
 
         // Every evaluation must make the same number of random choices.
-        (long first, ulong start, long choice) = (context.NextRandom(shards), (ulong)context.NextRandom(long.MaxValue) << 1, context.NextRandom(int.MaxValue));
+        (long first, long choice) = (context.NextRandom(shards), context.NextRandom(int.MaxValue));
+        ulong start = (ulong)context.NextRandom(long.MaxValue) << 1;
         List<Entry> found = [];
         for (int visited = 0; visited < shards && found.Count == 0; visited++)
         {

@@ -14,7 +14,9 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
 {
     public const int MaxCount = 4096;
 
-    /// <summary>A cursor has the shard above the first bits of a hash. It stays below 2^53, because JavaScript clients keep it in a number.</summary>
+    /// <summary>
+    /// A cursor has the shard above the first bits of a hash. It stays below 2^53, because JavaScript clients keep it in a number.
+    /// </summary>
     private const int PositionBits = 40;
     private const int DroppedBits = 64 - PositionBits;
 
@@ -35,7 +37,8 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
         for (int i = 2; i < arguments.Count; i += 2)
         {
             scan = i + 1 == arguments.Count ? throw CommandException.Syntax()
-                : arguments.Is(i, "COUNT"u8) && arguments.Integer(i + 1) is >= 1 and var count ? scan with { Count = (int)Math.Min(count, MaxCount) }
+                : arguments.Is(i, "COUNT"u8) && Math.Min(arguments.Integer(i + 1), MaxCount) is >= 1 and var count
+                    ? scan with { Count = (int)count }
                 : arguments.Is(i, "MATCH"u8) ? scan with { Pattern = arguments[i + 1].ToArray() }
                 : arguments.Is(i, "TYPE"u8) ? scan with { Type = arguments[i + 1].ToArray() }
                 : arguments.Is(i, "SLOT"u8) && allowsSlot ? scan with { Slot = arguments.Integer(i + 1) }

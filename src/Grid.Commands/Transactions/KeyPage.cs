@@ -38,7 +38,7 @@ internal sealed record KeyPage(int Shard, ulong Start, int Entries, string Keysp
 
     public static ulong VersionOf(Transaction transaction) => EntryVersion.Pack(transaction.Epoch, EntryVersion.OffsetMax);
 
-    /// <summary>Returns whether a page is from this term, and makes the answer wait for the commit of the whole log, as that of a scan does.</summary>
+    /// <summary>Returns whether a page is from this term, and makes the answer wait for the commit of the whole log.</summary>
     public static bool Validate(Transaction transaction, ulong version)
     {
         transaction.Scan(StagingKeyspace.Name, out _);
@@ -50,8 +50,8 @@ internal sealed record KeyPage(int Shard, ulong Start, int Entries, string Keysp
     {
         SpanReader reader = new(key);
         reader.Read(Prefix.Length);
-        return new KeyPage(
-            reader.ReadVarInt(), reader.ReadUInt64(), reader.ReadVarInt(), Encoding.UTF8.GetString(reader.ReadBytes()), reader.ReadBytes().ToArray());
+        (int shard, ulong start, int entries) = (reader.ReadVarInt(), reader.ReadUInt64(), reader.ReadVarInt());
+        return new KeyPage(shard, start, entries, Encoding.UTF8.GetString(reader.ReadBytes()), reader.ReadBytes().ToArray());
     }
 
     public byte[] ToKey()

@@ -69,13 +69,16 @@ internal static class KeyspaceCommands
     private static Task ScanAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         KeyScan scan = KeyScan.Parse(request.Arguments);
-        return ScanAsync(session, scan, !scan.IsStart || session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [], reply);
+        int[] shards = !scan.IsStart || session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [];
+        return ScanAsync(session, scan, shards, reply);
     }
 
     /// <summary>Any silo continues any cursor, so it does not matter to which one a client routes it.</summary>
     private static Task ScanClusterAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        KeyScan scan = session.State.Role == PortRole.Cluster ? KeyScan.Parse(request.Arguments, allowsSlot: true) : throw ClusterCommands.Disabled();
+        if (session.State.Role != PortRole.Cluster)
+            throw ClusterCommands.Disabled();
+        KeyScan scan = KeyScan.Parse(request.Arguments, allowsSlot: true);
         return scan.Slot is < 0 or >= Topology.SlotCount
             ? throw new CommandException("ERR Invalid or out of range slot")
             : ScanAsync(session, scan, session.Server.Data.ShardsOf(session.State.Keyspace), reply);

@@ -10,7 +10,7 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>SYNC and REPLCONF, with which tools download an RDB file. The connection closes after the file: there is no stream of writes.</summary>
+/// <summary>SYNC and REPLCONF, with which tools download an RDB file. The connection closes after the file.</summary>
 internal sealed class SyncCommands
 {
     /// <summary>A file that starts with its length must be built in memory.</summary>
@@ -43,8 +43,10 @@ internal sealed class SyncCommands
         if (arguments.Count % 2 == 0)
             throw CommandException.Syntax();
         for (int i = 1; i < arguments.Count; i += 2)
-            session.State.Sync |= Parse(CommandException.Quote(arguments[i]).ToLowerInvariant(), CommandException.Quote(arguments[i + 1]).ToLowerInvariant());
+            session.State.Sync |= Parse(Lowercase(arguments[i]), Lowercase(arguments[i + 1]));
         reply.Ok();
+
+        static string Lowercase(ReadOnlySpan<byte> text) => CommandException.Quote(text).ToLowerInvariant();
     }
 
     private static SyncOptions Parse(string option, string value) => (option, value) switch
@@ -144,16 +146,16 @@ internal sealed class SyncCommands
             SnapshotContents contents = await GetContentsAsync(session).ConfigureAwait(false);
             bool hasMark = session.State.Sync.HasFlag(SyncOptions.EndMark);
             await (hasMark ? SendWithMarkAsync(session, contents) : SendWithLengthAsync(session, contents)).ConfigureAwait(false);
+            session.End();
         }
         catch (OperationCanceledException) when (session.Disconnected.IsCancellationRequested)
         {
             // A client that has only finished sending sees a file without an end.
+            session.End();
         }
         finally
         {
             Volatile.Write(ref _isRunning, 0);
         }
-
-        session.End();
     }
 }

@@ -20,7 +20,8 @@ internal sealed class DatabaseNumbers
     public DatabaseNumbers(IEnumerable<string> keyspaces, string respDatabases)
     {
         _respKeyspaces = new GridOptions { RespDatabases = respDatabases }.RespKeyspaces;
-        IEnumerable<int> listed = Enumerable.Range(0, _respKeyspaces.Length).Where(number => _respKeyspaces[number] != GridOptions.DefaultKeyspaceOf(number));
+        IEnumerable<int> listed = Enumerable.Range(0, _respKeyspaces.Length)
+            .Where(number => _respKeyspaces[number] != GridOptions.DefaultKeyspaceOf(number));
         _reserved = [0, .. listed, .. keyspaces.Select(OwnNumberOf).OfType<int>()];
     }
 

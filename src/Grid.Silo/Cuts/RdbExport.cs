@@ -82,7 +82,8 @@ internal sealed class RdbExport(ConsistentCut<ExportRead> cut, int shards, Expor
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
 
     /// <summary>The definitions that have not been written yet, by keyspace.</summary>
-    private readonly Dictionary<string, byte[]> _definitions = new(settings.Definitions.Where(one => settings.Includes(one.Key)), StringComparer.Ordinal);
+    private readonly Dictionary<string, byte[]> _definitions =
+        new(settings.Definitions.Where(one => settings.Includes(one.Key)), StringComparer.Ordinal);
 
     private readonly ExportReport _report = new();
     private int _shardsDone;

@@ -156,7 +156,8 @@ internal sealed class CommandExecutor(
         return KeyCheck.ShardOf(keyspace, key);
     }
 
-    ShardRange IShardRules.ShardsOf(string keyspace) => KeyCheck is null ? ShardRange.Only : Coordinator is null ? default : KeyCheck.ShardsOf(keyspace);
+    ShardRange IShardRules.ShardsOf(string keyspace) =>
+        KeyCheck is null ? ShardRange.Only : Coordinator is null ? default : KeyCheck.ShardsOf(keyspace);
 
     bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => KeyCheck?.Owns(keyspace, key) ?? true;
 

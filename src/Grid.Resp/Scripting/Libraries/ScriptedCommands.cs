@@ -21,7 +21,12 @@ internal static class ScriptedCommands
     {
         CommandArguments arguments = CommandArguments.Parse(command, run.Ranges);
         if (CommandTable.Standard.Find(arguments[0]) is not { } spec)
-            return DatabaseCalls.Find(arguments[0]) is { } whole ? RunOnDatabase(run, whole, arguments, reply) : RunWithoutData(run, arguments, reply);
+        {
+            return DatabaseCalls.Find(arguments[0]) is { } whole
+                ? RunOnDatabase(run, whole, arguments, reply)
+                : RunWithoutData(run, arguments, reply);
+        }
+
         if (spec.Name.StartsWith("GRID.", StringComparison.Ordinal))
             return NotAllowed;
         return spec.Accepts(arguments.Count) ? Call(run, spec, command, reply) : WrongArity;

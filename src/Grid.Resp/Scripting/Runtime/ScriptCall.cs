@@ -53,7 +53,8 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
     public string[] GetDatabases() => options() is var settings && (settings.RespPort != 0 || settings.RespDatabases.Length > 0)
         ? settings.RespKeyspaces
         : throw new CommandException(
-            "ERR The script runs on a silo without a Redis port, which doesn't know the databases. Set Grid:RespDatabases on all silos, if only to 0=default");
+            "ERR The script runs on a silo without a Redis port, which doesn't know the databases. " +
+            "Set Grid:RespDatabases on all silos, if only to 0=default");
 
     /// <summary>Returns the number that <c>tostring</c> shows for an object. Scripts use such text as a unique key.</summary>
     public int AddressOf(object value)
