@@ -31,14 +31,14 @@ public enum ReadMode
     Primary = 1,
 
     /// <summary>
-    /// Reads committed data from a copy on the caller's own silo, without a network call. The data is at most
-    /// <see cref="CallOptions.MaxStaleness"/> old. If no local copy is that fresh, or the client is outside the silos, the read is
+    /// Reads committed data without a network call: from a copy on the caller's own silo, or from the near cache of a client outside the
+    /// silos. The data is at most <see cref="CallOptions.MaxStaleness"/> old. If none is that fresh, the read is
     /// <see cref="Linearizable"/>.
     /// </summary>
     /// <remarks>
-    /// A local read is not ordered with the client's other operations, so it can miss the client's own acknowledged write. Reads from one
-    /// copy never go back in time, but a later read from a different copy can return an older value. Scans and statistics always use the
-    /// primaries.
+    /// Inside a silo, a local read is not ordered with the client's other operations, so it can miss the client's own acknowledged write.
+    /// The near cache shows the client's own writes. Reads from one copy never go back in time, but a later read from a different copy or
+    /// the near cache can return an older value. Scans and statistics always use the primaries.
     /// </remarks>
     Local = 2,
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Hosting;
 using Grid.Client.Local;
+using Grid.Client.Near;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Client.Security;
@@ -185,6 +186,7 @@ public static partial class GridClientExtensions
         KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch);
         return new GridClient(dispatcher, options.Serializer ?? new OrleansGridSerializer(() => serializer), transport, settings)
         {
+            NearCache = dispatcher.LocalCopies is null && options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null,
             Topics = provider.GetService<ITopicBus>()
                 ?? new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch),
         };

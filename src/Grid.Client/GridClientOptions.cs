@@ -19,6 +19,12 @@ public sealed class GridClientOptions
     public TimeSpan MaxStaleness { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
+    /// The memory limit of the near cache, which serves <see cref="ReadMode.Local"/> reads outside the silos. With 0, those reads go to the
+    /// primaries. The default is 64 MiB; the range is 0 to 64 GiB.
+    /// </summary>
+    public long MaxNearCacheBytes { get; set; } = 64L * 1024 * 1024;
+
+    /// <summary>
     /// The maximum number of batches in flight to one shard. Operations that arrive in the meantime form the next batch. The default is 4;
     /// the range is 1 to 64.
     /// </summary>

@@ -71,7 +71,7 @@ public sealed record KeyspaceSettings
     /// <summary>
     /// The time without a read or write after which an entry is removed regardless of its expiry, from 1 s to 100 years, or null to disable
     /// this. Only reads on the primary's silo count, not <see cref="ReadMode.Local"/> reads on other silos. Removal can be up to an eighth
-    /// late, and later for a few entries. A failover restarts the timer.
+    /// late, and later for a few entries. A failover restarts the timer. Near caches do not keep the entries of such a keyspace.
     /// </summary>
     [Id(5)]
     public TimeSpan? IdleTime { get; init; }

@@ -13,6 +13,8 @@ else if (args is [JournalCost.CommandName, .. string[] folder])
     JournalCost.Run(folder.FirstOrDefault());
 else if (args is [CacheCost.CommandName, .. string[] part])
     await CacheCost.RunAsync(part);
+else if (args is [NearCacheCost.CommandName])
+    await NearCacheCost.RunAsync();
 else if (args is [HitRates.CommandName])
     await HitRates.RunAsync();
 else if (args is [GrainCallCost.CommandName])

@@ -1,12 +1,11 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -58,7 +57,7 @@ internal sealed class CacheSerializers(IServiceProvider services)
     private readonly ConcurrentDictionary<Type, object> _forms = new();
 
     public ValueForm<T> Of<T>() => (ValueForm<T>)_forms.GetOrAdd(
-        typeof(T), static (_, services) => new ValueForm<T>(Find<T>(services), IsImmutable<T>()), services);
+        typeof(T), static (_, services) => new ValueForm<T>(Find<T>(services), Immutability<T>.IsImmutable), services);
 
     private static IHybridCacheSerializer<T> Find<T>(IServiceProvider services)
     {
@@ -80,11 +79,6 @@ internal sealed class CacheSerializers(IServiceProvider services)
             ?? keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<>))
             ?? DefaultJson);
     }
-
-    private static bool IsImmutable<T>() =>
-        typeof(T) == typeof(string)
-        || !RuntimeHelpers.IsReferenceOrContainsReferences<T>()
-        || (typeof(T).IsSealed && typeof(T).GetCustomAttribute<ImmutableObjectAttribute>()?.Immutable == true);
 
     /// <summary>Such fields are rarely part of the value and often cannot be serialized: a lock, a delegate or a back reference.</summary>
     private static void OmitFieldsOfTypesWithProperties(JsonTypeInfo type)

@@ -22,7 +22,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
 
     /// <summary>Returns this channel, or one with the client's defaults if the keyspace is another.</summary>
     public ClusterChannel For(string keyspace) =>
-        keyspace == Keyspace ? this : new(new KeyspaceCalls(calls.Dispatcher, calls.Feeds, keyspace, options: null), Serializer);
+        keyspace == Keyspace ? this : new(new KeyspaceCalls(calls.Dispatcher, calls.Feeds, keyspace, options: null, calls.Near?.Cache), Serializer);
 
     public override ValueTask<GridValue<T>> WaitAsync<T>(
         KeyWait wait, CommandBuilder command, ReplyParser<GridValue<T>> parser, object? state, CallOptions options, CancellationToken token)
@@ -39,11 +39,16 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             // A pop that needs no replicas can succeed while one that needs them cannot.
             Durability durability = calls.Settings(options).Durability;
             string? line = wait.Line is null || durability == Durability.Replicated ? wait.Line : $"{durability} {wait.Line}";
+            CallKey[] used = calls.Near is null ? [] : command.Keys.ToArray();
             return KeyWaiter.WaitAsync(calls, wait with { Line = line, Request = XxHash3.HashToUInt64(encoded) }, AttemptAsync, token);
 
-            ValueTask<GridValue<T>> AttemptAsync(WaitTicket ticket) => calls.Command(
-                wait.Keys[0], new() { Kind = kind, Flags = flags, Value = encoded }, parser.ResultReader, state, options, default, level, ticket,
-                keys);
+            ValueTask<GridValue<T>> AttemptAsync(WaitTicket ticket)
+            {
+                Operation attempt = new() { Kind = kind, Flags = flags, Value = encoded };
+                ValueTask<GridValue<T>> call = calls.Command(wait.Keys[0], attempt, parser.ResultReader, state, options, default, level, ticket, keys);
+                calls.Near?.Cache.OnWritten(used);
+                return call;
+            }
         }
 
         static ArgumentOutOfRangeException InvalidTimeout(TimeSpan timeout) =>
@@ -65,7 +70,11 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
                 token = CancellationToken.None;
             IRecipient? recipient = effect == CommandEffect.Take ? SteadyRecipient.Instance : null;
             CallKey[]? keys = CallKey.ForOperation(Keyspace, key, command.Keys);
-            return calls.Command(key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient, keys);
+            ValueTask<T> call =
+                calls.Command(key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient, keys);
+            if (effect != CommandEffect.Read)
+                calls.Near?.Cache.OnWritten(command.Keys);
+            return call;
         }
     }
 

@@ -4,7 +4,9 @@ namespace Grid.Client.Feeds;
 
 /// <summary>A client's change feeds. Each shard has one long poll in flight, shared by all readers.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class ChangeFeeds(OperationDispatcher dispatcher)
+/// <param name="dispatcher">The client.</param>
+/// <param name="pauseMs">The pause between a response and the next poll of its shard.</param>
+internal sealed class ChangeFeeds(OperationDispatcher dispatcher, int pauseMs = 0)
 {
     private readonly Lock _lock = new();
     private readonly ulong _client = BitConverter.ToUInt64(Guid.NewGuid().ToByteArray()) | 1;
@@ -18,7 +20,7 @@ internal sealed class ChangeFeeds(OperationDispatcher dispatcher)
         {
             if (_shards != shards)
                 (_shards, _feeds) = (shards, new ShardFeed?[shards.Length]);
-            return _feeds[shard] ??= new ShardFeed(dispatcher, shard, shards.Length, _client);
+            return _feeds[shard] ??= new ShardFeed(dispatcher, shard, shards.Length, _client, pauseMs);
         }
     }
 

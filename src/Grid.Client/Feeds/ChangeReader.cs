@@ -123,12 +123,14 @@ internal sealed class ChangeReader : IDisposable
 }
 
 /// <summary>A reader's position and buffered page count for one shard.</summary>
-internal sealed class ShardReader
+internal sealed class ShardReader : IShardSubscriber
 {
     /// <summary>
     /// The maximum number of buffered pages. At this limit polling pauses, and further changes wait in the shard's backlog.
     /// </summary>
     private const int PagesMax = 2;
+    private const int PageEntriesMax = 1024;
+    private const int PageBytesMax = 64 << 10;
 
     /// <summary>A position that no shard has, so the response reports missed changes and has the current position.</summary>
     private const ulong UnknownPosition = ulong.MaxValue;
@@ -162,6 +164,10 @@ internal sealed class ShardReader
 
     public int Shard { get; }
 
+    public string Keyspace => Reader.Keyspace;
+
+    public long ResponseDueInMs => long.MaxValue;
+
     /// <summary>Whether the buffer can take another page.</summary>
     public bool WantsMore
     {
@@ -182,12 +188,28 @@ internal sealed class ShardReader
         }
     }
 
-    /// <summary>Handles the shard's response.</summary>
-    /// <param name="next">The next position.</param>
-    /// <param name="lineage">The lineage of that position.</param>
-    /// <param name="page">The page to deliver, or null if there is nothing to deliver.</param>
-    public void Take(ulong next, long lineage, byte[]? page)
+    public bool TryLeave(KeyspaceRouting routing, int shardCount) => shardCount == Reader.ShardCount && Reader.TryMove(routing);
+
+    public Operation BeginPoll(bool isUrgent)
     {
+        (ulong version, long lineage) = Next;
+        return new Operation
+        {
+            Kind = OperationKind.Changes,
+            Flags = (Reader.WithValues ? default : OperationFlags.KeysOnly) | (Reader.WithEvents ? OperationFlags.WithEvents : default),
+            Key = Reader.Prefix,
+            Cursor = version,
+            Delta = lineage,
+            EntriesMax = PageEntriesMax,
+            BytesMax = PageBytesMax,
+        };
+    }
+
+    public void EndPoll(in OperationResult result)
+    {
+        ChangePageReader header = new(result.Value);
+        (ulong next, long lineage) = (header.Next, header.Lineage);
+        byte[]? page = header.Missed || header.Count > 0 ? result.Value.ToArray() : null;
         bool starts;
         lock (_lock)
         {
@@ -218,6 +240,8 @@ internal sealed class ShardReader
 
         Reader.Add(new ReadPage(this, null));
     }
+
+    public void Fail(Exception reason) => Reader.Fail(reason);
 
     /// <summary>Marks a page as consumed.</summary>
     public void Finish(in ReadPage page)

@@ -10,7 +10,7 @@ namespace Grid.Client.Feeds;
 /// Thread-safe. The reply to a superseded or timed-out poll is ignored. The next poll uses the same positions, so no change is delivered
 /// twice.
 /// </remarks>
-internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int shardCount, ulong client) : IThreadPoolWorkItem
+internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int shardCount, ulong client, int pauseMs) : IThreadPoolWorkItem
 {
     /// <summary>How long a shard holds a poll that finds no changes.</summary>
     public const int WaitMs = 2000;
@@ -20,16 +20,16 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     /// <summary>After this many consecutive failures the outage is longer than a takeover, so polling slows to the idle rate.</summary>
     private const int OutageFailures = 30;
 
-    private const int PageEntriesMax = 1024;
-    private const int PageBytesMax = 64 << 10;
+    /// <summary>A response that is due this soon is requested now, because a long poll would be replaced almost at once.</summary>
+    private const int MinHoldMs = 20;
 
     private readonly Lock _lock = new();
-    private readonly List<ShardReader> _readers = [];
+    private readonly List<IShardSubscriber> _readers = [];
     private TaskCompletionSource _activity = NewSignal();
     private bool _runs;
     private long _receivedAtMs;
 
-    public void Add(ShardReader reader)
+    public void Add(IShardSubscriber reader)
     {
         lock (_lock)
         {
@@ -47,7 +47,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    public void Remove(ShardReader reader)
+    public void Remove(IShardSubscriber reader)
     {
         lock (_lock)
         {
@@ -56,7 +56,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         }
     }
 
-    /// <summary>Restarts the poll to include a reader that has buffer space again.</summary>
+    /// <summary>Restarts the poll, for example to include a reader that has buffer space again.</summary>
     public void SignalActivity()
     {
         lock (_lock)
@@ -66,7 +66,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     /// <summary>Fails all readers when the client is disposed.</summary>
     public void Close()
     {
-        ShardReader[] all;
+        IShardSubscriber[] all;
         lock (_lock)
             all = [.. _readers];
         Fail(all, new ObjectDisposedException(typeof(IGrid).FullName));
@@ -79,7 +79,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     private async Task RunAsync()
     {
         int failures = 0;
-        while (TryBegin(out ShardReader[] asking, out Task activity))
+        while (TryBegin(out IShardSubscriber[] asking, out Task activity))
         {
             // Disposal closes only the current feeds. A feed of a previous cluster must close itself.
             if (dispatcher.IsClosed)
@@ -114,7 +114,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     }
 
     /// <summary>Gets the readers that have buffer space. Returns false if the feed has no readers.</summary>
-    private bool TryBegin(out ShardReader[] asking, out Task activity)
+    private bool TryBegin(out IShardSubscriber[] asking, out Task activity)
     {
         lock (_lock)
         {
@@ -127,19 +127,24 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     }
 
     /// <returns>False if the poll failed and must be retried after a delay.</returns>
-    private async Task<bool> AskAsync(ShardReader[] asking, Task activity)
+    private async Task<bool> AskAsync(IShardSubscriber[] asking, Task activity)
     {
         KeyspaceRouting routing = dispatcher.Routing;
-        if (shardCount == dispatcher.ShardCount && Array.Exists(asking, reader => reader.Reader.TryMove(routing)))
+        if (Array.Exists(asking, reader => reader.TryLeave(routing, dispatcher.ShardCount)))
             return true;
-        Task<PooledBuffer> call = SendAsync(Write(asking, routing.Version));
+
+        // The client keeps the time, because an idle shard checks its polls only a few times per second.
+        long dueInMs = asking.Min(static reader => reader.ResponseDueInMs);
+        bool isUrgent = dueInMs < MinHoldMs, endsWhenDue = !isUrgent && dueInMs < WaitMs + LateMs;
+        TimeSpan timeout = TimeSpan.FromMilliseconds(endsWhenDue ? dueInMs : WaitMs + LateMs);
+        Task<PooledBuffer> call = SendAsync(Write(asking, routing.Version, isUrgent));
         using CancellationTokenSource over = new();
-        await Task.WhenAny(call, activity, Task.Delay(TimeSpan.FromMilliseconds(WaitMs + LateMs), dispatcher.Clock.Time, over.Token)).ConfigureAwait(false);
+        await Task.WhenAny(call, activity, Task.Delay(timeout, dispatcher.Clock.Time, over.Token)).ConfigureAwait(false);
         await over.CancelAsync().ConfigureAwait(false);
         if (!call.IsCompleted)
         {
             _ = call.ContinueWith(static late => Drop(late), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            return activity.IsCompleted;
+            return activity.IsCompleted || endsWhenDue;
         }
 
         // Retry after any transport failure. Readers learn of a long outage through silence notifications.
@@ -152,12 +157,17 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         PooledBuffer reply = await call.ConfigureAwait(false);
         try
         {
-            return Read(reply.Span, asking);
+            if (!Read(reply.Span, asking))
+                return false;
         }
         finally
         {
             reply.ReleaseReceived();
         }
+
+        if (pauseMs > 0)
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), dispatcher.Clock.Time).ConfigureAwait(false);
+        return true;
     }
 
     private async Task<PooledBuffer> SendAsync(PooledBuffer request)
@@ -177,7 +187,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             _ = late.Exception;
     }
 
-    private PooledBuffer Write(ShardReader[] asking, long routingVersion)
+    private PooledBuffer Write(IShardSubscriber[] asking, long routingVersion, bool isUrgent)
     {
         PooledBuffer request = PooledBuffer.Rent(256);
         new RequestHeader(shard, client, 0, 0, 0, WaitMs, WriteDurability.Replicated, Committed: false)
@@ -186,26 +196,13 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             RoutingVersion = routingVersion,
         }.Write(request);
         OperationWriter writer = new(request);
-        foreach (ShardReader reader in asking)
-        {
-            (ulong version, long lineage) = reader.Next;
-            writer.Write(reader.Reader.Keyspace, new Operation
-            {
-                Kind = OperationKind.Changes,
-                Flags = (reader.Reader.WithValues ? default : OperationFlags.KeysOnly) | (reader.Reader.WithEvents ? OperationFlags.WithEvents : default),
-                Key = reader.Reader.Prefix,
-                Cursor = version,
-                Delta = lineage,
-                EntriesMax = PageEntriesMax,
-                BytesMax = PageBytesMax,
-            });
-        }
-
+        foreach (IShardSubscriber reader in asking)
+            writer.Write(reader.Keyspace, reader.BeginPoll(isUrgent));
         RequestHeader.PatchCount(request, writer.Count);
         return request;
     }
 
-    private bool Read(ReadOnlySpan<byte> reply, ShardReader[] asking)
+    private bool Read(ReadOnlySpan<byte> reply, IShardSubscriber[] asking)
     {
         ReplyHeader header = ReplyHeader.Read(reply);
         switch (header.Status)
@@ -232,7 +229,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         Volatile.Write(ref _receivedAtMs, dispatcher.Clock.NowMs);
         SpanReader results = new(reply[ReplyHeader.Length..]);
         bool isRoutingCurrent = true;
-        foreach (ShardReader reader in asking)
+        foreach (IShardSubscriber reader in asking)
         {
             OperationResult result = OperationResult.Read(ref results);
             if (result.Status == OperationStatus.RoutingChanged)
@@ -245,32 +242,31 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             if (result.Status != OperationStatus.Ok)
             {
                 Fail([reader], new GridAccessDeniedException(
-                    $"This client's user lacks permission to watch keyspace '{reader.Reader.Keyspace}'. Watching requires scan permission, " +
+                    $"This client's user lacks permission to watch keyspace '{reader.Keyspace}'. Watching requires scan permission, " +
                     "and read permission to include values. An administrator can grant them with `grid user grant`.")
-                { Shard = shard, Keyspace = reader.Reader.Keyspace });
+                { Shard = shard, Keyspace = reader.Keyspace });
                 continue;
             }
 
-            ChangePageReader page = new(result.Value);
-            reader.Take(page.Next, page.Lineage, page.Missed || page.Count > 0 ? result.Value.ToArray() : null);
+            reader.EndPoll(result);
         }
 
         return isRoutingCurrent;
     }
 
     /// <summary>Removes readers and ends their enumerations with an exception.</summary>
-    private void Fail(ShardReader[] readers, Exception reason)
+    private void Fail(IShardSubscriber[] readers, Exception reason)
     {
-        foreach (ShardReader reader in readers)
+        foreach (IShardSubscriber reader in readers)
         {
             Remove(reader);
-            reader.Reader.Fail(reason);
+            reader.Fail(reason);
         }
     }
 
-    private void ReportSilence(ShardReader[] asking)
+    private void ReportSilence(IShardSubscriber[] asking)
     {
-        foreach (ShardReader reader in asking)
+        foreach (IShardSubscriber reader in asking)
             reader.ReportSilence(Volatile.Read(ref _receivedAtMs), dispatcher.Clock.NowMs);
     }
 

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
+using Grid.Client.Near;
 using Grid.Client.Pipelines;
 using Grid.Client.Topics;
 using Grid.Client.Transactions;
@@ -16,10 +17,13 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     /// <summary>The bus for topics, which this client disposes of.</summary>
     public ITopicBus? Topics { private get; init; }
 
+    /// <summary>Serves local reads, or null if they use the silo's copies or the primaries.</summary>
+    public NearCache? NearCache { get; init; }
+
     private IKeyspaceSettingsStore Settings => keyspaces ?? throw new NotSupportedException("This client does not support keyspace settings.");
 
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) =>
-        new Keyspace(new KeyspaceCalls(dispatcher, _feeds, name, options), options?.Serializer ?? serializer) { Indexes = keyspaces };
+        new Keyspace(new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache), options?.Serializer ?? serializer) { Indexes = keyspaces };
 
     public IKeyspace<TKey, TValue> GetKeyspace<TKey, TValue>(string name, KeyspaceOptions? options = null)
         where TKey : notnull
@@ -54,6 +58,7 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
         await dispatcher.DisposeAsync().ConfigureAwait(false);
         await _transactions.DisposeAsync().ConfigureAwait(false);
         _feeds.Close();
+        NearCache?.Close();
         transport?.Dispose();
         Topics?.Dispose();
     }

@@ -15,6 +15,7 @@ internal sealed class GridClientOptionsValidator : IValidateOptions<GridClientOp
         Between((int)options.Durability, 0, (int)Durability.Persisted, nameof(options.Durability));
         Between((int)options.ReadMode, 0, (int)ReadMode.Local, nameof(options.ReadMode));
         Between(options.MaxStaleness, TimeSpan.FromMilliseconds(1), GridLimits.TimeoutMax, nameof(options.MaxStaleness));
+        Between(options.MaxNearCacheBytes, 0, 65_536 * MiB, nameof(options.MaxNearCacheBytes));
         Between(options.BatchesInFlightMax, 1, 64, nameof(options.BatchesInFlightMax));
         Between(options.BundlesInFlightMax, 0, 16, nameof(options.BundlesInFlightMax));
         Between(options.BatchOperationsMin, 1, 100_000, nameof(options.BatchOperationsMin));

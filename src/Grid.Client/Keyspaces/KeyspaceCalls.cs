@@ -1,5 +1,6 @@
 using Grid.Client.Feeds;
 using Grid.Client.Local;
+using Grid.Client.Near;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Operations;
@@ -12,12 +13,13 @@ internal sealed class KeyspaceCalls
     private readonly CallSettings _defaults;
     private readonly long _timeToLiveMs;
 
-    public KeyspaceCalls(OperationDispatcher dispatcher, ChangeFeeds feeds, string name, KeyspaceOptions? options)
+    public KeyspaceCalls(OperationDispatcher dispatcher, ChangeFeeds feeds, string name, KeyspaceOptions? options, NearCache? nearCache = null)
     {
         Checks.KeyspaceName(name);
         Dispatcher = dispatcher;
         Feeds = feeds;
         Name = name;
+        Near = nearCache is null ? null : new NearKeyspace(nearCache, name);
         GridClientOptions client = dispatcher.Options;
         _defaults = new CallSettings(
             Checks.Durability(options?.Durability ?? client.Durability, nameof(KeyspaceOptions.Durability)),
@@ -34,6 +36,13 @@ internal sealed class KeyspaceCalls
 
     public string Name { get; }
 
+    /// <summary>The keyspace's part of the near cache, or null if the client has none.</summary>
+    public NearKeyspace? Near { get; }
+
+    /// <summary>Returns the maximum staleness of a read that may use the near cache, or 0 if it may not.</summary>
+    public int NearStalenessMs(in CallOptions options) =>
+        Near is not null && (options.ReadMode ?? _defaults.ReadMode) == ReadMode.Local ? Settings(options).MaxStalenessMs : 0;
+
     /// <summary>Validates a call's options and applies the defaults.</summary>
     public CallSettings Settings(in CallOptions options)
     {
@@ -46,27 +55,40 @@ internal sealed class KeyspaceCalls
             options.MaxStaleness is { } bound ? Checks.MaxStaleness(bound, nameof(CallOptions.MaxStaleness)) : _defaults.MaxStalenessMs);
     }
 
-    /// <summary>Starts a get or peek, on a local copy if the read mode allows it.</summary>
+    /// <summary>Starts a get or peek, in this process if the read mode allows it.</summary>
     public ValueTask<T> Read<T>(
         OperationKind kind, ReadOnlySpan<byte> key, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token)
     {
         CallSettings settings = Settings(options);
-        if (settings.ReadMode == ReadMode.Local && Dispatcher.LocalCopies is { } copies && !token.IsCancellationRequested)
+        if (settings.ReadMode == ReadMode.Local && !token.IsCancellationRequested)
         {
             Checks.Key(key);
             try
             {
-                if (LocalRead.TryRead(Dispatcher.Calls, copies, Name, kind, key, settings, reader, state, out T result))
+                if (TryReadLocally(kind, key, settings, reader, state, out T result))
                     return new(result);
             }
             catch (GridException unreadable)
             {
                 return ValueTask.FromException<T>(unreadable);
             }
+
+            reader = Near?.BeginFill(kind, key, settings.MaxStalenessMs, reader) ?? reader;
         }
 
         Operation data = new() { Kind = kind };
         return Call(key, ref data, reader, state, options, token);
+    }
+
+    /// <summary>Reads from the silo's copies or the near cache. Returns false if the caller must use the primary.</summary>
+    /// <exception cref="GridSerializationException">The value cannot be deserialized.</exception>
+    public bool TryReadLocally<T>(
+        OperationKind kind, ReadOnlySpan<byte> key, in CallSettings settings, ResultReader<T> reader, object? state, out T result)
+    {
+        if (Dispatcher.LocalCopies is { } copies)
+            return LocalRead.TryRead(Dispatcher.Calls, copies, Name, kind, key, settings, reader, state, out result);
+        result = default!;
+        return Near is not null && Near.TryRead(kind, key, settings.MaxStalenessMs, reader, state, out result);
     }
 
     public ValueTask<SetResult> Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in SetOptions set, in CallOptions options, CancellationToken token)
@@ -204,9 +226,7 @@ internal sealed class KeyspaceCalls
         foreach (ReadOnlyMemory<byte> key in keys)
             Checks.Key(key.Span);
         bool local = call.Settings.ReadMode == ReadMode.Local && kind is (OperationKind.Get or OperationKind.Peek) && !token.IsCancellationRequested;
-        return local && Dispatcher.LocalCopies is { } copies
-            ? LocalMany.Read(this, copies, keys, call)
-            : ManyAtPrimaries(keys, call);
+        return local ? LocalMany.Read(this, keys, call) : ManyAtPrimaries(keys, call);
     }
 
     /// <summary>Sends a multi-key call to the primaries. The keys must already be validated.</summary>
@@ -215,6 +235,8 @@ internal sealed class KeyspaceCalls
         if (Begin(keys.Length, call, out ManyOperation<T>? operation, out ValueTask<T[]> over))
             return over;
         Dispatcher.StartMany(operation, new KeyOperations(call.Kind, keys));
+        for (int i = 0; Near is not null && call.Kind == OperationKind.Delete && i < keys.Length; i++)
+            Near.OnWritten(keys[i].Span);
         return operation.Task;
     }
 
@@ -233,6 +255,8 @@ internal sealed class KeyspaceCalls
         if (Begin(entries.Length, call, out ManyOperation<ulong>? operation, out ValueTask<ulong[]> over))
             return over;
         Dispatcher.StartMany(operation, new KeyOperations(entries, timeToLiveMs));
+        for (int i = 0; Near is not null && i < entries.Length; i++)
+            Near.OnWritten(entries[i].Key.Span);
         return operation.Task;
     }
 
@@ -252,6 +276,8 @@ internal sealed class KeyspaceCalls
             ManyOperation<T> call = new(shards?.Length ?? 1, reader);
             call.Begin(Dispatcher.Calls, Name, kind, settings.ForPrimary, null, token, call.OperationCount);
             Dispatcher.StartOnAll(call, new Operation { Kind = kind });
+            if (kind == OperationKind.Clear)
+                Near?.Cache.OnCleared(Name);
             try
             {
                 return await call.Task.ConfigureAwait(false);
@@ -306,7 +332,10 @@ internal sealed class KeyspaceCalls
         if (keys is not null)
             call.Keys = keys;
         ValueTask<T> task = call.Task;
+        bool isWrite = call.IsWrite;
         Dispatcher.Start(call, data);
+        if (isWrite)
+            Near?.OnWritten(key);
         return task;
     }
 
@@ -321,7 +350,7 @@ internal sealed class KeyspaceCalls
             return true;
         }
 
-        operation = new ManyOperation<T>(count, call.Reader, call.Unreadable);
+        operation = new ManyOperation<T>(count, call.Reader, call.Unreadable) { Observer = call.Observer };
         operation.Begin(Dispatcher.Calls, Name, call.Kind, call.Settings.ForPrimary, null, call.Token, count);
         return false;
     }

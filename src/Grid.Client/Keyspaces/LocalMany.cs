@@ -1,17 +1,15 @@
-using Grid.Client.Local;
 using Grid.Client.Operations;
 
 namespace Grid.Client.Keyspaces;
 
-/// <summary>Serves a multi-key read from the local copies where possible, and from the primaries otherwise.</summary>
+/// <summary>Serves a multi-key read from the local copies or the near cache where possible, and from the primaries otherwise.</summary>
 internal static class LocalMany
 {
     /// <summary>Reads each key.</summary>
     /// <param name="calls">The keyspace.</param>
-    /// <param name="copies">The silo's copies.</param>
     /// <param name="keys">The validated keys.</param>
     /// <param name="call">A get or peek. Its token cancels the requests to the primaries.</param>
-    public static ValueTask<T[]> Read<T>(KeyspaceCalls calls, ILocalCopies copies, ReadOnlySpan<ReadOnlyMemory<byte>> keys, in ManyCall<T> call)
+    public static ValueTask<T[]> Read<T>(KeyspaceCalls calls, ReadOnlySpan<ReadOnlyMemory<byte>> keys, in ManyCall<T> call)
     {
         T[] results = new T[keys.Length];
         List<int>? missing = null;
@@ -20,7 +18,7 @@ internal static class LocalMany
         {
             try
             {
-                if (!LocalRead.TryRead(calls.Dispatcher.Calls, copies, calls.Name, call.Kind, keys[i].Span, call.Settings, call.Reader, null, out results[i]))
+                if (!calls.TryReadLocally(call.Kind, keys[i].Span, call.Settings, call.Reader, null, out results[i]))
                     (missing ??= []).Add(i);
             }
             catch (GridSerializationException bad) when (call.Unreadable is not null)
@@ -40,7 +38,8 @@ internal static class LocalMany
         ReadOnlyMemory<byte>[] rest = new ReadOnlyMemory<byte>[missing.Count];
         for (int i = 0; i < rest.Length; i++)
             rest[i] = keys[missing[i]];
-        return FillAsync(calls, results, missing, calls.ManyAtPrimaries(rest, call), failures);
+        ManyCall<T> remote = call with { Observer = calls.Near?.BeginFill(call.Kind, rest, call.Settings.MaxStalenessMs) };
+        return FillAsync(calls, results, missing, calls.ManyAtPrimaries(rest, remote), failures);
     }
 
     private static async ValueTask<T[]> FillAsync<T>(KeyspaceCalls calls, T[] results, List<int> missing, ValueTask<T[]> rest, List<GridFailure>? failures)

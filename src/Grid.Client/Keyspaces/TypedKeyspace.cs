@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
+using Grid.Client.Near;
 using Grid.Client.Operations;
 using Grid.Client.Serialization;
 using Grid.Formats.Operations;
@@ -14,6 +16,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     private readonly KeyspaceCalls _calls;
     private readonly Form<TKey> _keys;
     private readonly Form<TValue> _values;
+    private readonly bool _sharesValues = Immutability<TValue>.IsImmutable;
     private readonly ResultReader<GridValue<TValue>> _value;
     private readonly ResultReader<GridEntry<TValue>> _entry;
     private readonly ResultReader<GetOrAddResult<TValue>> _getOrAdd;
@@ -24,9 +27,9 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         Bytes = bytes;
         _keys = Form<TKey>.For(serializer);
         _values = Form<TValue>.For(serializer);
-        _value = (_, in result) => result.Status == OperationStatus.Ok ? new(true, _values.Read(result.Value)) : default;
-        _entry = (_, in result) => result.Status == OperationStatus.Ok
-            ? new(true, _values.Read(result.Value), result.Version, Readers.ExpiresAt(result.ExpiryUnixMs))
+        _value = (operation, in result) => result.Status == OperationStatus.Ok ? new(true, ReadValue(operation, result)) : default;
+        _entry = (operation, in result) => result.Status == OperationStatus.Ok
+            ? new(true, ReadValue(operation, result), result.Version, Readers.ExpiresAt(result.ExpiryUnixMs))
             : default;
         _getOrAdd = (operation, in result) => result.Status == OperationStatus.Ok
             ? new((TValue)operation.State!, true, result.Version)
@@ -39,6 +42,12 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
 
     public ValueTask<GridValue<TValue>> GetAsync(TKey key, CallOptions options, CancellationToken cancellationToken)
     {
+        if (_sharesValues && _calls.NearStalenessMs(options) is > 0 and var stalenessMs && !cancellationToken.IsCancellationRequested
+            && TryGetShared(key, stalenessMs, out object? shared))
+        {
+            return new(shared is null ? default : new GridValue<TValue>(true, (TValue)shared));
+        }
+
         using Written written = WriteKey(key);
         return _calls.Read(OperationKind.Get, written.Key, _value, null, options, cancellationToken);
     }
@@ -180,6 +189,18 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     public ValueTask<KeyspaceCounts> GetStatisticsAsync(CallOptions options, CancellationToken cancellationToken) =>
         Bytes.GetStatisticsAsync(options, cancellationToken);
 
+    /// <summary>The shortest path to the near cache, for short keys with a built-in encoding.</summary>
+    private bool TryGetShared(TKey key, int stalenessMs, out object? shared)
+    {
+        ShortKey bytes = default;
+        int length = _keys.TryFormat(key, bytes);
+        shared = null;
+        return length > 0 && _calls.Near!.TryGetShared(bytes[..length], stalenessMs, _values, out shared);
+    }
+
+    private TValue ReadValue(PendingOperation operation, in OperationResult result) =>
+        _sharesValues && operation is NearRead hit ? hit.ReadShared(_values) : _values.Read(result.Value);
+
     private async ValueTask<long> OrIncrementSerializedAsync(
         ValueTask<long> increment, TKey key, long delta, TimeSpan? timeToLive, CallOptions options, CancellationToken token)
     {
@@ -285,6 +306,12 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         {
             throw new GridSerializationException($"Failed to serialize {typeof(T).Name} for keyspace '{Name}': {e.Message}", e) { Keyspace = Name };
         }
+    }
+
+    [InlineArray(128)]
+    private struct ShortKey
+    {
+        private byte _first;
     }
 
     /// <summary>A serialized key and optional value in this thread's scratch buffer.</summary>

@@ -9,7 +9,7 @@ namespace Grid.Client.Local;
 /// A synchronous read from a copy on this silo. The value is copied out and passed to the result reader like a reply. Each thread reuses
 /// one instance, so only the reader allocates.
 /// </summary>
-internal sealed class LocalRead : PendingOperation
+internal sealed class LocalRead : SynchronousRead
 {
     private const int KeptBytesMax = 1024 * 1024;
     private const int FirstBytes = 1024;
@@ -54,16 +54,6 @@ internal sealed class LocalRead : PendingOperation
             _mine = read;
         }
     }
-
-    public override bool Accept(int index, int shard, in OperationResult result) => throw NotSent();
-
-    public override bool Fail(int index, Exception error) => throw NotSent();
-
-    public override void Signal() => throw NotSent();
-
-    protected override void SetCancelled(OperationCanceledException error) => throw NotSent();
-
-    private static NotSupportedException NotSent() => new("A local read completes synchronously and is never sent.");
 
     private bool TryReadOnce<T>(
         ClientCalls calls,

@@ -9,4 +9,8 @@ namespace Grid.Client.Operations;
 /// <param name="Unreadable">Creates the result for a value that cannot be deserialized, or null to fail that key.</param>
 /// <param name="Settings">The call's settings.</param>
 /// <param name="Token">The caller's cancellation token.</param>
-internal readonly record struct ManyCall<T>(OperationKind Kind, ResultReader<T> Reader, Func<GridSerializationException, T>? Unreadable, CallSettings Settings, CancellationToken Token);
+internal readonly record struct ManyCall<T>(OperationKind Kind, ResultReader<T> Reader, Func<GridSerializationException, T>? Unreadable, CallSettings Settings, CancellationToken Token)
+{
+    /// <summary>Receives each result from the primaries, or null.</summary>
+    public ResultObserver? Observer { get; init; }
+}

@@ -20,6 +20,9 @@ internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<G
     /// <summary>The caller's task. It can be awaited only once.</summary>
     public ValueTask<T[]> Task => new(this, _core.Version);
 
+    /// <summary>Receives each result before it is converted.</summary>
+    public ResultObserver? Observer { get; init; }
+
     public override int OperationCount => _results.Length;
 
     public override bool CanCompleteInline => true;
@@ -35,6 +38,7 @@ internal sealed class ManyOperation<T>(int count, ResultReader<T> reader, Func<G
     {
         if (IsOver)
             return false;
+        Observer?.Invoke(index, result);
         Exception? error = ResultErrors.Of(this, shard, result);
         try
         {

@@ -103,6 +103,9 @@ internal abstract class PendingOperation
     protected void StandFor(PendingOperation call, string keyspace) =>
         (Keyspace, Kind, Settings, DeadlineMs, Position, Span) = (keyspace, call.Kind, call.Settings, call.DeadlineMs, call.Position, call.Span);
 
+    /// <summary>Initializes only what a result reader uses, for a call without telemetry or cancellation.</summary>
+    protected void Describe(string keyspace, OperationKind kind, object? state) => (Keyspace, Kind, State) = (keyspace, kind, state);
+
     /// <summary>Claims the right to complete the call. Returns false if another thread has claimed it.</summary>
     protected bool TryClaim() => Interlocked.CompareExchange(ref _phase, Claimed, Pending) == Pending;
 
@@ -150,3 +153,6 @@ internal abstract class PendingOperation
 
 /// <summary>Converts a wire result to the caller's result type. The result's spans are valid only during the call.</summary>
 internal delegate T ResultReader<out T>(PendingOperation operation, in OperationResult result);
+
+/// <summary>Receives the wire result for one key of a multi-key call. The result's spans are valid only during the call.</summary>
+internal delegate void ResultObserver(int index, in OperationResult result);

@@ -14,6 +14,9 @@ internal abstract class Form<T>
     /// <summary>Appends the bytes of <paramref name="value"/>.</summary>
     public abstract void Write(T value, IBufferWriter<byte> destination);
 
+    /// <summary>Writes the same bytes as <see cref="Write"/> if that is cheap and they fit. Returns their number, or 0.</summary>
+    public virtual int TryFormat(T value, Span<byte> destination) => 0;
+
     /// <summary>Decodes a value from all of <paramref name="source"/>.</summary>
     /// <exception cref="FormatException">The bytes are not in this encoding.</exception>
     public abstract T Read(ReadOnlySpan<byte> source);
@@ -56,6 +59,9 @@ internal sealed class TextForm : Form<string>
         Utf8.GetBytes(value, destination);
     }
 
+    public override int TryFormat(string value, Span<byte> destination) =>
+        Ascii.FromUtf16(value, destination, out int written) == OperationStatus.Done ? written : 0;
+
     public override string Read(ReadOnlySpan<byte> source) => Utf8.GetString(source);
 }
 
@@ -82,6 +88,8 @@ internal sealed class Int64Form : Form<long>
         destination.Advance(written);
     }
 
+    public override int TryFormat(long value, Span<byte> destination) => Utf8Formatter.TryFormat(value, destination, out int written) ? written : 0;
+
     public override long Read(ReadOnlySpan<byte> source) =>
         Utf8Parser.TryParse(source, out long value, out int read) && read == source.Length
             ? value
@@ -99,6 +107,8 @@ internal sealed class Int32Form : Form<int>
         destination.Advance(written);
     }
 
+    public override int TryFormat(int value, Span<byte> destination) => Utf8Formatter.TryFormat(value, destination, out int written) ? written : 0;
+
     public override int Read(ReadOnlySpan<byte> source) =>
         Utf8Parser.TryParse(source, out int value, out int read) && read == source.Length
             ? value
@@ -115,6 +125,8 @@ internal sealed class GuidForm : Form<Guid>
         Utf8Formatter.TryFormat(value, destination.GetSpan(Bytes), out int written);
         destination.Advance(written);
     }
+
+    public override int TryFormat(Guid value, Span<byte> destination) => Utf8Formatter.TryFormat(value, destination, out int written) ? written : 0;
 
     public override Guid Read(ReadOnlySpan<byte> source) =>
         Utf8Parser.TryParse(source, out Guid value, out int read) && read == source.Length

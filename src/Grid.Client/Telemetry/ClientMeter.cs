@@ -45,7 +45,10 @@ internal sealed class ClientMeter
         _indeterminate = _meter?.CreateCounter<long>("grid.client.indeterminate", "{operation}", "Calls that completed with an unknown outcome.");
         _conflicts = _meter?.CreateCounter<long>(
             "grid.client.transaction.conflicts", "{attempt}", "Attempts of interactive transactions that read an entry that then changed.");
+        NearCache = new NearCacheMeter(_meter);
     }
+
+    public NearCacheMeter NearCache { get; }
 
     /// <summary>Registers the observable counters for outstanding operations.</summary>
     public void Observe(Func<(int Operations, long Bytes)> outstanding)

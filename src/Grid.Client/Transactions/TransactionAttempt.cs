@@ -159,6 +159,10 @@ internal sealed class TransactionAttempt : IGridTransaction
             recorder.Require(origin.For(entry.Keyspace), entry.Key, GridBatch.ConditionFor(version), version);
         if ((await recorder.ExecuteAsync(options, ChannelFor, token).ConfigureAwait(false)).FailedCondition is { } failed)
             Conflict = _reads.Keys.ElementAt(failed);
+
+        // A commit with priority is sent by a second client, so this one's reads are not ordered with it.
+        foreach (RecordedCommand command in _reservation is null ? [] : recorder.Commands)
+            command.Origin.Calls.Near?.Cache.OnWritten(command.Keys);
     }
 
     private CommandChannel ChannelFor(ClusterChannel origin) => _reservation?.ChannelFor(origin) ?? origin;

@@ -90,6 +90,14 @@ public enum OperationFlags : byte
     /// <summary>On <see cref="OperationKind.Changes"/>: reports commands by their keyspace events. Version 0.2.0 ignores it.</summary>
     WithEvents = KeepExpiry,
 
+    /// <summary>
+    /// On <see cref="OperationKind.Changes"/>: reports no values, and proves how fresh the page is. Version 0.2.0 ignores it.
+    /// </summary>
+    ForCache = ReturnExisting,
+
+    /// <summary>With <see cref="ForCache"/>: responds as soon as the proof is ready, even without changes.</summary>
+    WithoutWait = ExpiresAt,
+
     /// <summary>On a command: replies in RESP2 instead of RESP3.</summary>
     Resp2 = KeysOnly,
 

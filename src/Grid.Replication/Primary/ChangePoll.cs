@@ -36,13 +36,18 @@ internal sealed class ChangePoll
     private long _mark;
     private ulong _position;
     private bool _hasMissed;
+    private FreshnessProof? _proof;
 
     /// <summary>Copies the parameters of the poll from an operation.</summary>
     public ChangePoll(in Operation operation)
     {
         _keyspace = Encoding.UTF8.GetString(operation.Keyspace);
         _prefix = operation.Key.ToArray();
-        _withValues = !operation.Flags.HasFlag(OperationFlags.KeysOnly);
+
+        // A cache does not set KeysOnly, so that its polls need the permission to read what it keeps.
+        IsForCache = operation.Flags.HasFlag(OperationFlags.ForCache);
+        SkipsWait = IsForCache && operation.Flags.HasFlag(OperationFlags.WithoutWait);
+        _withValues = !operation.Flags.HasFlag(OperationFlags.KeysOnly) && !IsForCache;
         _withEvents = operation.Flags.HasFlag(OperationFlags.WithEvents);
         _entriesMax = Math.Clamp(operation.EntriesMax, 1, EntriesMax);
         _bytesMax = Math.Clamp(operation.BytesMax, 1, BytesMax);
@@ -54,8 +59,19 @@ internal sealed class ChangePoll
     /// <summary>Whether the client's user lacks permission for this poll.</summary>
     public bool IsRefused { get; }
 
+    public bool IsForCache { get; }
+
+    public bool SkipsWait { get; }
+
     /// <summary>The result of <see cref="ShardKeyCheck.Check"/>.</summary>
     public OperationStatus Routed { get; init; }
+
+    /// <summary>Adds a proof to the result, unless the keyspace removes idle entries, because it would not notice a cache's reads.</summary>
+    public void OfferProof(FreshnessProof proof, PrimaryOptions options)
+    {
+        if (IsForCache && options.Keyspaces.GetValueOrDefault(_keyspace) is not { IdleMs: not 0 })
+            _proof = proof;
+    }
 
     /// <summary>Records whether the poll asks for values or events.</summary>
     public void NoteIn(ValueWatches watches, Instant now)
@@ -100,8 +116,7 @@ internal sealed class ChangePoll
 
         _mark = record.Mark;
         page.End(_position, _mark, _hasMissed);
-        new OperationResult { HasValue = true, Value = buffer.Span }.Write(reply);
-        buffer.Release();
+        WriteResult(buffer, isProven: _proof is not null && _proof.IsReachedBy(_position), reply);
     }
 
     /// <summary>Writes a result that contains only the next position.</summary>
@@ -109,8 +124,13 @@ internal sealed class ChangePoll
     {
         PooledBuffer buffer = PooledBuffer.Rent(ChangePageWriter.HeadLength);
         new ChangePageWriter(buffer, _withValues).End(_position, _mark, missed: false);
-        new OperationResult { HasValue = true, Value = buffer.Span }.Write(reply);
-        buffer.Release();
+        WriteResult(buffer, isProven: false, reply);
+    }
+
+    private void WriteResult(PooledBuffer page, bool isProven, PooledBuffer reply)
+    {
+        new OperationResult { HasValue = true, Value = page.Span, ExpiryUnixMs = _proof?.ArrivedUnixMs ?? 0, Number = isProven ? 1 : 0 }.Write(reply);
+        page.Release();
     }
 
     /// <summary>Returns whether the position is in this copy's history and the log still holds everything after it.</summary>

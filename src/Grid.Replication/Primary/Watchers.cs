@@ -10,6 +10,7 @@ namespace Grid.Replication.Primary;
 /// <summary>
 /// Serves watchers. A long poll is held until there are changes or it times out. Watchers receive only committed changes, and only while
 /// the primary holds its lease, so every later primary has those changes and an abandoned primary never reports a divergent history.
+/// The polls of a near cache also wait for their <see cref="FreshnessProof"/>.
 /// </summary>
 internal sealed class Watchers(PrimaryTerm term)
 {
@@ -31,9 +32,15 @@ internal sealed class Watchers(PrimaryTerm term)
     public void Watch(object token, PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck, Instant now)
     {
         ChangePoll[] polls = ReadPolls(request, header, operations, keyCheck);
+        FreshnessProof? proof = Array.Exists(polls, static poll => poll.IsForCache) ? new(now) : null;
         foreach (ChangePoll poll in polls)
+        {
             poll.NoteIn(term.ValueWatches, now);
-        Watcher watcher = new(token, header.Client, now.MonotonicMs + Math.Min(header.TimeoutMs, WatchMsMax), polls);
+            if (proof is not null)
+                poll.OfferProof(proof, term.Options);
+        }
+
+        Watcher watcher = new(token, header.Client, now.MonotonicMs + Math.Min(header.TimeoutMs, WatchMsMax), polls, proof);
 
         // A client's new batch replaces its previous one: the earlier reply may have been lost, or the client has added watches.
         int before = watcher.Client == 0 ? -1 : _watchers.FindIndex(other => other.Client == watcher.Client);
@@ -45,7 +52,8 @@ internal sealed class Watchers(PrimaryTerm term)
             return;
         }
 
-        if (_watchers.Count < WatchersMax)
+        // Near caches have their own limit, so that they never displace watches.
+        if (_watchers.Count < WatchersMax || _watchers.Count(other => (other.Proof is null) == (proof is null)) < WatchersMax)
             _watchers.Add(watcher);
         else
             term.Output.Reply(token, ReplyHeader.Refusal(
@@ -94,11 +102,11 @@ internal sealed class Watchers(PrimaryTerm term)
     {
         if (Array.Exists(watcher.Polls, static poll => poll.IsRefused || poll.Routed != OperationStatus.Ok))
             return true;
-        if (!term.HoldsLease(now))
+        if (!term.HoldsLease(now) || watcher.Proof?.IsReady(term) == false)
             return false;
         bool has = false;
         foreach (ChangePoll poll in watcher.Polls)
-            has |= poll.HasAnswer(term.Copy, term.Committed, term.InSync.Record);
+            has |= poll.SkipsWait || poll.HasAnswer(term.Copy, term.Committed, term.InSync.Record);
         return has;
     }
 
@@ -113,13 +121,14 @@ internal sealed class Watchers(PrimaryTerm term)
     {
         PooledBuffer reply = PooledBuffer.Rent(ReplyHeader.Length + (watcher.Polls.Length * 32));
         new ReplyHeader(BatchStatus.Ok, term.Epoch, 0, watcher.Polls.Length).Write(reply);
+        bool hasPages = term.HoldsLease(now) && (watcher.Proof?.IsReady(term) ?? !isOver);
         foreach (ChangePoll poll in watcher.Polls)
         {
             if (poll.IsRefused)
                 BatchRun.AnswerRefused(reply);
             else if (poll.Routed != OperationStatus.Ok)
                 new OperationResult { Status = poll.Routed }.Write(reply);
-            else if (isOver || !term.HoldsLease(now) || reply.Length > AnswersBytesMax)
+            else if (!hasPages || reply.Length > AnswersBytesMax)
                 poll.AnswerNothing(reply);
             else
                 poll.Answer(term.Copy, term.Committed, term.InSync.Record, now, reply);
@@ -129,5 +138,5 @@ internal sealed class Watchers(PrimaryTerm term)
     }
 
     /// <summary>A client's held long polls.</summary>
-    private sealed record Watcher(object Token, ulong Client, long UntilMs, ChangePoll[] Polls);
+    private sealed record Watcher(object Token, ulong Client, long UntilMs, ChangePoll[] Polls, FreshnessProof? Proof);
 }

@@ -3,6 +3,7 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Client.Near;
 using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
@@ -132,6 +133,17 @@ public sealed class OwnConnectionTests
             await keyspace.SetAsync(1, 1, cancellationToken: Token);
             return silo.Services.GetRequiredService<ClientListener>().Received > before;
         });
+
+        // The near cache receives changes through the fronts, and drops its entries when the permission to read them ends.
+        CallOptions local = new() { ReadMode = ReadMode.Local, MaxStaleness = TimeSpan.FromHours(1) };
+        NearStore cache = ((GridClient)EmbeddedHost.GridOf(client)).NearCache!.Store;
+        await Until.AnswersAsync("the entry is cached", async () => (await keyspace.GetAsync(1, local, Token)).Found && cache.Usage.Entries > 0);
+        IKeyspace<int, long> inside = EmbeddedHost.GridOf(silo).GetKeyspace<int, long>("counters");
+        await inside.SetAsync(1, 2, cancellationToken: Token);
+        await Until.AnswersAsync("the change is cached", async () => (await keyspace.GetAsync(1, local, Token)).Value == 2 && cache.Usage.Entries > 0);
+        Assert.Null((await users.SetUserAsync(new UserRecord { Name = "reader", Grants = ["*=scan"] }, isNew: false)).Problem);
+        await Until.TrueAsync("the cache is empty", () => cache.Usage.Entries == 0);
+        await Assert.ThrowsAsync<GridAccessDeniedException>(() => keyspace.GetAsync(1, local, Token).AsTask());
         await client.StopAsync(CancellationToken.None);
         await EmbeddedHost.StopAsync(silo);
     }
