@@ -1,5 +1,5 @@
+using Grid.Formats.Mutations;
 using Grid.Replication.Time;
-using Grid.Storage;
 
 namespace Grid.Replication.Primary;
 

@@ -4,6 +4,7 @@ using System.Net;
 using Grid.Formats.Buffers;
 using Grid.Resp.Sessions;
 using Grid.Transport;
+using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Silo.Resp;
@@ -18,10 +19,11 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
     private readonly RespLogin _login;
     private readonly IWorkQueue _work;
     private readonly RespSession _session;
+    private readonly CancellationToken _stopping;
 
-    public RespConnection(ConnectionContext context, RespServer server, RespLogin login, IWorkQueue work)
+    public RespConnection(ConnectionContext context, RespServer server, RespLogin login, IWorkQueue work, CancellationToken stopping)
     {
-        (_context, _transport, _login, _work) = (context, context.Transport, login, work);
+        (_context, _transport, _login, _work, _stopping) = (context, context.Transport, login, work, stopping);
         _session = new RespSession(server, this);
     }
 
@@ -94,6 +96,8 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
             PooledBuffer? output = _session.Replies.Take();
             while (output is not null)
             {
+                if (_stopping.IsCancellationRequested)
+                    EndIfAnswered();
                 _session.Server.Counters.Add(PortCounter.OutputBytes, output.Length);
                 ValueTask<FlushResult> writing = _transport.Output.WriteAsync(output.Memory);
                 FlushResult result = writing.IsCompleted ? writing.Result : await WaitForReaderAsync(writing.AsTask()).ConfigureAwait(false);
@@ -109,6 +113,18 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
             // The TLS stream has failed, or its pipe was completed because the connection had closed.
             Close(null);
         }
+    }
+
+    /// <summary>
+    /// Closes the connection together with the output that is about to be written, if that answers all commands. A client that waits for
+    /// each reply can't be sending at that moment, so it finds the connection closed before its next command, and loses none.
+    /// </summary>
+    private void EndIfAnswered()
+    {
+        if (_session.Replies.Count > 0 || _session.State is not { Transaction: null, Watched: null })
+            return;
+        (_context as SocketConnection)?.HoldOutputUntilClose();
+        _session.End();
     }
 
     private async Task<FlushResult> WaitForReaderAsync(Task<FlushResult> writing)

@@ -19,7 +19,7 @@ namespace Grid.Silo.Resp;
 
 /// <summary>Listens for Redis clients while the silo is active, if <see cref="GridOptions.RespPort"/> is set.</summary>
 /// <remarks>It resolves its services only then, so a silo without the port loads none of them.</remarks>
-[SuppressMessage("Usage", "CA2213", Justification = "The token source has no timer or wait handle, and the watch may still use its token.")]
+[SuppressMessage("Usage", "CA2213", Justification = "The token sources have no timer or wait handle, and their tokens may still be in use.")]
 internal sealed partial class RespPort(IServiceProvider services, GridSettings settings, ILogger<RespPort> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
@@ -29,15 +29,18 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
     /// <summary>How long a stopping silo keeps serving, so that Sentinel and cluster clients can move to another first.</summary>
     private static readonly TimeSpan MoveTime = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a stopping silo then waits for each connection's next reply, with which it can close it without a race.</summary>
+    private static readonly TimeSpan LastReplyTime = TimeSpan.FromMilliseconds(500);
+
     private static readonly SocketSettings Sockets = SocketSettings.Default with { ClosesGracefully = true };
 
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();
     private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _closed = new();
     private SocketListener[] _listeners = [];
     private Task _started = Task.CompletedTask;
     private int _count;
-    private volatile bool _isStopping;
 
     private RespServer Server => field ??= services.GetRequiredService<RespServer>();
 
@@ -54,7 +57,7 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
     /// <summary>Closes the port and all connections at once, also if the silo did not stop in order.</summary>
     public void Dispose()
     {
-        _isStopping = true;
+        _stopping.Cancel();
         _closed.Cancel();
         foreach (SocketListener listener in _listeners)
             listener.DisposeAsync().AsTask().GetAwaiter().GetResult();
@@ -114,13 +117,18 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
 
     private async Task StopAsync(CancellationToken cancellation)
     {
-        if (_listeners.Length > 1 && Volatile.Read(ref _count) > 0 && Server.Cluster.Topology.Nodes.Count > 1)
+        bool canClientsMove = Volatile.Read(ref _count) > 0 && Server.Cluster.Topology.Nodes.Count > 1;
+        if (canClientsMove && _listeners.Length > 1)
             await Task.Delay(MoveTime, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _isStopping = true;
-        if (_listeners.Length == 0)
-            return;
+
+        // A client whose connection is closed must not be able to open another one here.
         foreach (SocketListener listener in _listeners)
             await listener.UnbindAsync(CancellationToken.None).ConfigureAwait(false);
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        if (_listeners.Length == 0)
+            return;
+        if (canClientsMove && Volatile.Read(ref _count) > 0)
+            await _drained.Task.WaitAsync(LastReplyTime, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (RespSession session in Server.Clients.All)
         {
             session.End();
@@ -148,7 +156,7 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
         try
         {
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            if (!_isStopping)
+            if (!_stopping.IsCancellationRequested)
                 await serve(context).ConfigureAwait(false);
         }
         catch (Exception fault)
@@ -162,7 +170,7 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
             Login.Remove(context);
             await context.Transport.Input.CompleteAsync().ConfigureAwait(false);
             await context.DisposeAsync().ConfigureAwait(false);
-            if (Interlocked.Decrement(ref _count) == 0 && _isStopping)
+            if (Interlocked.Decrement(ref _count) == 0 && _stopping.IsCancellationRequested)
                 _drained.TrySetResult();
         }
     }
@@ -192,7 +200,7 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
         }
 
         (context as SocketConnection)?.ReadInline();
-        using RespConnection connection = new(context, Server, Login, Data.Work);
+        using RespConnection connection = new(context, Server, Login, Data.Work, _stopping.Token);
         await connection.RunAsync(user, role).ConfigureAwait(false);
     }
 

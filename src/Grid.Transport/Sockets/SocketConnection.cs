@@ -116,6 +116,24 @@ internal sealed class SocketConnection : DefaultConnectionContext
         _writer.Coalesces = true;
     }
 
+    /// <summary>
+    /// Makes the next writes wait for the close, for at most 200 ms, so that the peer receives the last bytes together with the end of the
+    /// stream. It has no effect on systems other than Linux.
+    /// </summary>
+    public void HoldOutputUntilClose()
+    {
+        const int TcpCork = 3;
+        try
+        {
+            if (OperatingSystem.IsLinux())
+                _socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpCork, BitConverter.GetBytes(1));
+        }
+        catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
+        {
+            // The connection has closed, or the end follows the bytes separately.
+        }
+    }
+
     public override void Abort(ConnectionAbortedException abortReason)
     {
         if (Interlocked.Exchange(ref _isAborted, 1) != 0)

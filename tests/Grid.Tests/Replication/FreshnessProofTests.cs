@@ -18,7 +18,7 @@ public sealed class FreshnessProofTests
         Assert.Equal(9, (byte)_cache.Flags);
         PrimaryRig rig = new(new PrimaryOptions { Replicas = 0 }) { WallAheadMs = 5 };
         Result result = _cache.Begin(rig).Done.Only;
-        Assert.Equal((1_700_000_001_005, 1, 0), (result.ExpiryUnixMs, result.Number, result.Bytes[16]));
+        Assert.Equal((1_700_000_001_005, 1L, (byte)0), (result.ExpiryUnixMs, result.Number, result.Bytes[16]));
         result = new ChangeWatcher().Begin(rig).Done.Only;
         Assert.Equal((0, 0), (result.ExpiryUnixMs, result.Number));
     }

@@ -176,7 +176,8 @@ internal sealed class NearSimulation
 
     private void Poll(NearShard shard)
     {
-        (Operation poll, long sentAtMs) = (shard.CreatePoll(isUrgent: _random.Next(5) != 0), NowMs);
+        Operation poll = shard.CreatePoll(isUrgent: _random.Next(5) != 0);
+        long sentAtMs = NowMs;
         Op request = Op.Changes(poll.Cursor, poll.Delta) with { Flags = poll.Flags, EntriesMax = _random.Next(4) == 0 ? 1 : 100 };
         Call(() => _group[shard.Number].Execute(Requests.Build([request], client: 5, shard: shard.Number)), result =>
         {
