@@ -45,7 +45,8 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             ValueTask<GridValue<T>> AttemptAsync(WaitTicket ticket)
             {
                 Operation attempt = new() { Kind = kind, Flags = flags, Value = encoded };
-                ValueTask<GridValue<T>> call = calls.Command(wait.Keys[0], attempt, parser.ResultReader, state, options, default, level, ticket, keys);
+                ValueTask<GridValue<T>> call =
+                    calls.Command(wait.Keys[0], attempt, parser.ResultReader, state, options, default, level, ticket, keys);
                 calls.Near?.Cache.OnWritten(used);
                 return call;
             }

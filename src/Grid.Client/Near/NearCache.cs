@@ -46,7 +46,7 @@ internal sealed class NearCache
 
     public NearClock Clock { get; }
 
-    /// <summary>Returns the entry that answers a get or peek, or null. The caller must then <see cref="CountHit"/> or <see cref="BeginFill"/>.</summary>
+    /// <summary>Returns the entry that answers a get or peek, or null. It does not count the read.</summary>
     public NearEntry? Find(in NearName keyspace, ReadOnlySpan<byte> key, OperationKind kind, int stalenessMs) =>
         stalenessMs < MinStalenessMs ? null : Store.Find(keyspace, key, kind, stalenessMs, Clock.NowMs);
 

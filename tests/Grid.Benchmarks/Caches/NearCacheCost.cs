@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Grid.Client;
-using Grid.Silo;
 using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -19,18 +18,18 @@ internal static class NearCacheCost
 {
     public const string CommandName = "near";
 
-    private const int GatewayPort = 28513;
-    private const int Turns = 9;
-    private const int ReadsPerTurn = 400_000;
+    private const int Turns = 101;
+    private const int ReadsPerTurn = 10_000;
     private const int Changes = 40;
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(3);
     private static readonly KeyspaceOptions Local = new() { ReadMode = ReadMode.Local };
 
     public static async Task RunAsync()
     {
-        using IHost silo = await CacheHosts.StartAsync(static builder => builder.AddGrid(), "Silo:SiloPort=0", $"Silo:GatewayPort={GatewayPort}");
+        using IHost silo = await CacheHosts.StartSiloAsync();
         using IHost client = await CacheHosts.StartAsync(
             static builder => builder.AddGridClient(static options => options.MaxNearCacheBytes = 512 << 20),
-            $"ConnectionStrings:grid=127.0.0.1:{GatewayPort}");
+            $"ConnectionStrings:grid={silo.Services.GetRequiredService<ILocalSiloDetails>().GatewayAddress.Endpoint}");
         IGrid grid = client.Services.GetRequiredService<IGrid>();
         foreach (int keys in (int[])[1000, 100_000])
             await CompareAsync(grid, keys);
@@ -44,8 +43,8 @@ internal static class NearCacheCost
         // As in an application, the key of a read is another string than the one that was stored.
         string[] keys = [.. Enumerable.Range(0, count).Select(static i => string.Create(CultureInfo.InvariantCulture, $"product:{i}"))];
         byte[][] binaryKeys = Array.ConvertAll(keys, Encoding.UTF8.GetBytes);
-        using MemoryCache concrete = new(new MemoryCacheOptions());
-        IMemoryCache memory = concrete;
+        await using ServiceProvider services = new ServiceCollection().AddMemoryCache().BuildServiceProvider();
+        IMemoryCache memory = services.GetRequiredService<IMemoryCache>();
         Array.ForEach(keys, key => memory.Set(new string(key), new string('v', 100)));
         IKeyspace<string, string> texts = await FillAsync(grid, $"texts{count}", keys, new string('v', 100));
         IKeyspace<string, ImmutableProduct> immutable = await FillAsync(grid, $"immutable{count}", keys, new ImmutableProduct("Green tea", 4.5m));
@@ -65,9 +64,9 @@ internal static class NearCacheCost
         ];
 
         Random random = new(1);
-        int[] order = [.. Enumerable.Range(0, ReadsPerTurn).Select(_ => random.Next(count))];
-        (double Ns, double Bytes, int Hits)[][] turns =
-            [.. Enumerable.Range(0, 2 * Turns).Select(_ => Array.ConvertAll(reads, read => Measure(read.Hit, order))).Skip(Turns)];
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < WarmUp;)
+            RunTurn();
+        (double Ns, double Bytes, int Hits)[][] turns = [.. Enumerable.Range(0, Turns).Select(_ => RunTurn())];
         CacheHosts.Print($"{count:N0} keys, read at random; the median of {Turns} turns");
         for (int i = 0; i < reads.Length; i++)
         {
@@ -75,6 +74,9 @@ internal static class NearCacheCost
             double ratio = Median(turns.Select(turn => turn[i].Ns / turn[0].Ns));
             CacheHosts.Print($"  {reads[i].Name,-22} {ns,6:0} ns {ratio,5:0.00} x {bytes,5:0} B {100.0 * hits / ReadsPerTurn,6:0.0}% hits");
         }
+
+        (double Ns, double Bytes, int Hits)[] RunTurn() =>
+            Array.ConvertAll(reads, read => Measure(read.Hit, [.. Enumerable.Range(0, ReadsPerTurn).Select(_ => random.Next(count))]));
     }
 
     private static async Task<IKeyspace<string, T>> FillAsync<T>(IGrid grid, string name, string[] keys, T value)

@@ -20,7 +20,9 @@ public sealed class RespConnectionTests
         using RespRig rig = new();
         using CancellationTokenSource stopping = new();
         (Pipe input, Pipe output) = (new(), new());
-        await using DefaultConnectionContext context = new() { Transport = new DuplexPipe(input.Reader, output.Writer) };
+
+        // Not disposed, because it cancels its token on the thread pool, possibly after the test has ended.
+        DefaultConnectionContext context = new() { Transport = new DuplexPipe(input.Reader, output.Writer) };
         using RespConnection connection = new(context, rig.Server, login: null!, ThreadPoolWorkQueue.Instance, stopping.Token);
         using CancellationTokenRegistration closing = context.ConnectionClosed.Register(() => input.Writer.Complete());
         Task serving = connection.RunAsync(user: "", PortRole.Standalone);

@@ -128,10 +128,8 @@ public sealed class NearCacheTests : IAsyncDisposable
         _primary.LosesPolls = true;
         _primary.Do(Op.Set("k", "new"));
         Assert.Null(await GetAsync("k"));
-        if (wasSuspended)
-            _time.WallOffset += Staleness;
-        else
-            _time.Skip(Staleness);
+        _time.WallOffset += wasSuspended ? Staleness + TimeSpan.FromMinutes(1) : TimeSpan.Zero;
+        _time.Skip(wasSuspended ? TimeSpan.FromMilliseconds(2) : Staleness);
         Assert.Equal("new", await GetAsync("k"));
         _primary.LosesPolls = false;
         Assert.Equal("new", await CacheAsync("k"));
@@ -224,7 +222,8 @@ public sealed class NearCacheTests : IAsyncDisposable
             if (instrument.Meter.Scope == _services.GetRequiredService<IMeterFactory>() && instrument.IsObservable)
                 listener.EnableMeasurementEvents(instrument);
         };
-        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => values[$"{instrument.Name} {(tags.IsEmpty ? "" : tags[0].Value)}"] = value);
+        listener.SetMeasurementEventCallback<long>(
+            (instrument, value, tags, _) => values[$"{instrument.Name} {(tags.IsEmpty ? "" : tags[0].Value)}"] = value);
         await CacheAsync("k");
         listener.Start();
         await GetAsync("k");

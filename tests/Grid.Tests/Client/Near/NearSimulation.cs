@@ -166,12 +166,14 @@ internal sealed class NearSimulation
     private void Check(string key, string? value, int stalenessMs)
     {
         List<Write> history = _histories[key];
-        int oldest = Math.Max(0, history.FindLastIndex(write => write.AcknowledgedAtMs < NowMs - stalenessMs || (write.IsOwn && write.IsAcknowledged)));
+        int oldest = Math.Max(0, history.FindLastIndex(IsRequired));
         bool isExplained = history.Skip(oldest).Any(write => value is null
             ? write.Value is null || write.TimeToLiveMs != 0
             : write.Value == value && !(write.TimeToLiveMs != 0 && write.AcknowledgedAtMs <= NowMs - write.TimeToLiveMs));
         if (!isExplained)
-            Assert.Fail($"At {NowMs}, '{key}' is '{value}' with a staleness of {stalenessMs} ms. Its writes: {string.Join("; ", history.TakeLast(6))}");
+            Assert.Fail($"At {NowMs}, '{key}' is '{value}' within {stalenessMs} ms. Its writes: {string.Join("; ", history.TakeLast(6))}");
+
+        bool IsRequired(Write write) => write.AcknowledgedAtMs < NowMs - stalenessMs || (write.IsOwn && write.IsAcknowledged);
     }
 
     private void Poll(NearShard shard)
