@@ -13,7 +13,7 @@ public sealed class LocalReads(RunningGrid running)
         await grid.GetKeyspace<string, decimal>("prices").SetAsync("tea", 4.20m);
 
         #region local-reads
-        // Read this silo's copy if it is at most 200 ms stale. Otherwise, read from the primary.
+        // Read from this process's memory if that is at most 200 ms stale. Otherwise, read from the primary.
         KeyspaceOptions local = new() { ReadMode = ReadMode.Local, MaxStaleness = TimeSpan.FromMilliseconds(200) };
         IKeyspace<string, decimal> prices = grid.GetKeyspace<string, decimal>("prices", local);
         decimal price = (await prices.GetAsync("tea")).OrElse(0);

@@ -34,7 +34,7 @@ internal static class BenchCommand
         Option<double> warmUp = new("--warm-up") { Description = "The duration of the warm-up, in seconds.", DefaultValueFactory = _ => defaults.WarmUp.TotalSeconds };
         Option<bool> noPreload = new("--no-preload") { Description = "Do not write all keys before the warm-up." };
         Option<Durability?> durability = new("--durability") { Description = "The durability of writes: Replicated (default), Persisted or Primary." };
-        Option<ReadMode?> readMode = new("--read-mode") { Description = "The read mode: Linearizable (default), Primary or Local. Outside a silo, Local is the same as Linearizable." };
+        Option<ReadMode?> readMode = new("--read-mode") { Description = "The read mode: Linearizable (default), Primary or Local. Local uses the near cache." };
         Option<string> keyspace = new("--keyspace", "-k") { Description = "The keyspace to use.", DefaultValueFactory = _ => defaults.Keyspace };
         Option<int> seed = new("--seed") { Description = "The random seed for keys, sizes and operations.", DefaultValueFactory = _ => defaults.Seed };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
