@@ -31,7 +31,9 @@ internal static class NearCacheCost
             static builder => builder.AddGridClient(static options => options.MaxNearCacheBytes = 512 << 20),
             $"ConnectionStrings:grid={silo.Services.GetRequiredService<ILocalSiloDetails>().GatewayAddress.Endpoint}");
         IGrid grid = client.Services.GetRequiredService<IGrid>();
-        foreach (int keys in (int[])[1000, 100_000])
+
+        // The large run comes first, because the small one would otherwise measure code that is not optimized yet.
+        foreach (int keys in (int[])[100_000, 1000])
             await CompareAsync(grid, keys);
         await MeasureDelayAsync(grid, silo.Services.GetRequiredService<IGrid>());
         await client.StopAsync();
