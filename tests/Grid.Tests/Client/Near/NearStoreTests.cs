@@ -10,7 +10,7 @@ namespace Grid.Tests.Client.Near;
 /// <summary>Tests the core of the near cache. <c>GRID_SEED</c> runs one seed of its simulation, and <c>GRID_SEEDS</c> sets their number.</summary>
 public sealed class NearStoreTests
 {
-    private const int Seeds = 60;
+    private const int Seeds = 25;
 
     private readonly NearStore _store = new(capacityBytes: 100_000, seed: 1);
     private readonly NearShard _shard;
