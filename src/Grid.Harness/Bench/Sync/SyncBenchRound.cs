@@ -8,6 +8,10 @@ using Grid.Server;
 namespace Grid.Harness.Bench.Sync;
 
 /// <summary>Triggers a full sync, by starting the replica silo or by dropping its replicas, and measures it.</summary>
+/// <remarks>
+/// It polls counters of the primary silo, which cost as little as <c>INFO</c> does in Redis. A cluster status examines every copy, and
+/// polling it would take CPU time from the sync.
+/// </remarks>
 internal sealed class SyncBenchRound(
     SyncBenchOptions options, HarnessClient cluster, AnsweringProcess primary, int shards, SyncForeground foreground, Action<string> progress)
 {
@@ -26,13 +30,10 @@ internal sealed class SyncBenchRound(
         Task starting = start();
 
         // Exclude the process startup from the measurement.
-        Task joined = SyncBench.UntilAsync(cluster, static status => status.Silos.Count(static silo => silo.State == "Active") >= 2, "a replica silo is a member", cancellation);
-        await Task.WhenAny(starting, joined);
-        long noticed = Stopwatch.GetTimestamp();
-        SyncSiloReport report = await AskAsync(primary, SyncBenchSilo.BeginRequest, cancellation);
+        while ((_began = await AskNumberAsync(SyncBenchSilo.JoinedRequest, cancellation)) == 0 && !starting.IsFaulted)
+            await PauseAsync(launched, "no replica silo has joined", cancellation);
         foreground.Take();
         await starting;
-        _began = report.JoinedAt > 0 ? report.JoinedAt : noticed;
         _startup = Stopwatch.GetElapsedTime(launched, _began);
     }
 
@@ -57,14 +58,8 @@ internal sealed class SyncBenchRound(
     /// <summary>Waits until every shard has a complete, in-sync replica.</summary>
     public async Task<SyncRound> WaitAsync(AnsweringProcess replica, CancellationToken cancellation)
     {
-        // A status request costs the silos a lot of CPU time, so it only confirms the end.
-        while (await CountMissingAsync(replica, cancellation) is var left and > 0)
-        {
-            if (Stopwatch.GetElapsedTime(_began) > SyncBench.SyncLimit)
-                throw new CommandException(ExitCode.Failed, $"{left} shards still have no in-sync replica after {SyncBench.SyncLimit.TotalMinutes} minutes.");
-            await Task.Delay(SyncBench.StatusPause, cancellation);
-        }
-
+        while ((shards * options.Replicas) - await AskNumberAsync(SyncBenchSilo.SyncedRequest, cancellation) is var left and > 0)
+            await PauseAsync(_began, $"{left} replicas are still not in sync", cancellation);
         double seconds = Stopwatch.GetElapsedTime(_began).TotalSeconds;
         ForegroundLatency during = foreground.Take();
         SyncSiloReport sent = await AskAsync(primary, SyncBenchSilo.ReportRequest, cancellation);
@@ -74,13 +69,13 @@ internal sealed class SyncBenchRound(
         return round;
     }
 
-    private async Task<int> CountMissingAsync(AnsweringProcess replica, CancellationToken cancellation)
-    {
-        int loaded = int.Parse(await replica.AskAsync(SyncBenchSilo.CopiesRequest, cancellation), CultureInfo.InvariantCulture);
-        return loaded < shards
-            ? shards - loaded
-            : (await cluster.Operator.GetStatusAsync().WaitAsync(cancellation)).Shards.Count(shard => !IsInSync(shard));
-    }
+    private static Task PauseAsync(long since, string problem, CancellationToken cancellation) =>
+        Stopwatch.GetElapsedTime(since) < SyncBench.SyncLimit
+            ? Task.Delay(SyncBench.StatusPause, cancellation)
+            : throw new CommandException(ExitCode.Failed, $"{problem} after {SyncBench.SyncLimit.TotalMinutes} minutes.");
+
+    private async Task<long> AskNumberAsync(string question, CancellationToken cancellation) =>
+        long.Parse(await primary.AskAsync(question, cancellation), CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Checks the copies as well as the in-sync set, because the shard record may still list a copy that was just dropped.

@@ -23,8 +23,11 @@ internal static class SyncBenchSilo
     /// <summary>The request for a <see cref="SyncSiloReport"/>.</summary>
     public const string ReportRequest = "report";
 
-    /// <summary>The request for the number of complete copies.</summary>
-    public const string CopiesRequest = "copies";
+    /// <summary>The request for <see cref="SyncSiloMeter.JoinedAt"/>.</summary>
+    public const string JoinedRequest = "joined";
+
+    /// <summary>The request for <see cref="SyncSiloMeter.SyncedReplicas"/>.</summary>
+    public const string SyncedRequest = "synced";
 
     /// <summary>The request for the <see cref="DeltaCounts"/>.</summary>
     public const string DeltasRequest = "deltas";
@@ -77,8 +80,10 @@ internal static class SyncBenchSilo
 
     private static string Answer(SyncSiloMeter meter, DeltaMeter deltas, string question)
     {
-        if (question == CopiesRequest)
-            return meter.CompleteCopies.ToString(CultureInfo.InvariantCulture);
+        if (question == JoinedRequest)
+            return meter.JoinedAt.ToString(CultureInfo.InvariantCulture);
+        if (question == SyncedRequest)
+            return meter.SyncedReplicas.ToString(CultureInfo.InvariantCulture);
         if (question == DeltasRequest)
             return JsonSerializer.Serialize(deltas.Counts);
         if (question == BeginRequest)
@@ -96,7 +101,7 @@ internal static class SyncBenchSilo
 }
 
 /// <summary>The resource use of a benchmark silo since the last <see cref="SyncBenchSilo.BeginRequest"/>.</summary>
-/// <param name="JoinedAt">The <see cref="Stopwatch"/> timestamp at which the newest silo joined, or 0 if there is only one silo.</param>
+/// <param name="JoinedAt">The <see cref="Stopwatch"/> timestamp at which a second silo joined, or 0 if there is only one silo.</param>
 /// <param name="ResidentBytes">The resident memory at the start.</param>
 /// <param name="ResidentPeakBytes">The peak resident memory.</param>
 /// <param name="AccountedPeakBytes">The peak growth of the memory that Grid accounts for: store pages and stream buffers.</param>

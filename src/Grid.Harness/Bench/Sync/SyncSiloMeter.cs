@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime;
-using Grid.Replication.Copies;
+using Grid.Replication.Records;
 using Grid.Silo;
 using Grid.Silo.Copies;
 using Grid.Silo.Snapshots;
@@ -36,6 +36,7 @@ internal sealed class SyncSiloMeter : IDisposable
     private long _allocatedBefore;
     private int[] _collectionsBefore = [0, 0, 0];
     private long _joinedAt;
+    private HashSet<CopyName> _replicasBefore = [];
 
     public SyncSiloMeter(IServiceProvider silo)
     {
@@ -57,8 +58,11 @@ internal sealed class SyncSiloMeter : IDisposable
         _sampler.Start();
     }
 
-    /// <summary>The number of complete copies on this silo.</summary>
-    public int CompleteCopies => _copies.All.Count(static hosted => hosted.Copy.State == CopyState.Complete);
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which a second silo joined, or 0. That also starts a new measurement.</summary>
+    public long JoinedAt => Volatile.Read(ref _joinedAt);
+
+    /// <summary>The number of replicas that have joined the in-sync sets of this silo's primaries since <see cref="Begin"/>.</summary>
+    public int SyncedReplicas => InSyncReplicas().Count(replica => !_replicasBefore.Contains(replica));
 
     /// <summary>Starts a new measurement.</summary>
     public void Begin()
@@ -73,6 +77,7 @@ internal sealed class SyncSiloMeter : IDisposable
             _allocatedBefore = GC.GetTotalAllocatedBytes();
             _collectionsBefore = Collections();
             _counted.Clear();
+            _replicasBefore = [.. InSyncReplicas()];
         }
     }
 
@@ -89,7 +94,7 @@ internal sealed class SyncSiloMeter : IDisposable
         {
             int[] collections = Collections();
             return new SyncSiloReport(
-                Volatile.Read(ref _joinedAt),
+                JoinedAt,
                 _began.Resident,
                 _peak.Resident,
                 Math.Max(0, _peak.Accounted - _began.Accounted),
@@ -117,6 +122,8 @@ internal sealed class SyncSiloMeter : IDisposable
 
     private static int[] Collections() => [GC.CollectionCount(0), GC.CollectionCount(1), GC.CollectionCount(2)];
 
+    private IEnumerable<CopyName> InSyncReplicas() => _copies.All.SelectMany(static hosted => hosted.Primary?.Record.Members ?? []);
+
     private Memory Sample() => new(
         Environment.WorkingSet,
         _pages.RentedBytes + _streams.GetStatistics().Sum(static stream => stream.QueuedBytes),
@@ -142,15 +149,16 @@ internal sealed class SyncSiloMeter : IDisposable
 
     private async Task WatchMembershipAsync(CancellationToken stopping)
     {
-        int active = 1;
         try
         {
             await foreach (ClusterMembershipSnapshot snapshot in _membership.MembershipUpdates.WithCancellation(stopping))
             {
-                int now = snapshot.Members.Values.Count(static member => member.Status == SiloStatus.Active);
-                if (now > active)
-                    Volatile.Write(ref _joinedAt, Stopwatch.GetTimestamp());
-                active = now;
+                if (snapshot.Members.Values.Count(static member => member.Status == SiloStatus.Active) < 2)
+                    continue;
+                long now = Stopwatch.GetTimestamp();
+                Begin();
+                Volatile.Write(ref _joinedAt, now);
+                return;
             }
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
