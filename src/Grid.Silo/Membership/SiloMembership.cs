@@ -146,6 +146,10 @@ internal sealed class SiloMembership(IClusterMembershipService membership, ILoca
         /// <summary>The joined silos that are suspended.</summary>
         public IReadOnlyList<string> Suspended { get; } = [.. Joined.Except(Active)];
 
+        /// <summary>The silos that are starting, or that failed while they were.</summary>
+        public IReadOnlyList<string> Joining { get; } =
+            [.. Members.Where(static member => member.Status == SiloStatus.Joining).Select(static member => member.SiloAddress.ToParsableString())];
+
         /// <summary>The silos that are alive and not suspended, and are therefore expected to respond.</summary>
         public IReadOnlyList<string> Reachable { get; } = [.. Alive.Except(Joined.Except(Active))];
 

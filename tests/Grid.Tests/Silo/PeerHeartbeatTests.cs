@@ -46,9 +46,41 @@ public sealed class PeerHeartbeatTests
         await lifecycle.OnStop(Token);
     }
 
+    [Fact]
+    public async Task A_silo_keeps_its_majority_when_a_silo_that_responded_while_it_was_joining_becomes_active()
+    {
+        FakeSilo local = new();
+        SiloAddress second = SiloAddress.New(new IPEndPoint(IPAddress.Loopback, 2), 1);
+        FakeMembership members = new();
+        members.Set(local.SiloAddress, SiloStatus.Active);
+        members.Set(second, SiloStatus.Joining);
+        FakeTimeProvider time = new();
+        AnsweringSilos silos = new();
+        using CopyClock copies = new(time, NullLogger<CopyClock>.Instance);
+        using PeerHeartbeat heartbeat = new(
+            silos, new SiloMembership(members, local), members, new GridSettings(Options.Create(new GridOptions())), copies, time,
+            NullLogger<PeerHeartbeat>.Instance);
+        SiloLifecycleSubject lifecycle = new(NullLogger<SiloLifecycleSubject>.Instance);
+        heartbeat.Participate(lifecycle);
+
+        await lifecycle.OnStart(Token);
+        members.Publish();
+        await silos.Called.Task.WaitAsync(TimeSpan.FromMinutes(2), Token);
+        await lifecycle.OnStop(Token);
+
+        members.Set(second, SiloStatus.Active);
+        Assert.Equal(time.NowMs, heartbeat.MajorityAtMs(time.NowMs));
+    }
+
     private sealed class AnsweringSilos : IGridSiloServiceClient
     {
-        public IGridSiloService At(SiloAddress silo) => DispatchProxy.Create<IGridSiloService, AnsweringSilo>();
+        public TaskCompletionSource Called { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public IGridSiloService At(SiloAddress silo)
+        {
+            Called.TrySetResult();
+            return DispatchProxy.Create<IGridSiloService, AnsweringSilo>();
+        }
     }
 
     [SuppressMessage("Performance", "CA1852", Justification = "A proxy is derived from it at run time.")]

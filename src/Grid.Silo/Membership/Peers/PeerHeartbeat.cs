@@ -50,17 +50,20 @@ internal sealed partial class PeerHeartbeat(
 
     /// <summary>
     /// Contacts a silo as soon as it joins. It counts toward the size of the cluster from then on, so waiting for the next round could
-    /// leave this silo without a majority, and its primaries without a lease, until then.
+    /// leave this silo without a majority, and its primaries without a lease, until then. A new process can take tenths of a second to
+    /// respond at that point, so it is also contacted while it is still joining.
     /// </summary>
     private async Task ContactNewSilosAsync(CancellationToken stopping)
     {
-        IReadOnlyList<string> known = [];
+        SiloMembership.View? known = null;
         await foreach (ClusterMembershipSnapshot _ in membership.Updates.WithCancellation(stopping))
         {
-            IReadOnlyList<string> joined = membership.Current.Joined;
-            foreach (string silo in joined.Except(known).Where(silo => silo != membership.Local))
+            SiloMembership.View view = membership.Current;
+            foreach (string silo in view.Joined.Except(known?.Joined ?? []).Where(silo => silo != membership.Local))
                 ContactAsync(silo).Ignore();
-            known = joined;
+            foreach (string silo in view.Joining.Except(known?.Joining ?? []))
+                AskAsync(silo, stopping).Ignore();
+            known = view;
         }
 
         async Task ContactAsync(string silo)
@@ -111,7 +114,7 @@ internal sealed partial class PeerHeartbeat(
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException or OperationCanceledException)
         {
-            if (failure is not (TimeoutException or OperationCanceledException))
+            if (failure is not (TimeoutException or OperationCanceledException) && !membership.Current.Joining.Contains(silo))
                 Note(silo, LastOf(silo) with { WasRefused = true });
             LogNoAnswer(silo, failure.Message);
         }
