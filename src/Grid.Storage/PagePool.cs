@@ -75,13 +75,13 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Commits and releases the physical memory of slabs.</summary>
     internal HugePages SystemPages { get; init; } = HugePages.OfSystem;
 
-    /// <summary>The total size of all slabs, including unused and recently freed ones, in bytes.</summary>
+    /// <summary>The total size of all slabs, including unused, reserved and recently freed ones, in bytes.</summary>
     public long SlabBytesHeld
     {
         get
         {
             lock (_lock)
-                return (long)(_slabCount + _freed.Count) * SlabBytes;
+                return (long)(_slabCount + _freed.Count + _reserved.Count + _committed.Count) * SlabBytes;
         }
     }
 
@@ -128,7 +128,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
             byte[] data;
             try
             {
-                data = PrepareSlab();
+                data = PrepareSlab(size);
             }
             catch (OutOfMemoryException)
             {
@@ -159,6 +159,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
         List<(byte[] Data, long FreedAt)> gone;
         lock (_lock)
         {
+            ExpireReserve();
             int old = 0;
             while (old < _freed.Count && time.GetElapsedTime(_freed[old].FreedAt) >= keepsFreed)
                 old++;
@@ -174,7 +175,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
         return (long)gone.Count * SlabBytes;
     }
 
-    /// <summary>Releases every empty slab, including spare and recently freed ones.</summary>
+    /// <summary>Releases every empty slab, including spare, reserved and recently freed ones.</summary>
     public void Trim()
     {
         lock (_lock)
@@ -189,6 +190,8 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
             }
 
             _freed.Clear();
+            _reserved.Clear();
+            _committed.Clear();
         }
     }
 
@@ -210,7 +213,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
             SlabPages pages;
             if (list.Count == 0)
             {
-                pages = AddSlab(pageLog2, TakeFreed() ?? MakeSlab());
+                pages = AddSlab(pageLog2, TakeFreed() ?? TakeReserved(size) ?? MakeSlab());
                 Link(list, pages);
             }
             else
@@ -300,11 +303,11 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
         return pages;
     }
 
-    private byte[] PrepareSlab()
+    private byte[] PrepareSlab(int size)
     {
         byte[]? freed;
         lock (_lock)
-            freed = TakeFreed();
+            freed = TakeFreed() ?? TakeReserved(size);
 
         // Parts of a freed slab might have been released to the OS.
         byte[] data = freed ?? MakeSlab();
