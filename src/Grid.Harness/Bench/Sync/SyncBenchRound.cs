@@ -58,7 +58,8 @@ internal sealed class SyncBenchRound(
     /// <summary>Waits until every shard has a complete, in-sync replica.</summary>
     public async Task<SyncRound> WaitAsync(AnsweringProcess replica, CancellationToken cancellation)
     {
-        while ((shards * options.Replicas) - await AskNumberAsync(SyncBenchSilo.SyncedRequest, cancellation) is var left and > 0)
+        int replicas = shards * options.Replicas;
+        while (replicas - await AskNumberAsync(SyncBenchSilo.SyncedRequest, cancellation) is var left and > 0)
             await PauseAsync(_began, $"{left} replicas are still not in sync", cancellation);
         double seconds = Stopwatch.GetElapsedTime(_began).TotalSeconds;
         ForegroundLatency during = foreground.Take();

@@ -58,7 +58,7 @@ internal sealed class SyncSiloMeter : IDisposable
         _sampler.Start();
     }
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp at which a second silo joined, or 0. That also starts a new measurement.</summary>
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which a second silo joined, or 0. The counters restart then.</summary>
     public long JoinedAt => Volatile.Read(ref _joinedAt);
 
     /// <summary>The number of replicas that have joined the in-sync sets of this silo's primaries since <see cref="Begin"/>.</summary>
@@ -67,18 +67,8 @@ internal sealed class SyncSiloMeter : IDisposable
     /// <summary>Starts a new measurement.</summary>
     public void Begin()
     {
-        lock (_lock)
-        {
-            _began = _peak = Sample();
-            _pausesBefore = GC.GetTotalPauseDuration();
-            _cpuBefore = Environment.CpuUsage.TotalTime;
-            _compilingBefore = JitInfo.GetCompilationTime();
-            _compiledBefore = JitInfo.GetCompiledMethodCount();
-            _allocatedBefore = GC.GetTotalAllocatedBytes();
-            _collectionsBefore = Collections();
-            _counted.Clear();
-            _replicasBefore = [.. InSyncReplicas()];
-        }
+        _replicasBefore = [.. InSyncReplicas()];
+        ResetCounters();
     }
 
     /// <summary>
@@ -122,6 +112,21 @@ internal sealed class SyncSiloMeter : IDisposable
 
     private static int[] Collections() => [GC.CollectionCount(0), GC.CollectionCount(1), GC.CollectionCount(2)];
 
+    private void ResetCounters()
+    {
+        lock (_lock)
+        {
+            _began = _peak = Sample();
+            _pausesBefore = GC.GetTotalPauseDuration();
+            _cpuBefore = Environment.CpuUsage.TotalTime;
+            _compilingBefore = JitInfo.GetCompilationTime();
+            _compiledBefore = JitInfo.GetCompiledMethodCount();
+            _allocatedBefore = GC.GetTotalAllocatedBytes();
+            _collectionsBefore = Collections();
+            _counted.Clear();
+        }
+    }
+
     private IEnumerable<CopyName> InSyncReplicas() => _copies.All.SelectMany(static hosted => hosted.Primary?.Record.Members ?? []);
 
     private Memory Sample() => new(
@@ -156,7 +161,7 @@ internal sealed class SyncSiloMeter : IDisposable
                 if (snapshot.Members.Values.Count(static member => member.Status == SiloStatus.Active) < 2)
                     continue;
                 long now = Stopwatch.GetTimestamp();
-                Begin();
+                ResetCounters();
                 Volatile.Write(ref _joinedAt, now);
                 return;
             }
