@@ -121,6 +121,7 @@ public static class GridSiloExtensions
         PoolWatchTime.AddTo(services);
         services.AddLoop<FreedMemory>();
         services.AddLoop<PreparedMemory>();
+        JoinPreparation.AddTo(services);
         services.AddLoop<MemoryWarning>();
         services.AddLoop<UsageExchange>();
         services.AddSingleton<InitialCopiesReadiness>();

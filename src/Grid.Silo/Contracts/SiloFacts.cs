@@ -36,6 +36,9 @@ internal readonly record struct SiloFacts(
     /// <summary>The highest format level that the silo supports; 0 from version 0.1.0.</summary>
     [Id(12)] public int SupportedFormatLevel { get; init; }
 
+    /// <summary>The size of the pages that hold the entries of the silo's copies; 0 in a broadcast and from version 0.2.0.</summary>
+    [Id(13)] public long PageBytes { get; init; }
+
     public LayoutSilo ToLayout() => new(Silo, Zone, Weight, Draining) { Leaving = Leaving, Returns = Returns };
 }
 

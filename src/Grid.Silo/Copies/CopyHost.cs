@@ -25,6 +25,9 @@ internal sealed class CopyHost(ILocalSiloDetails silo, PagePool pages) : IDispos
     /// <summary>All copies.</summary>
     public IEnumerable<HostedCopy> All => _copies.Values;
 
+    /// <summary>The size of the pages that the copies use for entries, as opposed to logs.</summary>
+    public long PageBytes => Math.Max(pages.RentedBytes - pages.Memory.LogBytes, 0);
+
     /// <summary>Adds the copies to a list without taking the dictionary's locks.</summary>
     public void CopyTo(List<HostedCopy> all)
     {

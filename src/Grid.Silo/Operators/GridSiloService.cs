@@ -139,7 +139,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<SiloExamination> ExamineAsync() => OffTurn(examiner.Examine);
 
-    public ValueTask<SiloFacts> GetFactsAsync() => new(siloFacts.Own);
+    public ValueTask<SiloFacts> GetFactsAsync() => new(siloFacts.Own with { PageBytes = host.PageBytes });
 
     public ValueTask<IReadOnlyList<ClusterEvent>> GetEventsAsync(EventQuery query) => new(events.Get(query));
 
