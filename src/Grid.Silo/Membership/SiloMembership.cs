@@ -148,7 +148,7 @@ internal sealed class SiloMembership(IClusterMembershipService membership, ILoca
 
         /// <summary>The silos that are starting, or that failed while they were.</summary>
         public IReadOnlyList<string> Joining { get; } =
-            [.. Members.Where(static member => member.Status == SiloStatus.Joining).Select(static member => member.SiloAddress.ToParsableString())];
+            [.. Members.Where(static silo => silo.Status == SiloStatus.Joining).Select(static silo => silo.SiloAddress.ToParsableString())];
 
         /// <summary>The silos that are alive and not suspended, and are therefore expected to respond.</summary>
         public IReadOnlyList<string> Reachable { get; } = [.. Alive.Except(Joined.Except(Active))];

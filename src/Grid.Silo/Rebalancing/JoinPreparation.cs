@@ -115,7 +115,8 @@ internal sealed partial class JoinPreparation(
     private async Task PrepareMemoryAsync(long bytes)
     {
         await threads.RunAsync(() => pages.Reserve(Math.Min(bytes + SpareBytes, MaxReservedBytes))).ConfigureAwait(false);
-        await Task.WhenAll(Enumerable.Range(0, Math.Min(Environment.ProcessorCount, MaxThreads)).Select(_ => CommitAsync())).ConfigureAwait(false);
+        int workers = Math.Min(Environment.ProcessorCount, MaxThreads);
+        await Task.WhenAll(Enumerable.Range(0, workers).Select(_ => CommitAsync())).ConfigureAwait(false);
     }
 
     /// <summary>Queues each slab separately, so that other work on the threads doesn't wait for all of them.</summary>

@@ -30,7 +30,8 @@ internal static class SnapshotRehearsal
         SyncAnnouncement announcement = new(SnapshotId: 1, BaseOffset: Entries, Compressed: true, Guid.Empty, [new EpochStart(1, 1)]);
         using ShardSnapshot scan = source.Store.BeginSnapshot(EntryVersion.Pack(1, Entries));
         SnapshotPlan plan = new(
-            announcement, BaseEpoch: 1, source.Sessions.Freeze(), scan, [], SyncTransport.Diskless, Checksums: true, CodecReason.EveryMemberDecodes);
+            announcement, BaseEpoch: 1, source.Sessions.Freeze(), scan, [], SyncTransport.Diskless, Checksums: true,
+            CodecReason.EveryMemberDecodes);
         using SnapshotProducer producer = new(plan, source.Shard, ChunkBytes, static step => Task.FromResult(step()));
         using SnapshotLoad load = new(target, announcement, new ReplicaOptions());
         SnapshotItems items = new(announcement.SnapshotId, epoch: 1);
