@@ -90,7 +90,7 @@ internal static class DatabaseCommands
             }
         }
 
-        found = found.Count > 0 ? found : listing.Created(context.Keyspace, Any);
+        found = found.Count > 0 ? found : listing.Written(context.Keyspace, Any);
         if (found.Count == 0)
             context.Reply.Null();
         else

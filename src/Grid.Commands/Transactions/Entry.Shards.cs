@@ -30,12 +30,20 @@ internal sealed partial class Entry
 
     /// <summary>What the result of the call requires of a key of another shard.</summary>
     internal KeyRead Read => !_isRead ? KeyRead.None
-        : StoredState == EntryState.Live ? KeyRead.Present
+        : StoredState == EntryState.Live ? (MayExpireBeforeValidation ? KeyRead.PresentUntilExpiry : KeyRead.Present)
+        : StoredState == EntryState.Expired ? KeyRead.Expired
         : _isWatched ? KeyRead.WatchedAbsent
         : KeyRead.Absent;
 
     /// <summary>The expiry on the clock that stored expiries use, or 0.</summary>
     internal long StoredExpiry => _expiry;
+
+    /// <summary>The version of this shard's stored entry if it has expired, or otherwise 0.</summary>
+    internal ulong ExpiredVersion =>
+        StoredState == EntryState.Expired && _stored!.Lookup(Key, Hash, nowMs: 0, out EntryView view) != EntryState.Missing ? view.Version : 0;
+
+    /// <summary>Whether the read of a key of another shard stays valid if the entry expires after the evaluation.</summary>
+    internal bool MayExpireBeforeValidation { get; set; }
 
     internal int IndexInPart { get; set; }
 
@@ -54,7 +62,7 @@ internal sealed partial class Entry
         if (Version == version)
             return true;
         _isWatched |= version != 0;
-        return !Exists && version != 0 && (_remote?.Version ?? transaction.AbsentKeys.VersionOf(Keyspace, Key, Hash)) == version;
+        return !Exists && version != 0 && version == (_remote?.AbsenceVersion ?? transaction.AbsentKeys.VersionOf(Keyspace, Key, Hash));
     }
 
     internal void Open(RemoteEntry remote)
@@ -62,8 +70,7 @@ internal sealed partial class Entry
         (Keyspace, Hash, _remote, _isUntouched, remote.Opened) = (remote.Keyspace, remote.Hash, remote, true, this);
         _key.Buffer.Write(remote.Key);
 
-        // Only the key's own shard decides whether it has expired, when it answers the fetch.
-        StoredState = remote.Type is null ? EntryState.Missing : EntryState.Live;
+        StoredState = remote.StateAt(transaction.ClockMs);
         if (StoredState == EntryState.Live)
             (_type, _version, _expiry, _origin, _storedBytes) = (remote.Type, remote.Version, remote.Expiry, this, remote.StoredBytes);
     }

@@ -209,7 +209,7 @@ internal sealed partial class Entry(Transaction transaction)
         (_version, NextWithSameHash, _origin, _isMoved, StagedKey, _events) = (0, null, null, false, null, null);
         _collection?.Close();
         _remote?.Opened = null;
-        (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth) = (null, false, false, false, null);
+        (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth, MayExpireBeforeValidation) = (null, false, false, false, null, false);
     }
 
     /// <summary>Returns true if the entry has the type and false if it does not exist.</summary>

@@ -9,8 +9,8 @@ namespace Grid.Commands.Transactions;
 /// <para>
 /// A request is <c>[round]</c> and, for each key, <c>[keyspace] [key] [flags] [known version] [answered item requests] [item requests]
 /// [item request]...</c>. A reply is <c>[round]</c> and, for each key, <c>[state] [version] [type] [expiry] [stored bytes]</c>, as far as the
-/// state has them. A string continues with <c>[needs whole value] [value]</c>, and a collection with <c>[count] [is tree]</c>,
-/// <c>[2 * (rank + 1) + has value] [item]</c> for each item, and 0.
+/// state has them, and <c>[last field expiry]</c> for a hash whose fields can expire. A string continues with <c>[needs whole value]
+/// [value]</c>, and a collection with <c>[count] [is tree]</c>, <c>[2 * (rank + 1) + has value] [item]</c> for each item, and 0.
 /// </para>
 /// <para>A reply can leave out any contents, because the call then misses them and asks again.</para>
 /// </remarks>
@@ -91,6 +91,8 @@ internal static class KeyFetches
         reply.WriteByte((byte)type);
         reply.WriteVarLong(entry.StoredExpiry);
         reply.WriteVarLong(entry.StoredBytes);
+        if (type == ExpiringHashLayout.Type)
+            reply.WriteVarLong(LastFieldExpiry(entry.Find(type)!));
         if (type != EntryType.String)
         {
             WriteCollection(entry.Find(type)!, type, request, isKnown, reply);
@@ -101,6 +103,10 @@ internal static class KeyFetches
         if (hasValue && entry.TryGetString(out ReadOnlySpan<byte> value))
             reply.WriteBytes(value);
     }
+
+    /// <summary>Returns 0 unless every field expires. Only then are the time items the first half of all items.</summary>
+    private static long LastFieldExpiry(Collection hash) =>
+        hash[(hash.Count - 1) / 2] is var item && ExpiringHashLayout.IsTimeItem(item) ? ExpiringHashLayout.ExpiryOf(item) : 0;
 
     private static bool TakesUnrequested(in Reader request, PooledBuffer reply) =>
         reply.Length < LargeReplyBytes && !request.Flags.HasFlag(FetchFlags.OnlyRequested);

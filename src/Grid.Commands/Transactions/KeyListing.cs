@@ -32,7 +32,7 @@ internal sealed class KeyListing(Transaction transaction)
     /// <summary>Returns all entries whose keys match a pattern.</summary>
     public List<Entry> List(string keyspace, byte[] pattern)
     {
-        List<Entry> found = Created(keyspace, pattern);
+        List<Entry> found = Written(keyspace, pattern);
         for (int index = 0, shards = transaction.ShardsOf(keyspace).Count; index < shards; index++)
         {
             ulong position = 0;
@@ -44,9 +44,12 @@ internal sealed class KeyListing(Transaction transaction)
         return [.. found.Distinct()];
     }
 
+    /// <summary>Returns the matching entries that the call has written. A page can lack even a stored one, if that is newer.</summary>
+    public List<Entry> Written(string keyspace, byte[] pattern) =>
+        transaction.ChangesOf(keyspace).FindAll(entry => entry.Exists && transaction.IsMatch(pattern, entry.Key));
+
     /// <summary>Returns the matching entries that the call has created, which no page has.</summary>
-    public List<Entry> Created(string keyspace, byte[] pattern) =>
-        transaction.ChangesOf(keyspace).FindAll(entry => entry.Exists && transaction.IsMatch(pattern, entry.Key) && entry.Version == 0);
+    public List<Entry> Created(string keyspace, byte[] pattern) => Written(keyspace, pattern).FindAll(static entry => entry.Version == 0);
 
     /// <summary>Adds up to about <paramref name="count"/> stored entries of one shard to a list.</summary>
     /// <param name="keyspace">The keyspace.</param>

@@ -15,6 +15,11 @@ internal enum PartCheck
     Unlocked,
 }
 
+/// <summary>Why a part is not valid.</summary>
+/// <param name="Entry">The first entry that is not as the call read it, or null if a key does not belong to the shard.</param>
+/// <param name="IsEarly">Whether the entry is unchanged, but has expired only by the home's clock. The part can then be valid later.</param>
+internal readonly record struct PartConflict(Entry? Entry, bool IsEarly);
+
 /// <summary>Puts a <see cref="TransactionPart"/> into a transaction of its shard, as if commands had run there.</summary>
 internal static class PartLoader
 {
@@ -22,32 +27,34 @@ internal static class PartLoader
     /// <param name="transaction">A transaction that has begun and has no entries.</param>
     /// <param name="bytes">The part.</param>
     /// <param name="check">The validation.</param>
-    /// <param name="conflict">The first entry that has changed. It is null if a key does not belong to the shard.</param>
+    /// <param name="conflict">The reason if the part is not valid.</param>
     /// <returns>Whether the part is valid. Otherwise the transaction has no changes.</returns>
     /// <exception cref="MalformedException">The part is corrupt.</exception>
-    public static bool TryLoad(Transaction transaction, ReadOnlySpan<byte> bytes, PartCheck check, out Entry? conflict)
+    public static bool TryLoad(Transaction transaction, ReadOnlySpan<byte> bytes, PartCheck check, out PartConflict conflict)
     {
         transaction.EndEvaluation();
         TransactionPart part = new(bytes);
         while (part.MoveNext())
         {
             PartKey key = part.Current;
-            conflict = check == PartCheck.None || transaction.Owns(key.Keyspace, key.Key)
-                ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: check == PartCheck.None || part.Read == KeyRead.Present)
+            bool ignoresExpiry = check == PartCheck.None || part.Read == KeyRead.PresentUntilExpiry;
+            Entry? entry = check == PartCheck.None || transaction.Owns(key.Keyspace, key.Key)
+                ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry)
                 : null;
-            if (conflict is null || !IsAsRead(transaction, conflict, part.Read, part.Version, check))
+            if (entry is null || !IsAsRead(transaction, entry, part.Read, part.Version, check))
             {
+                conflict = new PartConflict(entry, IsEarly: part.Read == KeyRead.Expired && entry?.Version == part.Version);
                 transaction.Rollback();
                 return false;
             }
 
             if (key.IsWritten)
-                conflict.ImportChange(part.Change);
+                entry.ImportChange(part.Change);
         }
 
         while (part.TryReadMove(out (int Source, int Destination, long Expiry) move))
             transaction.AddMove(transaction.Entries[move.Source], transaction.Entries[move.Destination], move.Expiry);
-        conflict = null;
+        conflict = default;
         return true;
     }
 
@@ -56,19 +63,15 @@ internal static class PartLoader
         _ when KeyPage.IsPage(entry.Keyspace) => KeyPage.Validate(transaction, version),
         _ when check == PartCheck.None => true,
         KeyRead.None => true,
-        KeyRead.Present => entry.Version == version && !IsSeenExpired(transaction, entry),
+        KeyRead.Present => entry.Version == version,
+
+        // The call precedes the expiry, so no other call may have seen it. A fetch leaves a version, and other reads delete the entry.
+        KeyRead.PresentUntilExpiry => entry.Version == version && transaction.AbsentKeys.VersionOf(entry.Keyspace, entry.Key, entry.Hash) == 0,
+        KeyRead.Expired => entry.ExpiredVersion == version,
         KeyRead.Absent when check == PartCheck.Locking => !entry.Exists,
 
         // The reply may have given the version to a client, so other fetches must not displace it.
         KeyRead.WatchedAbsent => entry.HasVersion(version) && entry.Watch() == version,
         _ => entry.HasVersion(version),
     };
-
-    /// <summary>
-    /// An entry that has expired since its fetch is still valid, or a call on many expiring keys would never finish. The call then precedes
-    /// the expiry, so no other call may have seen that. Any other read of the key than a fetch would have deleted the entry.
-    /// </summary>
-    private static bool IsSeenExpired(Transaction transaction, Entry entry) =>
-        entry.StoredExpiry != 0 && entry.StoredExpiry <= transaction.ClockMs
-        && transaction.AbsentKeys.VersionOf(entry.Keyspace, entry.Key, entry.Hash) != 0;
 }

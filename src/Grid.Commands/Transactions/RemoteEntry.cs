@@ -1,6 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
+using Grid.Storage;
 
 namespace Grid.Commands.Transactions;
 
@@ -18,6 +19,9 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     private bool _mayNeedContents;
     private ReadOnlyMemory<byte>? _value;
 
+    /// <summary>When the last field of a hash expires, or 0 for never.</summary>
+    private long _lastFieldExpiry;
+
     public string Keyspace => keyspace;
 
     public byte[] Key => key;
@@ -28,6 +32,9 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
 
     /// <summary>The entry's version, or that of its absence. It is 0 until the entry has been fetched.</summary>
     public ulong Version { get; private set; }
+
+    /// <summary>The <see cref="Version"/> if the fetch found the key missing, or otherwise 0.</summary>
+    public ulong AbsenceVersion => Type is null ? Version : 0;
 
     /// <summary>The type, or null if the key does not exist or has not been fetched.</summary>
     public EntryType? Type { get; private set; }
@@ -73,6 +80,11 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     public Entry? Opened { get; set; }
 
     public RemoteEntry? NextWithSameHash { get; set; }
+
+    /// <summary>Returns the state in an evaluation. See <see cref="RemoteView.JudgesExpiry"/>.</summary>
+    public EntryState StateAt(long clockMs) => Type is null ? EntryState.Missing
+        : view.JudgesExpiry && (HasPassed(Expiry, clockMs) || HasPassed(_lastFieldExpiry, clockMs)) ? EntryState.Expired
+        : EntryState.Live;
 
     /// <summary>Sets the shard. Versions of different shards are not comparable, so a change drops the contents.</summary>
     public void Route(int shard)
@@ -151,6 +163,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         if (state is FetchedState.Misrouted or FetchedState.Missing)
             return;
         (Type, Expiry, StoredBytes) = ((EntryType)reader.ReadByte(), reader.ReadVarLong(), reader.ReadVarLong());
+        _lastFieldExpiry = Type == ExpiringHashLayout.Type ? reader.ReadVarLong() : 0;
         if (state == FetchedState.Collection)
         {
             (long count, bool isTree) = (reader.ReadVarLong(), reader.ReadByte() != 0);
@@ -162,6 +175,8 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         if (state == FetchedState.StringWithValue && reader.ReadBytes().Length is var length)
             _value = reply.AsMemory(reader.Position - length, length);
     }
+
+    private static bool HasPassed(long expiry, long clockMs) => expiry != 0 && expiry <= clockMs;
 
     private void Clear() => (Version, Type, Expiry, StoredBytes, Items, _value) = (0, null, 0, 0, null, null);
 }

@@ -47,6 +47,13 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Whether it is cheap to fetch even the contents of keys that are only tested, which a script often reads next.</summary>
     internal bool HasFewKeys => _entries.Count <= MaxFewKeys;
 
+    /// <summary>Whether an evaluation decides by its own time which fetched entries have expired, so that all are of one moment.</summary>
+    /// <remarks>
+    /// Otherwise a key that expires between its fetch and its validation restarts the call, and a call on many such keys would never finish.
+    /// It makes the call wait for a shard whose clock is behind, so only a call on many keys that has had a conflict uses it.
+    /// </remarks>
+    internal bool JudgesExpiry { get; private set; }
+
     /// <summary>Returns the requests for what the evaluations have missed, one for each shard. Earlier requests become obsolete.</summary>
     public List<(int Shard, byte[] Request)> TakeFetches()
     {
@@ -99,6 +106,7 @@ internal sealed class RemoteView(ulong seed)
     public void Refresh()
     {
         _entries.RemoveAll(entry => entry.Evaluation != _evaluation);
+        JudgesExpiry = !HasFewKeys;
         _byHash.Clear();
         _requested.Clear();
         (_fetchedBytes, Reach, _needsMoreReach) = (0, InitialReach, false);

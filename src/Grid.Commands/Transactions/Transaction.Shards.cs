@@ -24,6 +24,8 @@ internal sealed partial class Transaction
     /// <summary>Returns the part of each other shard after a complete evaluation. <see cref="WriteChanges"/> has only the local changes.</summary>
     public List<ShardPart> Split()
     {
+        if (Remote is { JudgesExpiry: true })
+            AllowLateExpiries();
         Dictionary<int, List<Entry>> byShard = [];
         foreach (Entry entry in _remoteEntries)
         {
@@ -77,6 +79,17 @@ internal sealed partial class Transaction
             throw CommandException.Limit(
                 $"a call on several shards can write at most {MaxWrittenBytes >> 20} MiB; give its keys a common hash tag, as in {{a}}:1");
         }
+    }
+
+    /// <summary>
+    /// A call without changes is serialized at its evaluation, so later expiries don't affect it. Changes take effect later, and must not
+    /// depend on an entry that has expired by then. The exception is a call that only deletes, for the entries that it deletes.
+    /// </summary>
+    private void AllowLateExpiries()
+    {
+        List<Entry> changed = [.. Entries.Concat(_remoteEntries).Where(static entry => entry.IsChanged)];
+        if (changed.TrueForAll(static entry => entry.Change == KeyChangeKind.Delete))
+            (changed.Count == 0 ? _remoteEntries : changed).ForEach(static entry => entry.MayExpireBeforeValidation = true);
     }
 
     private Entry OpenRemote(string keyspace, ReadOnlySpan<byte> key, ulong hash)

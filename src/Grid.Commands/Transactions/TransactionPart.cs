@@ -89,7 +89,7 @@ internal ref struct TransactionPart
         _remainingKeys--;
         ReadOnlySpan<byte> key = PartKey.Read(ref _reader, ref _keyspace);
         Read = (KeyRead)_reader.ReadByte();
-        if (Read > KeyRead.WatchedAbsent)
+        if (Read > KeyRead.Expired)
             throw new MalformedException($"Kind of read {(byte)Read} is not known to this version.");
         Version = Read == KeyRead.None ? 0 : _reader.ReadUInt64();
         Current = new PartKey(_keyspace, key, isWritten: _reader.ReadByte() != 0);
@@ -112,7 +112,7 @@ internal enum KeyRead : byte
     /// <summary>Nothing: the call replaces the entry without reading it.</summary>
     None = 0,
 
-    /// <summary>The entry still has its version.</summary>
+    /// <summary>The entry still has its version, and has not expired.</summary>
     Present = 1,
 
     /// <summary>The key is still missing.</summary>
@@ -120,6 +120,12 @@ internal enum KeyRead : byte
 
     /// <summary>The key has not been written since it was found missing.</summary>
     WatchedAbsent = 3,
+
+    /// <summary>The entry still has its version. It may have expired since the evaluation, if no other call has seen that.</summary>
+    PresentUntilExpiry = 4,
+
+    /// <summary>The entry still has its version, and has expired. The home found it expired after the fetch.</summary>
+    Expired = 5,
 }
 
 /// <summary>A key of a part or a fetch. Its encoded keyspace is empty if it is that of the previous key.</summary>

@@ -148,7 +148,7 @@ internal sealed class PartExecutor(
 
     private bool TryLoad(Participation owner, in BatchRun run, Transaction transaction, ReadOnlySpan<byte> part, PartCheck check)
     {
-        Entry? conflict;
+        PartConflict conflict;
         try
         {
             if (PartLoader.TryLoad(transaction, part, check, out conflict))
@@ -160,8 +160,11 @@ internal sealed class PartExecutor(
             return Reject(owner, run);
         }
 
-        if (conflict is not null)
-            return Conflict(owner, conflict, run.Now);
+        // The home repeats the request until this shard's clock has reached the expiry too.
+        if (conflict.IsEarly)
+            return false;
+        if (conflict.Entry is not null)
+            return Conflict(owner, conflict.Entry, run.Now);
         Answer(owner, TransactionMessageKind.Misrouted);
         return false;
     }

@@ -47,6 +47,8 @@ internal static class SplitCommands
     {
         CommandSpec spec = session.Server.Commands.Resolve(request.Arguments).Spec!;
         int step = spec.Keys.Step;
+        if ((request.Arguments.Count - 1) % step != 0)
+            throw CommandException.WrongArity(spec.Name);
         int[][] parts = [.. ShardCommands.FindKeys(spec, request.Arguments).ToArray()
             .GroupBy(index => session.Server.Data.ShardOf(session.State.Keyspace, request.Arguments[index]))
             .Select(static part => part.ToArray())];

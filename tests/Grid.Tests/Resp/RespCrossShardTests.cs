@@ -64,6 +64,18 @@ public sealed class RespCrossShardTests : IDisposable
     }
 
     [Fact]
+    public void A_split_command_that_lacks_a_value_is_an_arity_error()
+    {
+        const int Arguments = (2 * ShardCommands.MaxAtomicKeys) + 1;
+        _rig.Format.Adopt(FormatLevels.Extended);
+        RespRig.Client client = _rig.Connect();
+        _ = client.Session.ReceiveAsync(Encoding.ASCII.GetBytes(
+            $"*{Arguments + 1}\r\n$4\r\nMSET\r\n$1\r\na\r\n{string.Concat(Enumerable.Repeat("$1\r\nb\r\n", Arguments - 1))}"));
+        Assert.Empty(_rig.Calls);
+        Assert.Equal("-ERR wrong number of arguments for 'mset' command", client.Read());
+    }
+
+    [Fact]
     public void A_command_with_too_many_bytes_for_a_transaction_is_split_by_shard()
     {
         _rig.Format.Adopt(FormatLevels.Extended);

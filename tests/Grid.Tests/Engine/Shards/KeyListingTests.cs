@@ -49,6 +49,20 @@ public sealed class KeyListingTests : IDisposable
         Assert.Equal(2, _rig.Rounds);
     }
 
+    [Theory]
+    [InlineData("redis.call('FLUSHDB') return redis.call('EXISTS', '1k')", ":0\r\n")]
+    [InlineData("return redis.call('KEYS', '*')", "*1\r\n$2\r\n1k\r\n")]
+    [InlineData("return redis.call('RANDOMKEY')", "$2\r\n1k\r\n")]
+    public void A_call_lists_its_own_key_even_if_another_client_creates_it_meanwhile(string script, string expected)
+    {
+        _rig.OnFetched = shard =>
+        {
+            if (shard == 1 && _rig.Rounds == 1)
+                _rig.Shards[1].Run("SET", "1k", "other");
+        };
+        Assert.Equal(expected, _rig.Run("EVAL", $"redis.call('SET', '1k', 'own') {script}", "0"));
+    }
+
     [Fact]
     public void Expired_keys_are_not_listed()
     {

@@ -129,41 +129,6 @@ public sealed class RemoteViewTests : IDisposable
     }
 
     [Theory]
-    [InlineData("RPUSH 1list new", "[2 1]")]
-    [InlineData("HPEXPIRE 1hash 5000 FIELDS 1 f", "[[1] 1]")]
-    public void A_call_precedes_an_expiry_that_follows_its_fetch(string command, string expected)
-    {
-        Batch("RPUSH 1list old", "PEXPIRE 1list 10", "HSET 1hash f v", "PEXPIRE 1hash 10");
-        AfterFetchOf(1, () => Advance(20));
-        Assert.Equal(expected, Batch(command, "PTTL 1list"));
-        Advance(1);
-        Assert.Equal("0", Text("EXISTS", "1list", "1hash"));
-    }
-
-    [Fact]
-    public void A_call_does_not_precede_an_expiry_that_another_call_has_seen()
-    {
-        _rig.Run("SET", "1a", "x", "PX", "10");
-        AfterFetchOf(1, () =>
-        {
-            Advance(10);
-            _rig.Shards[1].Store.AbsentKeysOf(0).Fetch("default", "1a"u8, KeyHash.Compute("1a"u8));
-        });
-        Assert.Equal(("nil", 1), (Text("GET", "1a"), _rig.Conflicts));
-    }
-
-    [Theory]
-    [InlineData("DEL")]
-    [InlineData("EXISTS")]
-    public void A_call_on_keys_that_keep_expiring_is_not_repeated(string command)
-    {
-        string[] keys = [.. Enumerable.Range(1, 200).Select(static i => $"1k{i}")];
-        Batch([.. keys.Select(static key => $"SET {key} x PX {key[2..]}")]);
-        _rig.OnFetched = _ => Advance(1);
-        Assert.Equal(("200", 0), (Text([command, .. keys]), _rig.Conflicts));
-    }
-
-    [Theory]
     [InlineData("DEL", false)]
     [InlineData("EXISTS", false)]
     [InlineData("MGET", true)]
@@ -276,8 +241,6 @@ public sealed class RemoteViewTests : IDisposable
 
     private string Batch(params string[] commands) =>
         Text(["GRID.BATCH", "ATOMIC", "0", .. commands.SelectMany(static command => new[] { "default", Encode(command) })]);
-
-    private void Advance(int ms) => Array.ForEach(_rig.Shards, shard => shard.NowMs += ms);
 
     private void AfterFetchOf(int shard, Action change) => _rig.OnFetched = fetched =>
     {

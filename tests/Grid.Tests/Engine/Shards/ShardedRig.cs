@@ -44,6 +44,9 @@ internal sealed class ShardedRig : IDisposable
     /// <summary>Runs after each shard has answered a fetch. It can change the shards.</summary>
     public Action<int>? OnFetched { get; set; }
 
+    /// <summary>Runs between a complete evaluation and its validation.</summary>
+    public Action? OnEvaluated { get; set; }
+
     public CommandRig OwnerOf(string key, string keyspace = "default") => Shards[_shardOf(keyspace, key)];
 
     /// <summary>Runs a command with shard 0 as its home, and returns its reply in RESP.</summary>
@@ -94,6 +97,7 @@ internal sealed class ShardedRig : IDisposable
     private bool TryCommitParts(Transaction home, RemoteView view)
     {
         Parts = home.Split();
+        OnEvaluated?.Invoke();
         PartCheck check = home.HasChanges || Parts.Exists(static part => part.HasChanges) ? PartCheck.Locking : PartCheck.Unlocked;
         if (!Parts.TrueForAll(part => Load(part, check)))
         {
