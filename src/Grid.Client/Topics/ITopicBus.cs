@@ -38,9 +38,13 @@ internal interface ITopicSubscriber
 }
 
 /// <summary>A channel name, or a glob pattern over channel names.</summary>
-internal readonly record struct TopicFilter(byte[] Name, bool IsPattern = false)
+/// <param name="Name">The name or pattern.</param>
+/// <param name="IsPattern">Whether it is a pattern.</param>
+/// <param name="IsSharded">Whether it is a channel of SSUBSCRIBE. Those have their own names, and exist only inside silos.</param>
+internal readonly record struct TopicFilter(byte[] Name, bool IsPattern = false, bool IsSharded = false)
 {
-    public bool Equals(TopicFilter other) => IsPattern == other.IsPattern && Name.AsSpan().SequenceEqual(other.Name);
+    public bool Equals(TopicFilter other) =>
+        IsPattern == other.IsPattern && IsSharded == other.IsSharded && Name.AsSpan().SequenceEqual(other.Name);
 
     public override int GetHashCode()
     {

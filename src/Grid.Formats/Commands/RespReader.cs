@@ -11,6 +11,9 @@ internal enum RespType : byte
     Bulk = (byte)'$',
     Double = (byte)',',
     Null = (byte)'_',
+    Boolean = (byte)'#',
+    BigNumber = (byte)'(',
+    Verbatim = (byte)'=',
     Array = (byte)'*',
     Set = (byte)'~',
     Map = (byte)'%',
@@ -58,18 +61,19 @@ internal ref struct RespReader(ReadOnlySpan<byte> reply)
         var type = (RespType)Rest[0];
         ReadOnlySpan<byte> text = Rest[1..end];
         Rest = Rest[(end + 2)..];
-        if (type is RespType.Status or RespType.Error or RespType.Double or RespType.Null)
+        if (type is RespType.Status or RespType.Error or RespType.Double or RespType.Null or RespType.Boolean or RespType.BigNumber)
             return new RespValue(type, text, 0);
-        bool isKnown = type is RespType.Integer or RespType.Bulk or RespType.Array or RespType.Set or RespType.Map or RespType.Push;
+        bool isString = type is RespType.Bulk or RespType.Verbatim;
+        bool isKnown = isString || type is RespType.Integer or RespType.Array or RespType.Set or RespType.Map or RespType.Push;
         if (!isKnown || !NumberText.TryParse(text, out long number))
             throw new MalformedException($"A reply of type {(byte)type:x2} is invalid or not known to this version.");
         if (type == RespType.Integer)
             return new RespValue(type, text, number);
         if (number < 0)
             return new RespValue(RespType.Null, [], 0);
-        if (number > Rest.Length - (type == RespType.Bulk ? 2 : 0))
+        if (number > Rest.Length - (isString ? 2 : 0))
             throw new MalformedException($"A reply declares a length of {number}, but only {Rest.Length} bytes remain.");
-        if (type != RespType.Bulk)
+        if (!isString)
             return new RespValue(type, [], number);
         text = Rest[..(int)number];
         Rest = Rest[((int)number + 2)..];

@@ -7,7 +7,7 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>Publish and subscribe, on the cluster's topics. The sharded commands use the same channels.</summary>
+/// <summary>Publish and subscribe, on the cluster's topics. The sharded commands have separate channels.</summary>
 internal static class PubSubCommands
 {
     public static RespCommand[] All =>
@@ -56,7 +56,8 @@ internal static class PubSubCommands
     {
         CheckPublish(session, session.State.Keyspace, request.Arguments);
         (byte[] channel, byte[] payload) = (request.Arguments[1].ToArray(), request.Arguments[2].ToArray());
-        reply.Integer(await session.Server.Topics.PublishAsync(channel, payload).ConfigureAwait(false));
+        bool isSharded = request.Arguments.Is(0, "SPUBLISH"u8);
+        reply.Integer(await session.Server.Topics.PublishToAsync(channel, payload, isSharded).ConfigureAwait(false));
     }
 
     private static void CheckPublish(RespSession session, string keyspace, CommandArguments arguments)
@@ -124,7 +125,8 @@ internal static class PubSubCommands
         byte[][] patterns = Names(request.Arguments, 2);
         if (patterns.Length > 1)
             throw CommandException.Syntax();
-        byte[][] channels = await session.Server.Topics.GetChannelsAsync(patterns.FirstOrDefault()).ConfigureAwait(false);
+        bool isSharded = request.Arguments.Is(1, "SHARDCHANNELS"u8);
+        byte[][] channels = await session.Server.Topics.GetChannelsAsync(patterns.FirstOrDefault(), isSharded).ConfigureAwait(false);
         reply.Array(channels.Length);
         Array.ForEach(channels, channel => reply.Bulk(channel));
     }
@@ -132,11 +134,12 @@ internal static class PubSubCommands
     private static async Task CountSubscribersAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         byte[][] channels = Names(request.Arguments, 2);
+        bool isSharded = request.Arguments.Is(1, "SHARDNUMSUB"u8);
         reply.Array(2 * channels.Length);
         foreach (byte[] channel in channels)
         {
             reply.Bulk(channel);
-            reply.Integer(await session.Server.Topics.CountSubscribersAsync(channel).ConfigureAwait(false));
+            reply.Integer(await session.Server.Topics.CountSubscribersAsync(channel, isSharded).ConfigureAwait(false));
         }
     }
 

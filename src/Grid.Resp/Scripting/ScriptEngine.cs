@@ -99,6 +99,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         if (writes && !sandbox.Run.CanWrite)
             throw new CommandException("ERR Can not execute a script with write flag using *_ro command.");
         sandbox.Run.CanWrite = writes;
+        LibraryState.Freeze(function.Callback);
         return function.Callback;
     }
 

@@ -1,41 +1,49 @@
 using System.Text;
-using Grid.Client.Topics;
 using Grid.Formats.Commands;
+using Grid.Resp.Hosting;
 
 namespace Grid.Resp.Scripting;
 
 /// <summary>Carries the messages that a script publishes in its reply, which the shard releases only after the commit.</summary>
 /// <remarks>
 /// Such a reply is a RESP push, in either protocol version: the channel and payload of each message, and then the script's result. The
-/// caller receives it once, however often it retries, and publishes the messages.
+/// caller receives it once, however often it retries, and publishes the messages. A shard channel is a simple string, which a port
+/// of version 0.2.0 reads like any other channel. A primary of that version writes both kinds as bulk strings.
 /// </remarks>
 internal static class ScriptMessages
 {
     /// <summary>Writes the part of a reply that precedes the script's result, if there are messages.</summary>
-    public static void Write(RespWriter reply, List<(byte[] Channel, byte[] Payload)> messages)
+    public static void Write(RespWriter reply, List<(byte[] Channel, byte[] Payload, bool IsSharded)> messages)
     {
         if (messages.Count == 0)
             return;
         reply.Raw(Encoding.ASCII.GetBytes($"{(char)RespType.Push}{(2 * messages.Count) + 1}\r\n"));
-        foreach ((byte[] channel, byte[] payload) in messages)
+        foreach ((byte[] channel, byte[] payload, bool isSharded) in messages)
         {
-            reply.Bulk(channel);
+            if (isSharded)
+                reply.Status(channel);
+            else
+                reply.Bulk(channel);
             reply.Bulk(payload);
         }
     }
 
     /// <summary>Publishes the messages in the reply to any command, and returns the reply for the client.</summary>
-    public static ReadOnlySpan<byte> Publish(ReadOnlySpan<byte> reply, ITopicBus bus)
+    public static ReadOnlySpan<byte> Publish(ReadOnlySpan<byte> reply, IClusterTopics bus)
     {
         if (reply is not [(byte)RespType.Push, ..])
             return reply;
         RespReader reader = new(reply);
         for (long count = reader.Read().Number / 2; count > 0; count--)
-            PublishAsync(bus, reader.Read().Text.ToArray(), reader.Read().Text.ToArray()).Ignore();
+        {
+            RespValue channel = reader.Read();
+            PublishAsync(bus, channel.Text.ToArray(), reader.Read().Text.ToArray(), channel.Type == RespType.Status ? true : null).Ignore();
+        }
+
         return reader.Rest;
     }
 
     /// <summary>Delivery is at most once, so a silo that is stopping drops the message and still returns the result.</summary>
-    private static async Task PublishAsync(ITopicBus bus, byte[] channel, byte[] payload) =>
-        await bus.PublishAsync(channel, payload).ConfigureAwait(false);
+    private static async Task PublishAsync(IClusterTopics bus, byte[] channel, byte[] payload, bool? isSharded) =>
+        await bus.PublishToAsync(channel, payload, isSharded).ConfigureAwait(false);
 }

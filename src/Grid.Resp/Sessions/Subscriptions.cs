@@ -138,7 +138,8 @@ internal sealed class Subscriptions : IDisposable
             Array.ForEach(Names(group.Kind), name => Remove(group.Kind, name));
     }
 
-    private static TopicFilter FilterOf(SubscriptionKind kind, byte[] name) => new(name, kind == SubscriptionKind.Pattern);
+    private static TopicFilter FilterOf(SubscriptionKind kind, byte[] name) =>
+        new(name, IsPattern: kind == SubscriptionKind.Pattern, IsSharded: kind == SubscriptionKind.Shard);
 
     /// <summary>Returns what the connection's user may receive for a filter.</summary>
     private Sources Permit(TopicFilter filter)
@@ -149,7 +150,7 @@ internal sealed class Subscriptions : IDisposable
         KnownUser? user = users.Find(_session.State.User);
         return new Sources(
             !users.HasUsers || user?.OnTopic(filter.Name, filter.IsPattern).HasFlag(GridPermissions.Read) == true,
-            Array.FindAll(_session.Server.Events.Databases, database => database.MayMatch(filter)
+            Array.FindAll(_session.Server.Events.Databases, database => !filter.IsSharded && database.MayMatch(filter)
                 && (!users.HasUsers || user?.On(Encoding.UTF8.GetBytes(database.Keyspace)).HasFlag(GridPermissions.Scan) == true)));
     }
 

@@ -20,12 +20,23 @@ internal interface ITopicService : IGrainService
 internal sealed record TopicBatch([property: Id(0)] string Silo, [property: Id(1)] long Sequence, [property: Id(2)] TopicEntry[] Entries);
 
 /// <summary>One entry of a link.</summary>
+/// <remarks>
+/// Version 0.2.0 has one kind of channel. It ignores and omits the last two fields, so its messages and subscriptions count for both kinds.
+/// </remarks>
+/// <param name="Kind">The kind.</param>
+/// <param name="Name">The channel or pattern.</param>
+/// <param name="Payload">The message.</param>
+/// <param name="Count">The number of subscriptions, including those to the shard channel of that name.</param>
+/// <param name="ShardCount">The number of subscriptions to the shard channel. At the start of a list, 0.</param>
+/// <param name="IsSharded">Whether a message is for the shard channel.</param>
 [GenerateSerializer, Immutable, Alias("Grid.TopicEntry")]
 internal readonly record struct TopicEntry(
     [property: Id(0)] TopicEntryKind Kind,
     [property: Id(1)] byte[]? Name = null,
     [property: Id(2)] byte[]? Payload = null,
-    [property: Id(3)] int Count = 0);
+    [property: Id(3)] int Count = 0,
+    [property: Id(4)] int? ShardCount = null,
+    [property: Id(5)] bool? IsSharded = null);
 
 /// <summary>The kind of a <see cref="TopicEntry"/>. A receiver ignores unknown kinds.</summary>
 internal enum TopicEntryKind

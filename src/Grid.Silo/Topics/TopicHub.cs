@@ -37,18 +37,11 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
     private IReadOnlyList<string>? _silos;
     private bool _isDisposed;
 
-    public ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true)
-    {
-        TopicLimits.Check(channel, payload);
-        lock (_lock)
-        {
-            ObjectDisposedException.ThrowIf(_isDisposed, typeof(IGrid));
-            if (!Start().IsCompleted)
-                return new(Hold(channel, payload, countsPatterns));
-        }
+    public ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true) =>
+        PublishWhenReady(new(TopicEntryKind.Message, channel, payload, IsSharded: false), countsPatterns);
 
-        return Publish(channel, payload, countsPatterns);
-    }
+    public ValueTask<int> PublishToAsync(byte[] channel, byte[] payload, bool? isSharded) =>
+        PublishWhenReady(new(TopicEntryKind.Message, channel, payload, IsSharded: isSharded), countsPatterns: true);
 
     public Task SubscribeAsync(TopicFilter filter, ITopicSubscriber subscriber)
     {
@@ -68,19 +61,20 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
             return _isDisposed ? Task.CompletedTask : Change(filter, subscriber, isSubscribed: false);
     }
 
-    public Task<byte[][]> GetChannelsAsync(byte[]? pattern) => QueryAsync<byte[][]>(() =>
-        [.. _routes.Channels.Select(static route => route.Filter.Name).Where(name => pattern is null || Glob.IsMatch(pattern, name))]);
+    public Task<byte[][]> GetChannelsAsync(byte[]? pattern, bool isSharded = false) => QueryAsync<byte[][]>(() =>
+        [.. _routes.ChannelNames(isSharded).Where(name => pattern is null || Glob.IsMatch(pattern, name))]);
 
-    public Task<int> CountSubscribersAsync(byte[] channel) => QueryAsync(() => _routes.Find(new TopicFilter(channel))?.Count ?? 0);
+    public Task<int> CountSubscribersAsync(byte[] channel, bool isSharded = false) =>
+        QueryAsync(() => _routes.Find(new TopicFilter(channel, IsSharded: isSharded))?.Count ?? 0);
 
     public Task<int> CountPatternsAsync() => QueryAsync(() => _routes.PatternCount);
 
-    public int CountKnownReceivers(byte[] channel)
+    public int CountKnownReceivers(byte[] channel, bool isSharded)
     {
         lock (_lock)
         {
             _ = Start();
-            return _routes.Match(channel).Sum(static route => route.Count);
+            return _routes.Match(channel, isSharded).Sum(static route => route.Count);
         }
     }
 
@@ -152,9 +146,22 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
         return _ready;
     }
 
-    private Task<int> Hold(byte[] channel, byte[] payload, bool countsPatterns)
+    private ValueTask<int> PublishWhenReady(TopicEntry message, bool countsPatterns)
     {
-        Task<Task<int>> held = Start().ContinueWith(_ => Publish(channel, payload, countsPatterns).AsTask(), TaskScheduler.Default);
+        TopicLimits.Check(message.Name, message.Payload);
+        lock (_lock)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, typeof(IGrid));
+            if (!Start().IsCompleted)
+                return new(Hold(message, countsPatterns));
+        }
+
+        return Publish(message, countsPatterns);
+    }
+
+    private Task<int> Hold(TopicEntry message, bool countsPatterns)
+    {
+        Task<Task<int>> held = Start().ContinueWith(_ => Publish(message, countsPatterns).AsTask(), TaskScheduler.Default);
         _ready = held;
         return held.Unwrap();
     }
@@ -169,17 +176,18 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
             return query();
     }
 
-    private ValueTask<int> Publish(byte[] channel, byte[] payload, bool countsPatterns)
+    private ValueTask<int> Publish(TopicEntry message, bool countsPatterns)
     {
-        TopicEntry message = new(TopicEntryKind.Message, channel, payload);
         (TopicFilter Filter, ITopicSubscriber[] Subscribers) first = (default, []);
         List<(TopicFilter, ITopicSubscriber[])>? more = null;
         Task accepted = Task.CompletedTask;
         int receivers = 0;
         lock (_lock)
         {
+            if (message.IsSharded is null && _links.Values.All(static link => link.HasShardChannels))
+                message = message with { IsSharded = false };
             _targets.Clear();
-            foreach (TopicRoute route in _routes.Match(channel))
+            foreach (TopicRoute route in _routes.Match(message.Name!, message.IsSharded))
             {
                 receivers += countsPatterns || !route.Filter.IsPattern ? route.Count : 0;
                 if (first.Subscribers.Length == 0)
@@ -231,7 +239,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
         {
             foreach (TopicLink link in _links.Values)
             {
-                Send(link, route.Update);
+                Send(link, _routes.UpdateOf(route.Filter));
                 if (link.QueuedUpdates > (2 * _routes.LocalCount) + MaxSurplusUpdates)
                 {
                     link.Clear();
@@ -305,9 +313,9 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
 
     private void SendList(TopicLink link)
     {
-        Send(link, new TopicEntry(TopicEntryKind.ListStart));
-        foreach (TopicRoute route in _routes.All.Where(static route => route.Update.Count > 0))
-            Send(link, route.Update);
+        Send(link, new TopicEntry(TopicEntryKind.ListStart, ShardCount: 0));
+        foreach (TopicRoute route in _routes.All.Where(static route => route.LocalCount > 0))
+            Send(link, _routes.UpdateOf(route.Filter));
         Send(link, new TopicEntry(TopicEntryKind.ListEnd));
     }
 
@@ -363,7 +371,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
             [
                 .. batch.Entries
                     .Where(static entry => entry.Count > 0)
-                    .Select(TopicRoutes.FilterOf)
+                    .SelectMany(TopicRoutes.FiltersOf)
                     .Distinct()
                     .SelectMany(filter => _routes.Find(filter)?.Local ?? []),
             ];

@@ -16,19 +16,36 @@ internal sealed class TopicRoutes
 
     public IEnumerable<TopicRoute> All => _channels.Values.Concat(_patterns.Values);
 
-    public IReadOnlyCollection<TopicRoute> Channels => _channels.Values;
-
     public int PatternCount => _patterns.Count;
+
+    public IEnumerable<byte[]> ChannelNames(bool isSharded) =>
+        _channels.Keys.Where(filter => filter.IsSharded == isSharded).Select(static filter => filter.Name);
 
     public TopicRoute? Find(TopicFilter filter) => TableOf(filter).GetValueOrDefault(filter);
 
-    /// <summary>Returns the channel or pattern of a subscription update.</summary>
-    public static TopicFilter FilterOf(TopicEntry update) => new(update.Name!, update.Kind == TopicEntryKind.Pattern);
+    /// <summary>Returns the pattern or the two channels of a subscription update.</summary>
+    public static TopicFilter[] FiltersOf(TopicEntry update) => update.Kind == TopicEntryKind.Pattern
+        ? [new(update.Name!, IsPattern: true)]
+        : [new(update.Name!), new(update.Name!, IsSharded: true)];
 
-    /// <summary>Returns the routes that match a channel. The list is valid until the next call.</summary>
-    public List<TopicRoute> Match(byte[] channel)
+    /// <summary>Returns the entry that announces this silo's subscriptions to a pattern, or to both channels of a name.</summary>
+    public TopicEntry UpdateOf(TopicFilter filter)
+    {
+        int count = Find(filter with { IsSharded = false })?.LocalCount ?? 0;
+        if (filter.IsPattern)
+            return new(TopicEntryKind.Pattern, filter.Name, Count: count);
+        int sharded = Find(filter with { IsSharded = true })?.LocalCount ?? 0;
+        return new(TopicEntryKind.Channel, filter.Name, Count: count + sharded, ShardCount: sharded);
+    }
+
+    /// <summary>Returns the routes that match a channel of one kind, or of both. The list is valid until the next call.</summary>
+    public List<TopicRoute> Match(byte[] channel, bool? isSharded)
     {
         _matches.Clear();
+        if (isSharded != false && _channels.TryGetValue(new TopicFilter(channel, IsSharded: true), out TopicRoute? sharded))
+            _matches.Add(sharded);
+        if (isSharded == true)
+            return _matches;
         if (_channels.TryGetValue(new TopicFilter(channel), out TopicRoute? exact))
             _matches.Add(exact);
         foreach (TopicRoute route in _patterns.Values)
@@ -46,13 +63,15 @@ internal sealed class TopicRoutes
         switch (entry.Kind)
         {
             case TopicEntryKind.Message:
-                return Match(entry.Name!);
+                return Match(entry.Name!, entry.IsSharded);
             case TopicEntryKind.Gap:
                 return All;
             case TopicEntryKind.Channel or TopicEntryKind.Pattern:
-                SetRemote(FilterOf(entry), link, entry.Count);
+                foreach (TopicFilter filter in FiltersOf(entry))
+                    SetRemote(filter, link, filter.IsSharded ? entry.ShardCount ?? entry.Count : entry.Count - (entry.ShardCount ?? 0));
                 break;
             case TopicEntryKind.ListStart:
+                link.HasShardChannels = entry.ShardCount is not null;
                 RemoveRemote(link);
                 break;
             case TopicEntryKind.ListEnd:
@@ -117,8 +136,8 @@ internal sealed class TopicRoute(TopicFilter filter)
     /// <summary>The other silos that have subscribers.</summary>
     public (TopicLink Link, int Count)[] Remote { get; private set; } = [];
 
-    /// <summary>The entry that announces this silo's subscriptions.</summary>
-    public TopicEntry Update => new(filter.IsPattern ? TopicEntryKind.Pattern : TopicEntryKind.Channel, filter.Name, Count: _local?.Count ?? 0);
+    /// <summary>The number of subscriptions on this silo.</summary>
+    public int LocalCount => _local?.Count ?? 0;
 
     public bool SetLocal(ITopicSubscriber subscriber, bool isSubscribed)
     {
@@ -134,6 +153,6 @@ internal sealed class TopicRoute(TopicFilter filter)
     {
         IEnumerable<(TopicLink Link, int Count)> others = Remote.Where(remote => remote.Link != link);
         Remote = count > 0 ? [.. others, (link, count)] : [.. others];
-        Count = (_local?.Count ?? 0) + Remote.Sum(static remote => remote.Count);
+        Count = LocalCount + Remote.Sum(static remote => remote.Count);
     }
 }

@@ -59,6 +59,37 @@ public sealed class FunctionTests : IDisposable
         Assert.EndsWith("libraries_count :1 $15 functions_count :2", _first.Call("FUNCTION STATS"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("n = n + 1")]
+    [InlineData("count()")]
+    [InlineData("pcall(count)")]
+    [InlineData("t.inner.x = 1")]
+    [InlineData("t.count()")]
+    [InlineData("next(keyed).x = 1")]
+    [InlineData("rawset(t, 1, 1)")]
+    [InlineData("table.insert(t, 1)")]
+    [InlineData("table.remove(t)")]
+    [InlineData("table.sort(t)")]
+    [InlineData("setmetatable(t, {})")]
+    [InlineData("setmetatable({}, {__newindex = t}).x = 1")]
+    public void A_function_that_changes_its_library_fails_and_writes_nothing(string change)
+    {
+        Change(_first, Load("state", "local n, keyed = 0, {[{}] = 1} local function count() n = n + 1 end " +
+            "local t = {2, 1, inner = {}, count = count} t.self = t " +
+            $"redis.register_function('f', function(k) redis.call('set', k[1], 1) {change} end)"));
+        Assert.Matches(@"^-ERR A function can't change a variable or table of its library.*:2\. \$-1$", _second.Call("FCALL f 1 a", "GET a"));
+    }
+
+    [Fact]
+    public void A_function_can_read_its_library_and_change_its_own_variables()
+    {
+        Change(_first, Load("state", "local class, n = {step = 2}, 0 class.__index = class n = n + 1 " +
+            "local function counter() local sum = n return function(o) sum = sum + o.step return sum end end " +
+            "redis.register_function('f', function(k) local add, o = counter(), setmetatable({}, class) " +
+            "add(o) o.step = 4 k[1] = add(o) return k end)"));
+        Assert.Equal("*1 :7 *1 :7", _second.Call("FCALL f 0", "FCALL f 0"));
+    }
+
     [Fact]
     public void A_change_is_answered_only_when_no_port_can_call_the_old_code()
     {

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Grid.Tests.Resp;
 
-/// <summary>Tests how the port sends a transaction that calls scripts by their hash.</summary>
+/// <summary>Tests how the port sends scripts and returns their results.</summary>
 public sealed class RespScriptTests : IDisposable
 {
     private const string Increment = "return redis.call('incr', KEYS[1])";
@@ -28,6 +28,35 @@ public sealed class RespScriptTests : IDisposable
         string sha = _rig.Server.Scripts.Load("return 1"u8);
         Assert.EndsWith("*3 $-1 :1 :1", _client.Call("MULTI", "GET a", $"EVALSHA {sha} 1 a", $"EVALSHA {sha} 1 e", "EXEC"), StringComparison.Ordinal);
         Assert.Equal((command, neededLevel), (Encoding.Latin1.GetString(_rig.LastSent.Command), _rig.LastSent.FormatLevel));
+    }
+
+    [Theory]
+    [InlineData("return {true, false}", "*2 :1 $-1", "*2 :1 _")]
+    [InlineData("redis.setresp(3) return {true, false}", "*2 :1 :0", "*2 #t #f")]
+    [InlineData("redis.setresp(3) return redis.call('get', 'a')", "$-1", "_")]
+    [InlineData("return {double = 1.5}", "$3 1.5", ",1.5")]
+    [InlineData("return {map = {a = {set = {b = true}}}}", "*2 $1 a *1 $1 b", "%1 $1 a ~1 $1 b")]
+    [InlineData("return {big_number = '12' .. string.char(10) .. '3'}", "$4 12 3", "(12 3")]
+    [InlineData("return {verbatim_string = {format = 'md', string = 'hi'}}", "$2 hi", "=6 md :hi")]
+    [InlineData("return {verbatim_string = {format = 'text', string = 'hi'}}", "$2 hi", "=6 tex:hi")]
+    [InlineData("return {verbatim_string = {string = 'hi'}}", "*0", "*0")]
+    public void A_result_has_the_type_of_the_clients_protocol(string script, string resp2, string resp3)
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        string eval = $"EVAL \"{script}\" 0";
+        Assert.Equal(resp2, _client.Call(eval));
+        _client.Call("HELLO 3");
+        Assert.Equal(resp3, _client.Call(eval));
+        Assert.EndsWith($"*2 {resp3} {resp3}", _client.Call("MULTI", eval, eval, "EXEC"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_result_has_no_type_that_an_older_port_cannot_read()
+    {
+        _client.Call("HELLO 3");
+        Assert.Equal(
+            "*3 :1 $1 5 $1 x",
+            _client.Call("EVAL \"redis.setresp(3) return {true, {big_number = '5'}, {verbatim_string = {format = 'txt', string = 'x'}}}\" 0"));
     }
 
     [Fact]

@@ -245,6 +245,21 @@ public sealed class ScriptTests : IDisposable
         string Remember(string script) => scripts.Remember(Encoding.ASCII.GetBytes(script));
     }
 
+    /// <summary>The reply is golden: ports of other versions read it.</summary>
+    [Fact]
+    public async Task A_script_publishes_to_shard_channels_separately()
+    {
+        const string Script = "return {redis.call('publish', 'c', 1), redis.call('spublish', 'c', 2)}";
+        RecordingSubscriber sharded = new();
+        await _hub.SubscribeAsync(RecordingSubscriber.Filter("c") with { IsSharded = true }, sharded);
+        Assert.Equal(
+            ">5\r\n$1\r\nc\r\n$1\r\n1\r\n+c\r\n$1\r\n2\r\n*2\r\n:0\r\n:1\r\n",
+            Encoding.ASCII.GetString(_rig.Run(CommandRig.Encode("EVAL", Script, "0"))));
+        Eval(Script);
+        await sharded.ExpectAsync("c=2");
+        Assert.Contains("line break", Eval(@"redis.call('spublish', 'a\r\nb', 1)"), StringComparison.Ordinal);
+    }
+
     private string Eval(string script, params string[] arguments)
     {
         RespReader reader = new(ScriptMessages.Publish(_rig.Run(CommandRig.Encode(["EVAL", script, .. arguments.DefaultIfEmpty("0")])), _hub));

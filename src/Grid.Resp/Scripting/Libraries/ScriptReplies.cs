@@ -1,4 +1,6 @@
+using System.Text;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 using Grid.Resp.Scripting.Runtime;
 
 namespace Grid.Resp.Scripting.Libraries;
@@ -7,6 +9,7 @@ namespace Grid.Resp.Scripting.Libraries;
 internal static class ScriptReplies
 {
     private const int MaxDepth = 128;
+    private const int VerbatimFormatLength = 3;
 
     /// <summary>Returns a table with one field, which is how Lua holds the RESP types that it lacks.</summary>
     public static LuaTable Wrap(string field, LuaValue value) => new(fields: 1) { [field] = value };
@@ -57,6 +60,9 @@ internal static class ScriptReplies
             case LuaType.Number:
                 reply.Integer((long)value.Number);
                 break;
+            case LuaType.Boolean when isResp3 && HasAllTypes(reply):
+                reply.Raw(value.IsTrue ? "#t\r\n"u8 : "#f\r\n"u8);
+                break;
             case LuaType.Boolean when isResp3 || value.IsTrue:
                 reply.Integer(value.IsTrue);
                 break;
@@ -86,9 +92,17 @@ internal static class ScriptReplies
         {
             reply.Double(number.Number);
         }
-        else if ((table["verbatim_string"].AsTable?["string"] ?? table["big_number"]) is { Type: LuaType.String } text)
+        else if (table["big_number"] is { Type: LuaType.String } digits)
         {
-            Write(reply, text, isResp3);
+            if (HasAllTypes(reply))
+                WriteLine(reply, RespType.BigNumber, digits);
+            else
+                reply.Bulk(ToLine(digits));
+        }
+        else if (table["verbatim_string"].AsTable is { } verbatim
+            && verbatim["format"].AsString is { } format && verbatim["string"].AsString is { } text)
+        {
+            WriteVerbatim(reply, format, text);
         }
         else if (table["map"].AsTable is { } map)
         {
@@ -114,13 +128,36 @@ internal static class ScriptReplies
         }
     }
 
-    private static void WriteLine(RespWriter reply, RespType type, LuaValue text)
+    /// <summary>Returns whether the reply can have booleans, big numbers and verbatim strings, which a port of 0.2.0 can't read.</summary>
+    private static bool HasAllTypes(RespWriter reply) =>
+        reply.IsResp3 && Sandbox.Current.Run.Context.DemandFormatLevelIfPossible(FormatLevels.Extended, "This RESP3 result");
+
+    private static void WriteVerbatim(RespWriter reply, string format, string text)
+    {
+        if (!HasAllTypes(reply))
+        {
+            reply.Bulk(LuaValues.ToBytes(text));
+            return;
+        }
+
+        format = format.Split('\0', 2)[0].PadRight(VerbatimFormatLength)[..VerbatimFormatLength];
+        reply.Raw(Encoding.Latin1.GetBytes($"{(char)RespType.Verbatim}{VerbatimFormatLength + 1 + text.Length}\r\n{format}:"));
+        reply.Raw(LuaValues.ToBytes(text));
+        reply.Raw("\r\n"u8);
+    }
+
+    private static Span<byte> ToLine(LuaValue text)
     {
         Span<byte> line = LuaValues.ToBytes(text.AsString!);
         line.Replace((byte)'\r', (byte)' ');
         line.Replace((byte)'\n', (byte)' ');
+        return line;
+    }
+
+    private static void WriteLine(RespWriter reply, RespType type, LuaValue text)
+    {
         reply.Raw([(byte)type]);
-        reply.Raw(line);
+        reply.Raw(ToLine(text));
         reply.Raw("\r\n"u8);
     }
 }

@@ -84,16 +84,18 @@ internal static class ScriptedCommands
         return null;
     }
 
-    private static string? Publish(ScriptCall run, byte[] channel, byte[] payload, RespWriter reply)
+    private static string? Publish(ScriptCall run, byte[] channel, byte[] payload, bool isSharded, RespWriter reply)
     {
         if (run.Topics is not { } topics)
             return NotAllowed;
         if (channel.Length > TopicLimits.MaxNameBytes || payload.Length > TopicLimits.MaxPayloadBytes)
             return $"LIMIT a channel name can have at most 64 KiB, and a message {TopicLimits.MaxPayloadBytes >> 20} MiB";
+        if (isSharded && channel.AsSpan().IndexOf("\r\n"u8) >= 0)
+            return "ERR A script can't publish to a shard channel whose name has a line break";
         if (!topics.MayPublish(run.Context.Principal, channel))
             return "NOPERM This user lacks the permission 'Write' on the topic";
-        run.Messages.Add((channel, payload));
-        reply.Integer(topics.CountReceivers(channel));
+        run.Messages.Add((channel, payload, isSharded));
+        reply.Integer(topics.CountReceivers(channel, isSharded));
         return null;
     }
 
@@ -114,7 +116,7 @@ internal static class ScriptedCommands
                 reply.Bulk(run.Context.NowMs % 1000 * 1000);
                 return null;
             case ("PUBLISH" or "SPUBLISH", 3):
-                return Publish(run, arguments[1].ToArray(), arguments[2].ToArray(), reply);
+                return Publish(run, arguments[1].ToArray(), arguments[2].ToArray(), isSharded: name == "SPUBLISH", reply);
             case ("SELECT", 2):
                 return Select(run, arguments, reply);
 

@@ -146,13 +146,16 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
                     registers[a] = frame.Closure!.Upvalues[b].In(stack.Values);
                     continue;
                 case Operation.SetUpvalue:
-                    frame.Closure!.Upvalues[a].In(stack.Values) = Read(registers, constants, b);
+                    Upvalue variable = frame.Closure!.Upvalues[a];
+                    if (variable.IsLibraryState)
+                        throw LibraryState.Changed();
+                    variable.In(stack.Values) = Read(registers, constants, b);
                     continue;
                 case Operation.GetGlobal:
                     result = LuaOperators.Index(Globals, constants[~b]);
                     break;
                 case Operation.SetGlobal:
-                    throw ScriptError.ReadOnly(level: 0);
+                    throw ScriptError.ReadOnly(Globals, level: 0);
                 case Operation.GetIndex:
                     result = LuaOperators.Index(Read(registers, constants, b), Read(registers, constants, c), b);
                     break;

@@ -27,6 +27,9 @@ internal sealed class Upvalue(int slot)
     /// <summary>The variable's index on the stack, or -1 after its scope has ended.</summary>
     public int Slot { get; private set; } = slot;
 
+    /// <summary>Whether <see cref="LibraryState"/> forbids assignments.</summary>
+    public bool IsLibraryState { get; set; }
+
     public ref LuaValue In(LuaValue[] stack) => ref Slot < 0 ? ref _value : ref stack[Slot];
 
     public void Close(LuaValue[] stack) => (_value, Slot) = (stack[Slot], -1);

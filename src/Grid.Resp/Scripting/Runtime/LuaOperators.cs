@@ -52,7 +52,7 @@ internal static class LuaOperators
         {
             LuaTable table = target.AsTable ?? throw WrongType("index", target, operand);
             if (table.IsReadOnly)
-                throw ScriptError.ReadOnly(level: 0);
+                throw ScriptError.ReadOnly(table, level: 0);
             ref LuaValue slot = ref table.SlotOf(key);
             if (!slot.IsNil || table.Metatable?[NewIndexKey] is not { IsNil: false } handler)
             {

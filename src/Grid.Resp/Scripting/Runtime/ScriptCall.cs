@@ -29,7 +29,7 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
     public ScriptTopics? Topics => topics;
 
     /// <summary>The messages to publish after the commit.</summary>
-    public List<(byte[] Channel, byte[] Payload)> Messages { get; } = [];
+    public List<(byte[] Channel, byte[] Payload, bool IsSharded)> Messages { get; } = [];
 
     /// <summary>Whether the script receives the replies of commands in RESP3.</summary>
     public bool IsResp3 { get; set; }

@@ -17,5 +17,7 @@ internal sealed class ScriptError(LuaValue value, int line) : Exception("A scrip
     /// <summary>Creates an error with exactly the given value.</summary>
     public static ScriptError Of(LuaValue value) => new(value, Sandbox.Current.Interpreter.Stack.Line);
 
-    public static ScriptError ReadOnly(int level) => At("Attempt to modify a readonly table", level);
+    /// <summary>Creates the error for a change to a read-only table.</summary>
+    public static Exception ReadOnly(LuaTable table, int level) =>
+        table.IsLibraryState ? LibraryState.Changed() : At("Attempt to modify a readonly table", level);
 }

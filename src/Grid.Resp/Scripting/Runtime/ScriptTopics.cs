@@ -19,5 +19,5 @@ internal sealed class ScriptTopics(IRespHost host)
     }
 
     /// <inheritdoc cref="IClusterTopics.CountKnownReceivers"/>
-    public int CountReceivers(byte[] channel) => host.Topics.CountKnownReceivers(channel);
+    public int CountReceivers(byte[] channel, bool isSharded) => host.Topics.CountKnownReceivers(channel, isSharded);
 }
