@@ -43,13 +43,40 @@ public sealed class ImageApp : IDisposable
         foreach (DockerInstruction instruction in Dockerfile.Read().Where(instruction => instruction.Stage == "build"))
         {
             if (instruction.Name == "COPY")
+            {
                 Dockerfile.Copy(instruction, source);
+            }
             else if (instruction.Name == "RUN")
-                await RunAsync(instruction.Text.Replace("$TARGETARCH", "amd64", StringComparison.Ordinal).Replace(" /app", $" {app}", StringComparison.Ordinal), source);
+            {
+                string command = instruction.Text.Replace("$TARGETARCH", "amd64", StringComparison.Ordinal).Replace(" /app", $" {app}", StringComparison.Ordinal);
+                bool reuses = command.StartsWith("dotnet publish ", StringComparison.Ordinal) && TryReuseLibraries(source);
+                await RunAsync(reuses ? $"{command} -p:BuildProjectReferences=false -p:ProduceReferenceAssembly=false" : command, source);
+            }
         }
 
         await RunAsync($"chmod -R go+rX-w {Home.Sub(".")} && chmod -R a-w {app}", source);
         return app;
+    }
+
+    /// <summary>
+    /// Copies the libraries that these tests were built with into the source folder, which saves a minute of compiling them again.
+    /// <see cref="Packages.PackagesTests"/> compiles that folder's sources.
+    /// </summary>
+    /// <returns>False if the tests are not a release build.</returns>
+    private static bool TryReuseLibraries(string source)
+    {
+        string output = Path.Combine("Release", "net10.0");
+        if (!Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory).EndsWith(output, StringComparison.Ordinal))
+            return false;
+        foreach (string project in Directory.GetDirectories(Path.Combine(source, "src"), "Grid.*"))
+        {
+            string name = Path.GetFileName(project);
+            string target = Directory.CreateDirectory(Path.Combine(project, "bin", output)).FullName;
+            foreach (string file in Directory.GetFiles(AppContext.BaseDirectory, $"{name}.*").Where(file => Path.GetFileNameWithoutExtension(file) == name))
+                File.Copy(file, Path.Combine(target, Path.GetFileName(file)));
+        }
+
+        return true;
     }
 
     private static async Task RunAsync(string command, string directory)
