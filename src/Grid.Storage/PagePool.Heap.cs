@@ -18,6 +18,8 @@ public sealed partial class PagePool
         }
         catch (OutOfMemoryException)
         {
+            if (TryDropReserve())
+                return Allocate(length, pinned);
             Memory.NoteExhausted();
             throw;
         }

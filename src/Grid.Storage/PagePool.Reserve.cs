@@ -60,6 +60,19 @@ public sealed partial class PagePool
         return data;
     }
 
+    /// <summary>Leaves the reserve to the garbage collector, because data that is not stored in slabs needs the heap.</summary>
+    /// <returns>False if the reserve is empty.</returns>
+    private bool TryDropReserve()
+    {
+        lock (_lock)
+        {
+            bool hasSlabs = _reserved.Count + _committed.Count > 0;
+            _reserved.Clear();
+            _committed.Clear();
+            return hasSlabs;
+        }
+    }
+
     /// <summary>Moves an unused reserve to the front of the freed slabs, which are released next.</summary>
     private void ExpireReserve()
     {

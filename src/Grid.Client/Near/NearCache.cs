@@ -25,6 +25,9 @@ internal sealed class NearCache
     /// <summary>The pause after each response, which limits the polls of a shard that is written constantly.</summary>
     private const int PollPauseMs = 20;
 
+    /// <summary>How long reads of further keyspaces skip the lock after the cache was found to have the maximum.</summary>
+    private const int FullPauseMs = 1000;
+
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<string, CachedKeyspace> _keyspaces = new(StringComparer.Ordinal);
     private readonly OperationDispatcher _dispatcher;
@@ -33,6 +36,7 @@ internal sealed class NearCache
     private readonly ChangeFeeds _feeds;
     private readonly NearCacheMeter _meter;
     private volatile int _keyspaceCount;
+    private long _fullUntilMs;
 
     public NearCache(OperationDispatcher dispatcher)
     {
@@ -99,6 +103,7 @@ internal sealed class NearCache
     /// <param name="pauses">Whether a new one would probably be declined too.</param>
     public void End(NearSubscription subscription, bool pauses)
     {
+        long nowMs = Clock.NowMs;
         Store.Close(subscription.Shard);
         subscription.Feed.Remove(subscription);
         lock (_lock)
@@ -106,8 +111,8 @@ internal sealed class NearCache
             if (_keyspaces.GetValueOrDefault(subscription.Keyspace) is not { } cached || !cached.TryRemove(subscription))
                 return;
             if (pauses)
-                cached.PausedUntilMs = Clock.NowMs + DeclinedPauseMs;
-            RemoveIfUnused(subscription.Keyspace, cached, Clock.NowMs);
+                cached.PausedUntilMs = nowMs + DeclinedPauseMs;
+            RemoveIfUnused(subscription.Keyspace, cached, nowMs);
         }
     }
 
@@ -135,6 +140,8 @@ internal sealed class NearCache
             return existing;
         }
 
+        if (known is null && _keyspaceCount == MaxKeyspaces && nowMs < Volatile.Read(ref _fullUntilMs))
+            return null;
         lock (_lock)
         {
             if (number >= shards.Length || _dispatcher.IsClosed || Open(keyspace.Name, layout, nowMs) is not { } cached)
@@ -161,7 +168,11 @@ internal sealed class NearCache
         if (!_keyspaces.ContainsKey(name))
         {
             if (_keyspaceCount == MaxKeyspaces)
+            {
+                Volatile.Write(ref _fullUntilMs, nowMs + FullPauseMs);
                 return null;
+            }
+
             _keyspaceCount++;
         }
 

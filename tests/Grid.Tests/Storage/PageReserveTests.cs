@@ -85,6 +85,19 @@ public sealed unsafe class PageReserveTests
         Assert.False(pool.Memory.IsExhausted);
     }
 
+    [Fact]
+    public void The_reserve_yields_to_a_large_value_that_needs_the_heap()
+    {
+        PagePool pool = null!;
+        pool = new PagePool(Kept, _time) { Heap = new HeapGuard(6 * Slab, _ => pool.SlabBytesHeld) };
+        pool.Reserve(5 * Slab);
+
+        Assert.Equal(4 * Slab, pool.Allocate(4 * PagePool.SlabBytes).Length);
+
+        Assert.Equal(0, pool.SlabBytesHeld);
+        Assert.False(pool.Memory.IsExhausted);
+    }
+
     private static void Rent(PagePool pool, int pages)
     {
         for (int i = 0; i < pages; i++)
