@@ -21,3 +21,10 @@ internal interface IRdbCollectionHandler : IRdbHandler, IRdbItemHandler
     /// <param name="oversizedBytes">The size of the element that exceeded a limit and ended the items early, or 0.</param>
     void OnCollectionEnd(ulong oversizedBytes);
 }
+
+/// <summary>A handler to which <see cref="RdbReader"/> passes function libraries instead of skipping them.</summary>
+internal interface IRdbFunctionHandler : IRdbHandler
+{
+    /// <summary>Receives the code of a library, which is valid only during the call.</summary>
+    void OnLibrary(ReadOnlySpan<byte> code);
+}

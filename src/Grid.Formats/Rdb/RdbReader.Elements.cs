@@ -44,6 +44,8 @@ public sealed partial class RdbReader
             case RdbFormat.InlineCommand when _isValkey:
                 _state = State.Command;
                 return true;
+            case RdbFormat.Function2 when _handler is IRdbFunctionHandler functions:
+                return TryReadLibrary(ref cursor, functions);
             case RdbFormat.Function2:
                 Skipped("function", []);
                 return BeginSkip(RdbShape.Function);
@@ -177,6 +179,15 @@ public sealed partial class RdbReader
         if (!_value.TryRead(ref cursor, _options.ValueBytesMax, _fail, out ReadOnlySpan<byte> value))
             return false;
         _handler.OnAux(name, value);
+        _value.Release();
+        return true;
+    }
+
+    private bool TryReadLibrary(ref RdbCursor cursor, IRdbFunctionHandler functions)
+    {
+        if (!_value.TryRead(ref cursor, _options.ValueBytesMax, _fail, out ReadOnlySpan<byte> code))
+            return false;
+        functions.OnLibrary(code);
         _value.Release();
         return true;
     }

@@ -29,7 +29,7 @@ internal sealed class FunctionStore : ICodeSource
     /// <summary>The latest libraries that this silo has read.</summary>
     public FunctionCatalog Catalog => _copy?.Catalog ?? FunctionCatalog.Empty;
 
-    private static ReadOnlySpan<byte> Key => "libraries"u8;
+    public static ReadOnlySpan<byte> Key => "libraries"u8;
 
     /// <summary>Sends a command on <see cref="Keyspace"/> with the port's own permissions.</summary>
     /// <returns>The reply, which may be an error.</returns>

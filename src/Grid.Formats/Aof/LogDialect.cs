@@ -1,7 +1,7 @@
 using System.Text;
 using Grid.Formats.Commands;
 
-namespace Grid.Server.Commands.Transfer;
+namespace Grid.Formats.Aof;
 
 /// <summary>Translates the forms that only logs and newer servers have to commands of the engine.</summary>
 /// <remarks>A log records effects: conditions were met, and scripts and transactions appear as the commands that they ran.</remarks>
