@@ -35,6 +35,7 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger)
             context, AdminJson.Default.LossRequest, static request => Missing(request.Shard), static (grid, request) => grid.PlanLossAsync(request.Shard!.Value), AdminJson.Default.LossReport));
         Post(routes, "/accept-loss", context => ActAsync(
             context, AdminJson.Default.LossRequest, static request => Missing(request.Shard), static (grid, request) => grid.AcceptLossAsync(request.Shard!.Value), AdminJson.Default.LossReport));
+        MapLinks(routes);
         return routes;
     }
 
@@ -48,7 +49,8 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger)
         JsonTypeInfo<TRequest> read,
         Func<TRequest, string?> check,
         Func<IGridOperatorGrain, TRequest, Task<TAnswer>> act,
-        JsonTypeInfo<TAnswer> write)
+        JsonTypeInfo<TAnswer> write,
+        TimeSpan? timeout = null)
         where TRequest : class
     {
         TRequest? request;
@@ -67,7 +69,7 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger)
             LogUserAction(context.Request.Path, user, request, context.Connection.RemoteIpAddress);
         else
             LogAction(context.Request.Path, request, context.Connection.RemoteIpAddress);
-        return await api.AnswerAsync(grid => act(grid, request), write, context.RequestAborted, AdminApi.ActionTime);
+        return await api.AnswerAsync(grid => act(grid, request), write, context.RequestAborted, timeout ?? AdminApi.ActionTime);
     }
 
     [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "{Path} from {Address}: {Request}")]

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Microsoft.AspNetCore.Builder;
@@ -14,7 +15,7 @@ namespace Grid.Admin;
 /// The load on the cluster is bounded regardless of the number of viewers: one overview request runs at a time and its result is cached for
 /// half a second, and concurrent requests are limited.
 /// </remarks>
-internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster, TimeProvider time) : IDisposable
+internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster, TimeProvider time, Func<IFollowGrain>? links = null) : IDisposable
 {
     private const int MaxRequests = 16;
     private const int EventsMax = 512;
@@ -34,6 +35,8 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
     private Task<Overview>? _overview;
     private long _overviewAt;
 
+    public IFollowGrain Links => links?.Invoke() ?? throw new InvalidOperationException("The page has no access to the links.");
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/api/overview", (CancellationToken gone) => AnswerAsync(OverviewAsync, AdminJson.Default.Overview, gone));
@@ -44,6 +47,7 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
         routes.MapGet("/api/keyspaces/{name}", (string name, CancellationToken gone) => AnswerAsync(grid => grid.GetKeyspacesAsync(name), AdminJson.Default.KeyspacePage, gone));
         routes.MapGet("/api/transactions", (CancellationToken gone) =>
             AnswerAsync(static grid => TransactionsAsync(grid, withKeys: false), AdminJson.Default.TransactionReport, gone));
+        routes.MapGet("/api/follow", (CancellationToken gone) => AnswerAsync(_ => Links.GetLinksAsync(), AdminJson.Default.FollowStatusArray, gone));
         routes.MapGet("/api/shards/{shard:int}", ShardAsync);
     }
 
@@ -67,6 +71,11 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
         catch (ArgumentException wrong)
         {
             return Error(StatusCodes.Status400BadRequest, wrong.Message);
+        }
+        catch (GridException rejected)
+        {
+            int status = rejected is GridUnavailableException ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status409Conflict;
+            return Error(status, rejected.Message.TrimEnd('.'));
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException or InvalidOperationException)
         {
@@ -124,6 +133,7 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
             Records = RecordsLine.Of(status),
             Lost = LostSilo.Of(await deaths, status.Silos),
             Transactions = status.FormatLevel >= FormatLevels.Extended ? await TransactionsAsync(grid, withKeys: false) : null,
+            Links = status.FormatLevel >= FormatLevels.Extended && links is not null ? await Links.GetLinksAsync() : [],
         };
         _overviewAt = time.GetTimestamp();
         return overview;

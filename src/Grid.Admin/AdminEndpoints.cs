@@ -16,14 +16,16 @@ internal static class AdminEndpoints
     /// <param name="routes">The route group of the page.</param>
     /// <param name="site">Describes the silo that serves the page.</param>
     /// <param name="cluster">Returns the operator grain, or null while the cluster is unavailable.</param>
+    /// <param name="links">Returns the grain that controls the links, while the cluster is available.</param>
     /// <param name="grid">Returns the silo's client, for the data browser.</param>
     /// <param name="actionFilter">Decides whether an action may run.</param>
     /// <param name="logger">Logs the actions.</param>
     /// <returns>The route group of the actions.</returns>
     public static RouteGroupBuilder Map(
-        IEndpointRouteBuilder routes, AdminSite site, Func<IGridOperatorGrain?> cluster, Func<IGrid> grid, IEndpointFilter actionFilter, ILogger logger)
+        IEndpointRouteBuilder routes, AdminSite site, Func<IGridOperatorGrain?> cluster, Func<IFollowGrain> links, Func<IGrid> grid,
+        IEndpointFilter actionFilter, ILogger logger)
     {
-        AdminApi api = new(site, cluster, TimeProvider.System);
+        AdminApi api = new(site, cluster, TimeProvider.System, links);
         routes.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(api.Dispose);
         AdminAssets.Map(routes);
         api.Map(routes);

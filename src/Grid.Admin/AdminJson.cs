@@ -25,6 +25,12 @@ namespace Grid.Admin;
 [JsonSerializable(typeof(LossRequest))]
 [JsonSerializable(typeof(MoveProgress))]
 [JsonSerializable(typeof(LossReport))]
+[JsonSerializable(typeof(FollowStatus[]))]
+[JsonSerializable(typeof(NewLinkRequest))]
+[JsonSerializable(typeof(LinkRequest))]
+[JsonSerializable(typeof(FollowCheck))]
+[JsonSerializable(typeof(FollowComparison))]
+[JsonSerializable(typeof(FollowOutcome))]
 [JsonSerializable(typeof(ActionAnswer))]
 [JsonSerializable(typeof(ApiError))]
 internal sealed partial class AdminJson : JsonSerializerContext;

@@ -62,6 +62,7 @@ public static class GridAdminExtensions
             () => services.GetRequiredService<GridHealth>().IsStarted
                 ? services.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0)
                 : null,
+            () => services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0),
             services.GetRequiredService<IGrid>,
             new ApplicationActionFilter(site.Actions),
             services.GetRequiredService<ILogger<AdminActions>>());

@@ -51,6 +51,9 @@ internal sealed record Overview
     /// <summary>The transactions in doubt and the conflicts, without keys. Null if the cluster cannot run transactions yet.</summary>
     public TransactionReport? Transactions { get; init; }
 
+    /// <summary>The links by which the cluster follows other systems.</summary>
+    public IReadOnlyList<FollowStatus> Links { get; init; } = [];
+
     /// <summary>Converts a cluster status to shard views.</summary>
     public static IReadOnlyList<ShardView> ViewsOf(ClusterStatus status)
     {

@@ -226,6 +226,9 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             _call.Host.OnDenied(_call.Principal, keyspace, missing);
             throw new CommandException($"NOPERM This user lacks the permission '{missing}' on keyspace '{keyspace}'");
         }
+
+        if (transaction.HasFollowedKeyspaces)
+            transaction.DemandAccess(keyspace, (access & (KeyAccess.Read | KeyAccess.Scan)) != 0, (access & (KeyAccess.Write | KeyAccess.Delete)) != 0);
     }
 
     /// <summary>Returns whether the caller may write or delete keys of a keyspace.</summary>

@@ -6,6 +6,7 @@ using Grid.Server.Commands.Certificates;
 using Grid.Server.Commands.Digests;
 using Grid.Server.Commands.Doctor;
 using Grid.Server.Commands.Entries;
+using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Operations;
 using Grid.Server.Commands.Queries;
 using Grid.Server.Commands.Status;
@@ -89,6 +90,7 @@ internal static class GridCommand
         ExportCommand.Create(),
         BackupCommand.Create(),
         RestoreCommand.Create(),
+        FollowCommand.Create(),
         TransactionsCommand.Create(),
         DigestCommand.Create(),
         DoctorCommand.Create(),

@@ -83,7 +83,8 @@ public sealed partial class GridOptions
     /// <summary>Returns an empty string if neither time is set, so that the text matches that of earlier versions.</summary>
     private static string Times(KeyspaceLimits limits) => (limits.TimeToLiveMs, limits.IdleMs) is (0, 0) ? "" : string.Create(CultureInfo.InvariantCulture, $", {limits.TimeToLiveMs} ms to live, {limits.IdleMs} ms idle");
 
-    private Dictionary<string, KeyspaceBounds> BoundsOfShard() => LimitsInForce.ToDictionary(
+    /// <summary>A followed keyspace has no bounds, because only its source decides what it contains.</summary>
+    private Dictionary<string, KeyspaceBounds> BoundsOfShard() => LimitsInForce.Where(pair => Routing.FindFollowed(pair.Key) is null).ToDictionary(
         static pair => pair.Key,
         pair => new KeyspaceBounds
         {

@@ -7,6 +7,7 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
+using Grid.Silo.Following;
 using Grid.Silo.Hosting;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
@@ -179,6 +180,7 @@ public static class GridSiloExtensions
         services.AddLoop<ClusterUsers>();
         services.AddLoop<ClusterKeyspaces>();
         services.AddKeyspaceRouting();
+        services.AddFollowing();
         services.AddSingleton<SiloCommands>();
         services.AddLoop<IndexBuilder>();
         EncryptedListeners.AddTo(services);

@@ -72,7 +72,7 @@ public sealed partial class Keyspace
 
     internal bool WalkExpired(long nowMs, ref int budget, IExpiredSink sink)
     {
-        if (_contents is not { } contents || contents is { EntriesWithExpiry: 0, HasHadFieldExpiries: false })
+        if (_contents is not { } contents || contents is { EntriesWithExpiry: 0, HasHadFieldExpiries: false } || sink.Skips(this))
             return true;
         var visitor = new ExpiredVisitor(this, contents, nowMs, sink);
         return contents.Heap.WalkExpired(nowMs, ref budget, ref visitor);

@@ -22,6 +22,9 @@ public interface IExpiredSink
     void OnFieldsExpired(Keyspace keyspace, ReadOnlySpan<byte> key)
     {
     }
+
+    /// <summary>Returns whether the walk leaves out a keyspace.</summary>
+    internal bool Skips(Keyspace keyspace) => false;
 }
 
 /// <summary>Receives the contents of a snapshot in hash order. It must not mutate the store that calls it.</summary>

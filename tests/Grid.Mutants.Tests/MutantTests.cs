@@ -55,7 +55,8 @@ public sealed class MutantTests(ITestOutputHelper output)
         FaultProfile.TransactionFailovers, FaultProfile.PersistedTransactions, FaultProfile.TransactionLosses,
     ];
 
-    public static TheoryData<string> OfTheCore => [.. NamesOf<Mutant>().Except(RegisterMutantTests.Names()).Except(RegisterMutantTests.Names(JournalMutantTests.File)).Except(RegisterMutantTests.Names(PairMutantTests.File)).Except(RegisterMutantTests.Names(RollbackMutantTests.File))];
+    public static TheoryData<string> OfTheCore => [.. NamesOf<Mutant>().Except(RegisterMutantTests.Names()).Except(RegisterMutantTests.Names(JournalMutantTests.File)).Except(RegisterMutantTests.Names(PairMutantTests.File)).Except(RegisterMutantTests.Names(RollbackMutantTests.File))
+        .Except(RegisterMutantTests.Names(FollowMutantTests.File))];
 
     public static TheoryData<string> OfTheRuntime => [.. NamesOf<RuntimeBug>()];
 

@@ -1,10 +1,11 @@
-// The cluster view: summary tiles, charts, the shard map, syncs, transactions, keyspaces and events.
+// The cluster view: summary tiles, charts, the shard map, syncs, links, transactions, keyspaces and events.
 import { askDrain } from "./actions.js";
 import { chart, highest, sum } from "./charts.js";
 import { state } from "./data.js";
 import { h } from "./dom.js";
 import { events } from "./events.js";
 import { address, bytes, clock, count, micros, seconds, short } from "./text.js";
+import { links } from "./links.js";
 import { transactions } from "./transactions.js";
 
 const roleWords = { primary: "primary", online: "replica, in sync", loading: "replica, loading", waiting: "replica, waiting for a snapshot", behind: "replica, not in sync" };
@@ -18,6 +19,7 @@ export function cluster(overview, redraw) {
     curves(now, redraw),
     picture(overview, redraw),
     syncs(overview),
+    links(overview, redraw),
     transactions(overview, redraw),
     h("div", { key: "columns", class: "columns" }, keyspaces(overview), events({ id: "events", title: "Recent events", list: state.events, silos: overview.silos, redraw })),
   ];

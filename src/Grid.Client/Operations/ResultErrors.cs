@@ -83,6 +83,9 @@ internal static class ResultErrors
             OperationStatus.Invalid when result.Number != 0 => new GridWrongTypeException(
                 $"{operation.Kind} on {where} needs a string, but the key holds a {(EntryType)result.Number}{unchanged}. Use another key, or delete it first.")
             { Shard = shard, Keyspace = operation.Keyspace },
+            OperationStatus.Invalid when !result.Value.IsEmpty && Encoding.UTF8.GetString(result.Value).Split(' ', 2) is [var code, var reason] =>
+                new GridCommandException(code, $"{operation.Kind} on {where} was rejected{unchanged}: {reason}.")
+                { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Invalid when result.HasValue => new GridAccessDeniedException(
                 $"This client's user lacks permission for {operation.Kind} on keyspace '{operation.Keyspace}'{unchanged}. " +
                 "An administrator can grant it with `grid user grant`.")

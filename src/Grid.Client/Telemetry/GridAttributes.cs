@@ -25,6 +25,7 @@ internal static class GridAttributes
     public const string Provider = "grid.stream.provider";
     public const string Operations = "grid.batch.operations";
     public const string TransactionAttempts = "grid.transaction.attempts";
+    public const string FollowLink = "grid.follow.link";
     public const string Snapshot = "grid.snapshot.id";
 
     /// <summary>The OpenTelemetry attribute for the class of an error.</summary>

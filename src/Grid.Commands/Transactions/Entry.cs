@@ -59,7 +59,7 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>The expiry in wall-clock Unix milliseconds, or 0 for never.</summary>
     /// <remarks>Commands rely on it being in the future, so that holds even for an entry that has expired since it was fetched.</remarks>
     public long ExpiresAtMs =>
-        !Exists || _expiry == 0 ? 0 : transaction.ToWall(_remote is null ? _expiry : Math.Max(_expiry, transaction.ClockMs + 1));
+        !Exists || _expiry == 0 ? 0 : transaction.ToWall(_remote is null || transaction.IsReplay ? _expiry : Math.Max(_expiry, transaction.ClockMs + 1));
 
     /// <summary>Whether the transaction changes the entry, by a move or by its <see cref="Change"/>.</summary>
     public bool IsChanged => _isMoved || Change is not null;

@@ -1,3 +1,5 @@
+using Grid.Formats.Operations;
+
 namespace Grid.Commands.Transactions;
 
 /// <summary>The settings of the shard on which a transaction runs.</summary>
@@ -20,6 +22,9 @@ internal interface IShardRules
 
     /// <summary>Whether calls must record their keyspace events, because a watcher asks for them.</summary>
     bool RecordsEvents => false;
+
+    /// <summary>The routing for the call that begins, which lists the followed keyspaces.</summary>
+    KeyspaceRouting Routing => KeyspaceRouting.Initial;
 }
 
 /// <summary>Consecutive shards, and the number of the shard on which the call runs, which need not be among them.</summary>

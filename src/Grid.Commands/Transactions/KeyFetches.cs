@@ -45,10 +45,10 @@ internal static class KeyFetches
         while (reader.MoveNext())
         {
             PartKey key = reader.Current;
-            if (KeyPage.IsPage(key.Keyspace))
+            if (KeyPage.IsPage(key.Keyspace, key.Key))
                 WritePage(transaction, reader, reply);
             else if (transaction.Owns(key.Keyspace, key.Key))
-                Write(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: false), reader, reply);
+                Write(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, reader.Flags.HasFlag(FetchFlags.IgnoresExpiry)), reader, reply);
             else
                 reply.WriteByte((byte)FetchedState.Misrouted);
         }
@@ -221,6 +221,7 @@ internal enum FetchFlags : byte
     WantsValue = 2,
     HasValue = 4,
     OnlyRequested = 8,
+    IgnoresExpiry = 16,
 }
 
 /// <summary>What a reply has for a key. The numbers are part of the protocol.</summary>

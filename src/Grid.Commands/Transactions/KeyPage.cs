@@ -33,8 +33,8 @@ internal sealed record KeyPage(int Shard, ulong Start, int Entries, string Keysp
 
     private static ReadOnlySpan<byte> Prefix => "page"u8;
 
-    /// <summary>Returns whether a key of a fetch or a part is that of a page. No call uses other staged entries of another shard.</summary>
-    public static bool IsPage(string keyspace) => keyspace == StagingKeyspace.Name;
+    /// <summary>Returns whether a key of a fetch or a part is that of a page.</summary>
+    public static bool IsPage(string keyspace, ReadOnlySpan<byte> key) => keyspace == StagingKeyspace.Name && key.StartsWith(Prefix);
 
     public static ulong VersionOf(Transaction transaction) => EntryVersion.Pack(transaction.Epoch, EntryVersion.OffsetMax);
 

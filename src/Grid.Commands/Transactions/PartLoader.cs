@@ -34,10 +34,12 @@ internal static class PartLoader
     {
         transaction.EndEvaluation();
         TransactionPart part = new(bytes);
+        if (part.IsFollowing)
+            transaction.BeginFollowingPart();
         while (part.MoveNext())
         {
             PartKey key = part.Current;
-            bool ignoresExpiry = check == PartCheck.None || part.Read == KeyRead.PresentUntilExpiry;
+            bool ignoresExpiry = check == PartCheck.None || part.Read == KeyRead.PresentUntilExpiry || part.IsFollowing;
             Entry? entry = check == PartCheck.None || transaction.Owns(key.Keyspace, key.Key)
                 ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry)
                 : null;
@@ -60,7 +62,7 @@ internal static class PartLoader
 
     private static bool IsAsRead(Transaction transaction, Entry entry, KeyRead read, ulong version, PartCheck check) => read switch
     {
-        _ when KeyPage.IsPage(entry.Keyspace) => KeyPage.Validate(transaction, version),
+        _ when KeyPage.IsPage(entry.Keyspace, entry.Key) => KeyPage.Validate(transaction, version),
         _ when check == PartCheck.None => true,
         KeyRead.None => true,
         KeyRead.Present => entry.Version == version,

@@ -73,6 +73,9 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     /// <summary>Whether an evaluation has changed the entry.</summary>
     public bool WasWritten { get; set; }
 
+    /// <summary>Whether the call treats the entry as present after it has expired.</summary>
+    public bool IgnoresExpiry { get; set; }
+
     /// <summary>The number of the last evaluation that opened the entry.</summary>
     public int Evaluation { get; set; }
 
@@ -142,7 +145,8 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     {
         PartKey.Write(request, keyspace, key, ref previousKeyspace);
         request.WriteByte((byte)((WasWritten ? FetchFlags.Written : 0) | (_wantsValue ? FetchFlags.WantsValue : 0)
-            | (_value is not null ? FetchFlags.HasValue : 0) | (_mayNeedContents || view.HasFewKeys ? 0 : FetchFlags.OnlyRequested)));
+            | (_value is not null ? FetchFlags.HasValue : 0) | (_mayNeedContents || view.HasFewKeys ? 0 : FetchFlags.OnlyRequested)
+            | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0)));
         request.WriteUInt64(Version);
         request.WriteVarInt(_answeredRequests);
         request.WriteVarInt(_sentRequests = _requests.Count);

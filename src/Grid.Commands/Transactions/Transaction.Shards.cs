@@ -1,3 +1,4 @@
+using Grid.Formats.Following;
 using Grid.Formats.Mutations;
 using Grid.Storage;
 
@@ -38,7 +39,11 @@ internal sealed partial class Transaction
 
         List<ShardPart> parts = new(byShard.Count);
         foreach ((int shard, List<Entry> entries) in byShard)
-            parts.Add(new ShardPart(shard, TransactionPart.Encode(entries, _moves, Exemption), entries.Exists(static entry => entry.IsChanged)));
+        {
+            byte[] part = TransactionPart.Encode(entries, _moves, Exemption, IsFollowing);
+            parts.Add(new ShardPart(shard, part, entries.Exists(static entry => entry.IsChanged)));
+        }
+
         return parts;
     }
 
@@ -54,7 +59,9 @@ internal sealed partial class Transaction
         ? entry
         : throw new CommandException("ERR This command must be sent to the shard of its key");
 
-    internal bool Owns(string keyspace, ReadOnlySpan<byte> key) => keyspace == StagingKeyspace.Name || rules.Owns(keyspace, key);
+    internal bool Owns(string keyspace, ReadOnlySpan<byte> key) => keyspace == StagingKeyspace.Name
+        ? FollowRecord.ShardOf(key) is var shard && (shard < 0 || shard == Shard)
+        : rules.Owns(keyspace, key);
 
     /// <summary>Opens a key that another shard has checked, and that is not open yet.</summary>
     internal Entry OpenForPeer(string keyspace, ReadOnlySpan<byte> key, bool ignoresExpiry)
@@ -94,12 +101,13 @@ internal sealed partial class Transaction
 
     private Entry OpenRemote(string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
-        int shard = rules.ShardOf(keyspace, key);
+        int shard = keyspace == StagingKeyspace.Name ? FollowRecord.ShardOf(key) : rules.ShardOf(keyspace, key);
         return OpenRemote(shard >= 0 ? FindRemote(shard, keyspace, key, hash) : throw CommandException.CrossShard());
     }
 
     private Entry OpenRemote(RemoteEntry remote)
     {
+        remote.IgnoresExpiry = IsFollowing;
         if (remote.Opened is { } opened)
             return opened;
         DemandRoomForKey();

@@ -46,10 +46,10 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public bool IsReadOnly { get; private set; }
 
     /// <summary>
-    /// Whether the commands come from another server's log. Nothing then expires, because a later command may extend the expiry. The changes
-    /// are not replicated, so the limits on their size and on steps are much higher.
+    /// Whether the commands come from another server's log. Nothing then expires, because a later command may extend the expiry, and steps
+    /// are not limited. If the changes are not replicated, the limits on their size are much higher too.
     /// </summary>
-    public bool IsReplay { get; init; }
+    public bool IsReplay { get => field || IsFollowing; init; }
 
     /// <summary>An upper bound on the encoded size of the changes. It increases with every write.</summary>
     public long WrittenBytes { get; private set; }
@@ -60,7 +60,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public bool HasChanges => WrittenBytes > 0 && Entries.Exists(static entry => entry.IsChanged);
 
     /// <summary>Whether the changes exceed one mutation, so that the owner must stage the collections that they create.</summary>
-    public bool NeedsStaging => WrittenBytes > MaxWrittenBytes && !IsReplay;
+    public bool NeedsStaging => WrittenBytes > MaxWrittenBytes && !IsUnreplicated;
 
     /// <summary>The work that the call may still do.</summary>
     public long RemainingSteps => (IsReplay ? long.MaxValue : Limits.MaxSteps) - _steps;
@@ -104,6 +104,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public void Begin(long clockMs, long wallAheadMs, bool isReadOnly)
     {
         (_clockMs, _wallAheadMs, IsReadOnly, _steps) = (clockMs, wallAheadMs, isReadOnly, 0);
+        (_routing, _linkToken, Cleared) = (rules.Routing, null, null);
         store.Nodes.BeginDraft();
     }
 
@@ -256,7 +257,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     {
         if (IsReadOnly)
             throw new CommandException("ERR Write commands are not allowed in a read-only call");
-        if (WrittenBytes - _createdBytes + bytes > (IsReplay ? MaxReplayedBytes : MaxWrittenBytes))
+        if (WrittenBytes - _createdBytes + bytes > (IsUnreplicated ? MaxReplayedBytes : MaxWrittenBytes))
             throw CommandException.Limit($"a call can write at most {MaxWrittenBytes >> 20} MiB");
         WrittenBytes += bytes;
     }
@@ -264,14 +265,15 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Counts an edit of a collection that the call has created.</summary>
     internal void CountCreated(int bytes)
     {
-        if (_createdBytes + bytes > (IsReplay ? MaxReplayedBytes : MaxCreatedBytes))
+        if (_createdBytes + bytes > (IsUnreplicated ? MaxReplayedBytes : MaxCreatedBytes))
             throw CommandException.ResultTooLarge();
         (_createdBytes, WrittenBytes) = (_createdBytes + bytes, WrittenBytes + bytes);
     }
 
     internal void AddMove(Entry source, Entry destination, long expiry) => _moves.Add((source, destination, expiry));
 
-    internal long DefaultExpiry(string keyspace) => rules.DefaultTimeToLiveMs(keyspace) is > 0 and var timeToLive ? _clockMs + timeToLive : 0;
+    internal long DefaultExpiry(string keyspace) =>
+        !IsFollowing && rules.DefaultTimeToLiveMs(keyspace) is > 0 and var timeToLive ? _clockMs + timeToLive : 0;
 
     internal long ToWall(long clockMs) => clockMs == 0 ? 0 : Math.Max(1, clockMs + _wallAheadMs);
 

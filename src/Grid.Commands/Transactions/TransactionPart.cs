@@ -16,10 +16,12 @@ internal readonly record struct ShardPart(int Shard, byte[] Bytes, bool HasChang
 /// <remarks>
 /// The layout is <c>[exemption u8] [keys varint] [key]... [move]...</c>. A key is <c>[keyspace] [key] [read u8] [version u64] [written u8]
 /// [change]</c>, where a key that was not read has no version, and one that was not written has no change. A move is <c>[source index]
-/// [destination index] [expiry]</c>.
+/// [destination index] [expiry]</c>. The high bit of the exemption marks the call of a link.
 /// </remarks>
 internal ref struct TransactionPart
 {
+    private const int FollowingBit = 0x80;
+
     private SpanReader _reader;
     private string _keyspace = "";
     private int _remainingKeys;
@@ -28,8 +30,12 @@ internal ref struct TransactionPart
     public TransactionPart(ReadOnlySpan<byte> bytes)
     {
         _reader = new SpanReader(bytes);
-        (Exemption, _remainingKeys) = ((LimitExemption)_reader.ReadByte(), _reader.ReadVarInt());
+        byte first = _reader.ReadByte();
+        (Exemption, IsFollowing, _remainingKeys) = ((LimitExemption)(first & ~FollowingBit), (first & FollowingBit) != 0, _reader.ReadVarInt());
     }
+
+    /// <inheritdoc cref="Transaction.IsFollowing"/>
+    public bool IsFollowing { get; }
 
     /// <summary>How far the call may exceed a memory limit.</summary>
     public LimitExemption Exemption { get; }
@@ -46,10 +52,11 @@ internal ref struct TransactionPart
     public PartChange Change { get; private set; }
 
     /// <summary>Encodes the part of some entries, which are all of one shard.</summary>
-    public static byte[] Encode(List<Entry> entries, List<(Entry Source, Entry Destination, long Expiry)> moves, LimitExemption exemption)
+    public static byte[] Encode(
+        List<Entry> entries, List<(Entry Source, Entry Destination, long Expiry)> moves, LimitExemption exemption, bool isFollowing)
     {
         PooledBuffer part = PooledBuffer.Rent(256);
-        part.WriteByte((byte)exemption);
+        part.WriteByte((byte)((int)exemption | (isFollowing ? FollowingBit : 0)));
         part.WriteVarInt(entries.Count);
         string keyspace = "";
         for (int index = 0; index < entries.Count; index++)

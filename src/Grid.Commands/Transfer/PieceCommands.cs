@@ -94,7 +94,7 @@ internal static class PieceCommands
     /// <returns>Null if the piece goes to the entry itself, because it is the only one or older silos cannot stage.</returns>
     private static Entry? FindStaged(CommandContext context, Entry entry, in CollectionPiece piece)
     {
-        if (piece is { IsFirst: true, IsLast: true } || context.Transaction.IsReplay)
+        if (piece is { IsFirst: true, IsLast: true } || context.Transaction.IsUnreplicated)
             return null;
         Entry staged = OpenStaged(context, entry, load: piece.Version);
         return staged.Exists || context.HasFormatLevel(FormatLevels.Extended)

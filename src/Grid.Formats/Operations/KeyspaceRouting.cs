@@ -33,6 +33,9 @@ internal sealed class KeyspaceRouting(long version, IReadOnlyDictionary<string, 
     /// <summary>The keyspaces that no shard serves until the change in progress ends.</summary>
     public IReadOnlyList<string> Frozen { get; init; } = [];
 
+    /// <summary>The keyspaces that follow another system, or null if there are none. Only silos know them, and no version covers them.</summary>
+    public FrozenDictionary<string, FollowedKeyspace>? Followed { get; init; }
+
     /// <summary>The keyspaces that are kept in one shard.</summary>
     public IEnumerable<string> SingleShardKeyspaces =>
         _routes.Where(static route => route.Value.Shard != KeyspaceRoute.ByKey).Select(static route => route.Key);
@@ -44,6 +47,17 @@ internal sealed class KeyspaceRouting(long version, IReadOnlyDictionary<string, 
     public bool IsSingleShard(string keyspace) => HomeOf(keyspace) != KeyspaceRoute.ByKey;
 
     public bool IsFrozen(string keyspace) => Frozen.Count > 0 && Frozen.Contains(keyspace);
+
+    public FollowedKeyspace? FindFollowed(string keyspace) => Followed?.GetValueOrDefault(keyspace);
+
+    /// <summary>Returns whether a link with an ID follows any keyspace.</summary>
+    public bool HasLink(string token) => Followed is { } followed && followed.Values.Any(keyspace => keyspace.Token == token);
+
+    /// <summary>Returns whether a read may skip the primary's checks, because the keyspace is neither frozen nor incomplete.</summary>
+    public bool AllowsDirectReads(string keyspace) => !IsFrozen(keyspace) && FindFollowed(keyspace) is not { IsComplete: false };
+
+    public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) =>
+        new(version, _routes) { Floor = Floor, Frozen = Frozen, Followed = followed };
 
     /// <summary>Returns whether a keyspace's routing may have changed after a client's version.</summary>
     public bool HasChangedSince(long clientVersion, string keyspace) => _routes.TryGetValue(keyspace, out KeyspaceRoute route)

@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
 using Grid.Replication.Time;
@@ -28,6 +29,9 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
 
     public required PrimaryOptions Options { get; set; }
 
+    /// <summary>Returns the silo's current routing.</summary>
+    public Func<KeyspaceRouting> Routing { get; set; } = static () => KeyspaceRouting.Initial;
+
     /// <summary>The limits that the shard shares with others. Unless the host provides a ledger, the shard is the only one.</summary>
     public CapacityLedger Ledger { get; set; } = new(copy.Name.Silo, copy.Store.Memory);
 
@@ -45,6 +49,9 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
 
     /// <summary>Returns whether no other primary can be serving.</summary>
     public bool HoldsLease(Instant now) => Committed >= EpochStart && InSync.HoldsLease(now);
+
+    /// <summary>Returns whether a keyspace follows another system, which alone removes its expired entries.</summary>
+    public bool IsFollowed(string keyspace) => Routing().FindFollowed(keyspace) is not null;
 
     /// <summary>Reserves log space for one mutation.</summary>
     public bool TryReserve(int lengthMax, out Span<byte> log)

@@ -18,6 +18,9 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     /// <summary>The routing for the batch that is executing.</summary>
     private KeyspaceRouting _routing = KeyspaceRouting.Initial;
 
+    /// <inheritdoc cref="_routing"/>
+    public KeyspaceRouting Routing => _routing;
+
     /// <summary>Returns whether a key belongs to this shard.</summary>
     public bool Owns(string keyspace, ReadOnlySpan<byte> key)
     {

@@ -28,6 +28,7 @@ public sealed partial class ShardPrimary
     internal void ServeOnlyOwnKeys(int shardCount, ShardOfKey shardOf, Func<KeyspaceRouting> routing)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(shardCount, _copy.Shard);
+        _term.Routing = routing;
         _keyCheck = new ShardKeyCheck(_term, shardCount, shardOf, routing);
         _executor.Commands.KeyCheck = _keyCheck;
     }

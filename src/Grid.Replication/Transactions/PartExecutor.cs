@@ -78,6 +78,7 @@ internal sealed class PartExecutor(
         {
             if (!TryLoad(owner, run, transaction, part, PartCheck.Locking))
                 return false;
+            transaction.DemandWritable();
             term.Locks.Claim(owner, transaction, isExclusive: false, now);
             if (!owner.IsGranted)
                 return Conflict(owner, entry: null, now);

@@ -47,7 +47,7 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
             bool isExclusive = (request.Flags & TransactionFlags.Exclusive) != 0;
             foreach (PartKey key in KeyFetches.KeysOf(request.Body))
             {
-                if (KeyPage.IsPage(key.Keyspace))
+                if (KeyPage.IsPage(key.Keyspace, key.Key))
                     Locks.ClaimForScan(transaction);
                 else
                     Locks.Claim(transaction, key.Keyspace, key.Key, KeyHash.Compute(key.Key), isExclusive, now);

@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Client;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Resp.Sessions;
 
@@ -18,6 +19,7 @@ internal static class RespErrors
         GridIndeterminateException => $"INDETERMINATE {failure.Message}",
         GridNotEnoughReplicasException => $"NOREPLICAS {failure.Message}",
         GridNotPersistedException => $"MISCONF {failure.Message}",
+        GridCommandException { Code: FollowedKeyspace.ReadOnlyCode or FollowedKeyspace.LoadingCode } barred => $"{barred.Code} {failure.Message}",
         GridWrongTypeException => CommandException.WrongType().Message,
 
         // Clients and blocking commands repeat a TRYAGAIN, which cannot help here.

@@ -24,7 +24,7 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
         // The routing cannot change before this silo has frozen the keyspace.
         GridOptions options = settings.Current;
         int shard = options.Routing.ShardOf(keyspace, key, options.ShardCount);
-        LocalReadOutcome outcome = !options.Routing.IsFrozen(keyspace) && host.Find(shard) is { IsFreed: false } hosted
+        LocalReadOutcome outcome = options.Routing.AllowsDirectReads(keyspace) && host.Find(shard) is { IsFreed: false } hosted
             ? Read(hosted, keyspace, key, maxStalenessMs, value, out entry)
             : None(out entry);
         counters.Count(outcome);

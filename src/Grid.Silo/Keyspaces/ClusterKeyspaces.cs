@@ -20,6 +20,11 @@ internal sealed partial class ClusterKeyspaces(
     private readonly Channel<Dictionary<string, IndexDefinition[]>> _indexes =
         Channel.CreateBounded<Dictionary<string, IndexDefinition[]>>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
 
+    private TaskCompletionSource _nextLoad = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Completes after this silo has next read or changed the settings.</summary>
+    public Task NextLoad => Volatile.Read(ref _nextLoad).Task;
+
     /// <summary>The settings as known to this silo.</summary>
     public KeyspacesState State => Known;
 
@@ -55,6 +60,28 @@ internal sealed partial class ClusterKeyspaces(
         return next is not null;
     }
 
+    /// <summary>Creates, replaces or removes a link, and notifies the other silos.</summary>
+    /// <param name="name">The link's name.</param>
+    /// <param name="change">
+    /// Returns the new link, null for none, or the stored instance for no change. It is called again after a conflict. The state that it
+    /// receives already has the version that the change will have.
+    /// </param>
+    /// <returns>The link afterward.</returns>
+    public async Task<FollowLink?> ChangeLinkAsync(string name, Func<KeyspacesState, FollowLink?> change)
+    {
+        FollowLink? link = null;
+        await ChangeAsync(present =>
+        {
+            KeyspacesState next = present.Next();
+            link = change(next);
+            next.Links = [.. present.Links?.Where(other => other.Name != name) ?? []];
+            if (link is not null)
+                next.Links.Add(link);
+            return Task.FromResult(ReferenceEquals(link, present.FindLink(name)) ? null : next);
+        });
+        return link;
+    }
+
     /// <summary>Creates or replaces an index, or drops it if its definition is null. Returns whether anything changed.</summary>
     /// <exception cref="GridException">The change is rejected.</exception>
     public async Task<bool> ChangeIndexAsync(string keyspace, string name, IndexDefinition? definition)
@@ -80,6 +107,7 @@ internal sealed partial class ClusterKeyspaces(
     /// <summary>Saves the routing after every load, because an earlier save may have failed.</summary>
     protected override void OnPolled(KeyspacesState state)
     {
+        Interlocked.Exchange(ref _nextLoad, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         try
         {
             if (state.Routing is { } routing)
@@ -100,7 +128,7 @@ internal sealed partial class ClusterKeyspaces(
         _indexes.Writer.TryWrite(IndexRules.Decode(state));
         try
         {
-            settings.Keep(KeyspaceRules.LimitsOf(state), state.Routing?.ToRouting(settings.Current.ShardCount));
+            settings.Keep(KeyspaceRules.LimitsOf(state), state.ToRouting(settings.Current.ShardCount));
         }
         catch (AggregateException internalError)
         {

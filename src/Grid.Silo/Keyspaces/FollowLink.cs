@@ -17,6 +17,9 @@ internal enum FollowPhase
 
     /// <summary>The removal is decided, and a runner completes it.</summary>
     Stopping = 4,
+
+    /// <summary>The keyspaces are read-only, so that their entries can be counted before the link replaces them. No runner starts.</summary>
+    Pending = 5,
 }
 
 /// <summary>A link in the metadata store. Persisted: never reuse a field ID or change its meaning.</summary>
@@ -57,6 +60,15 @@ internal sealed record FollowLink
 
     /// <summary>Whether the promotion was forced.</summary>
     [Id(11)] public bool IsForced { get; set; }
+
+    /// <summary>The silo of the latest runner. It keeps the link for as long as it is active.</summary>
+    [Id(12)] public string Silo { get; set; } = "";
+
+    /// <summary>Whether the incomplete keyspaces were complete and are being updated in place, so that a forced promotion can keep them.</summary>
+    [Id(13)] public bool IsRepairing { get; set; }
+
+    /// <summary>False while the link waits for an operator.</summary>
+    internal bool NeedsRunner => Phase is not (FollowPhase.Failed or FollowPhase.Pending);
 
     /// <summary>Returns the name only, because a record would print its secrets.</summary>
     public override string ToString() => Name;

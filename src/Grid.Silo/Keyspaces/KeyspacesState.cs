@@ -1,4 +1,6 @@
+using System.Collections.Frozen;
 using Grid.Client;
+using Grid.Formats.Operations;
 using Grid.Silo.Metadata.Migration;
 
 namespace Grid.Silo.Keyspaces;
@@ -22,13 +24,31 @@ internal sealed class KeyspacesState : IVersioned
     /// <summary>The encoded index definitions in base 64, by keyspace name. Null or empty if there are none.</summary>
     [Id(4)] public Dictionary<string, List<string>>? Indexes { get; set; }
 
+    /// <summary>The links by which keyspaces follow other systems, or null. They exist only from format level 3 on.</summary>
+    [Id(5)] public List<FollowLink>? Links { get; set; }
+
+    public FollowLink? FindLink(string name) => Links?.Find(link => link.Name == name);
+
+    /// <summary>Returns the link that makes a keyspace read-only, or null.</summary>
+    public FollowLink? LinkOf(string keyspace) => Links?.Find(link => link.Phase != FollowPhase.Promoted && link.Keyspaces.Contains(keyspace));
+
+    /// <summary>Returns the routing that silos apply, with the followed keyspaces, or null for the initial one.</summary>
+    public KeyspaceRouting? ToRouting(int shardCount)
+    {
+        KeyspaceRouting? routing = Routing?.ToRouting(shardCount);
+        Dictionary<string, FollowedKeyspace> followed = [];
+        foreach (FollowLink link in Links?.Where(static link => link.Phase != FollowPhase.Promoted) ?? [])
+            link.Keyspaces.ForEach(keyspace => followed[keyspace] = new FollowedKeyspace(link.Name, link.Token, link.IsComplete));
+        return followed.Count == 0 ? routing : (routing ?? KeyspaceRouting.Initial).With(followed.ToFrozenDictionary(StringComparer.Ordinal));
+    }
+
     /// <summary>Returns a copy with the next version, for the caller to change.</summary>
     public KeyspacesState Next() =>
-        new() { Version = Version + 1, Keyspaces = new(Keyspaces, StringComparer.Ordinal), Routing = Routing, Indexes = Indexes };
+        new() { Version = Version + 1, Keyspaces = new(Keyspaces, StringComparer.Ordinal), Routing = Routing, Indexes = Indexes, Links = Links };
 
     /// <summary>Returns the next version of this state, with another routing.</summary>
     public KeyspacesState With(RoutingState routing) =>
-        new() { Version = Version + 1, Keyspaces = Keyspaces, Routing = routing, Indexes = Indexes };
+        new() { Version = Version + 1, Keyspaces = Keyspaces, Routing = routing, Indexes = Indexes, Links = Links };
 
     /// <inheritdoc/>
     IMovable IMovable.ReplacedBy(RecordMark mark) => new KeyspacesState { Version = Version, Moved = [mark.Store, mark.Tag, mark.CopyTag] };

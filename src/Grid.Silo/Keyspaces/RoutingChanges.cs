@@ -52,6 +52,8 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
             string[] differing = [.. names.Distinct().Where(name => routing.SingleShard.ContainsKey(name) != isSingleShard)];
             if (differing.Length == 0)
                 return null;
+            if (differing.Select(keyspaces.State.LinkOf).FirstOrDefault(static link => link is not null) is { } link)
+                return new($"link '{link.Name}' follows another system into the keyspace; stop the link first", IsTransient: false);
             if (isSingleShard && routing.SingleShard.Count + differing.Length > RoutingState.MaxKeyspaces)
                 return new($"a cluster can have at most {RoutingState.MaxKeyspaces} single-shard keyspaces", IsTransient: false);
             if (routing.ChangeId.Length == 0 && await TrySwitchAsync(routing.Version, differing) is (true, var refusal))

@@ -185,6 +185,8 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
     private static string TextOf(object? argument) => argument switch
     {
         UserRecord user => $"{user.Name} {string.Join(' ', user.Grants)}".TrimEnd(),
+        FollowRequest follow => $"{follow.Name}{(follow.Replace ? " replace" : "")}{(follow.IsDryRun ? " dry-run" : "")}",
+        PromoteRequest promote => promote.Force ? "forced" : "planned",
         string or int or bool => $"{argument}",
         _ => "...",
     };

@@ -38,6 +38,9 @@ internal static class MethodPermissions
         nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) => GridPermissions.Export,
         nameof(IGridOperatorGrain.GetMarksAsync) or nameof(IGridOperatorGrain.PauseTransactionsAsync) => GridPermissions.Export,
         nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridPermissions.Administer,
+        nameof(IFollowGrain.GetLinksAsync) => GridPermissions.View,
+        nameof(IFollowGrain.FollowAsync) or nameof(IFollowGrain.VerifyLinkAsync) or nameof(IFollowGrain.PromoteLinkAsync)
+            or nameof(IFollowGrain.StopLinkAsync) => GridPermissions.Administer,
         nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) or nameof(IIndexGrain.GetIndexesAsync) => GridPermissions.View,
         nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) or nameof(IIndexGrain.SetIndexAsync) => GridPermissions.Administer,
         _ => null,

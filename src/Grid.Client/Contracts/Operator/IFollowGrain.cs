@@ -21,9 +21,9 @@ internal interface IFollowGrain : IGrainWithIntegerKey
     [Alias("PromoteLink"), ResponseTimeout("06:05:00")]
     Task<FollowOutcome> PromoteLinkAsync(string name, PromoteRequest request);
 
-    /// <summary>Removes a link without contacting its source. Keyspaces whose sync is incomplete are cleared.</summary>
+    /// <summary>Removes a link without contacting its source. If its keyspaces are incomplete and have entries, it needs force.</summary>
     [Alias("StopLink"), ResponseTimeout("00:02:00")]
-    Task<FollowOutcome> StopLinkAsync(string name);
+    Task<FollowOutcome> StopLinkAsync(string name, bool force);
 }
 
 /// <summary>A request to follow a source. It is a class, so that <see cref="object.ToString"/> shows no credentials.</summary>
@@ -85,11 +85,13 @@ internal sealed record FollowCheck
 [GenerateSerializer, Immutable, Alias("Grid.PromoteRequest")]
 internal sealed class PromoteRequest
 {
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(1);
+
     /// <summary>Whether to proceed without the source, and lose what has not arrived.</summary>
     [Id(0)] public bool Force { get; init; }
 
     /// <summary>How long a planned promotion may wait for the source, up to 6 hours.</summary>
-    [Id(1)] public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
+    [Id(1)] public TimeSpan Timeout { get; init; } = DefaultTimeout;
 
     /// <summary>The URL at which a source that is a Grid can follow this cluster afterward, or null.</summary>
     [Id(2)] public string? Reverse { get; init; }

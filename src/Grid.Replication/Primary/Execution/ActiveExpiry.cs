@@ -42,6 +42,8 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
         return true;
     }
 
+    bool IExpiredSink.Skips(Keyspace keyspace) => term.IsFollowed(keyspace.Name);
+
     void IExpiredSink.OnFieldsExpired(Keyspace keyspace, ReadOnlySpan<byte> key) => Add(keyspace, key, isWhole: false);
 
     private void Add(Keyspace keyspace, ReadOnlySpan<byte> key, bool isWhole)

@@ -227,20 +227,12 @@ internal sealed partial class BatchExecutor
     private void ExecuteClear(ref BatchRun run, PrimaryKeyspace keyspace, in Operation operation)
     {
         run.Observe(_term.LogEnd);
-        long entries = keyspace.Data.Statistics.Entries;
         if (!_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
             return;
-        if (!_term.TryReserve(Mutation.LengthMax(0, 0), out Span<byte> log))
-        {
-            run.AnswerNoMemory();
+        long offset = Entries.AppendClear(keyspace, origin, out long entries);
+        if (run.IsRefused(offset))
             return;
-        }
 
-        long offset = _term.Append(Mutation.WriteClear(log, keyspace.Data.Id, origin, entries));
-        keyspace.Data.Clear(EntryVersion.Pack(_term.Epoch, offset));
-        _sessions.Remember(origin, keyspace, 0, offset, entries, clears: true);
-        keyspace.EmptiedAt = offset;
-        keyspace.ClearedAt = offset;
         run.Wrote(offset);
         run.Answer(OperationStatus.Ok, number: entries);
     }

@@ -120,6 +120,7 @@ internal sealed partial class BatchExecutor
         if (header.Durability == WriteDurability.Persisted)
             run.DiskProblem = _replies.WhyNotPersisted();
         run.NeedsRoutingCheck = Commands.KeyCheck?.BeginBatch(header) ?? false;
+        run.Following = Commands.KeyCheck?.Routing is { Followed: not null } routing ? routing : null;
         OperationRun alike = default;
         try
         {
@@ -250,6 +251,8 @@ internal sealed partial class BatchExecutor
         if (run.Header.Repeats && _sessions.AnswerRepeated(ref run, keyspace, operation))
             return keyspace;
         if ((run.IsAboveFormatLevel || run.NeedsRoutingCheck) && Reject(ref run, keyspace, operation))
+            return keyspace;
+        if (run.Following is not null && run.IsBarredByLink(keyspace, operation))
             return keyspace;
         if (_term.Locks.IsInUse && !_gate.TryPass(ref run, keyspace, operation))
             return keyspace;

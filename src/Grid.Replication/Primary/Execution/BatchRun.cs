@@ -75,6 +75,9 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether the client's routing differs from the shard's, so that each operation must be checked.</summary>
     public bool NeedsRoutingCheck;
 
+    /// <summary>The routing if the cluster follows any keyspace, and otherwise null.</summary>
+    public KeyspaceRouting? Following;
+
     /// <summary>Whether the batch has reached a command that the format level does not allow.</summary>
     public bool IsAboveFormatLevel;
 
@@ -126,6 +129,20 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
         if (found != EntryType.String)
             Answer(OperationStatus.Invalid, number: (long)found);
         return found != EntryType.String;
+    }
+
+    /// <summary>Returns whether an operation is not allowed in a followed keyspace, and if so writes the rejection.</summary>
+    /// <remarks>The engine checks commands itself.</remarks>
+    public readonly bool IsBarredByLink(PrimaryKeyspace? keyspace, in Operation operation)
+    {
+        if (operation.IsCommand || operation.Kind is OperationKind.Statistics or OperationKind.Changes)
+            return false;
+        string name = keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace);
+        bool reads = operation.Kind is OperationKind.Get or OperationKind.Peek or OperationKind.Scan;
+        if (Following?.FindFollowed(name)?.Reject(name, reads, writes: !reads) is not { } error)
+            return false;
+        new OperationResult { Status = OperationStatus.Invalid, HasValue = true, Value = Encoding.UTF8.GetBytes(error) }.Write(Reply);
+        return true;
     }
 
     public readonly void AnswerNotOnDisk(string reason) =>

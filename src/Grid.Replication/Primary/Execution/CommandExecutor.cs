@@ -42,7 +42,8 @@ internal sealed class CommandExecutor(
 
     public ReservedKeys Reserved { get; } = new(term.Locks);
 
-    private CommandContext Context => _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch });
+    private CommandContext Context =>
+        _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch, Shard = term.Copy.Shard });
 
     /// <summary>Returns what a session records for a command: the filter of its other keys, or its reply if that is short.</summary>
     public static long ResultOf(Transaction transaction, string keyspace, ulong routingHash, ReadOnlySpan<byte> reply) =>
@@ -163,6 +164,8 @@ internal sealed class CommandExecutor(
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => term.Options.Keyspaces.GetValueOrDefault(keyspace)?.TimeToLiveMs ?? 0;
 
+    KeyspaceRouting IShardRules.Routing => KeyCheck?.Routing ?? KeyspaceRouting.Initial;
+
     bool IShardRules.RecordsEvents => term.ValueWatches.CoversEvents(_now);
 
     bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => term.ValueWatches.Covers(keyspace, key, _now);
@@ -262,6 +265,8 @@ internal sealed class CommandExecutor(
     private void Commit(ref BatchRun run, PrimaryKeyspace? routed, in Operation operation, Transaction transaction)
     {
         if (!TryCreateKeyspaces(ref run, transaction))
+            return;
+        if (transaction.Cleared is { } cleared && !FollowedClears.TryApply(ref run, term, keyspaces, entries, limits, cleared))
             return;
         if (!limits.MayGrow(ref run, _written, transaction, _context!.Exemption))
             return;

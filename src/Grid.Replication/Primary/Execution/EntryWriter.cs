@@ -51,7 +51,10 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
     public long AppendDelete(
         PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, in MutationOrigin origin = default, EntryRemoval why = EntryRemoval.Deleted)
     {
+        // A followed keyspace only hides an expired entry, because the source's next change may extend its life.
         bool expired = why == EntryRemoval.Expired;
+        if (expired && term.IsFollowed(keyspace.Data.Name))
+            return term.LogEnd;
         if (!term.TryReserve(Mutation.LengthMax(key.Length, 0), out Span<byte> log))
             return PrimaryTerm.NoMemory;
         long offset = term.Append(why == EntryRemoval.Deleted
@@ -71,6 +74,19 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
             term.Output.CountExpired(keyspace.Data);
         NoteDeleted(keyspace, hash, offset);
         return offset;
+    }
+
+    /// <summary>Appends a clear to the log and applies it.</summary>
+    /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
+    public long AppendClear(PrimaryKeyspace keyspace, in MutationOrigin origin, out long entries)
+    {
+        entries = keyspace.Data.Statistics.Entries;
+        if (!term.TryReserve(Mutation.LengthMax(0, 0), out Span<byte> log))
+            return PrimaryTerm.NoMemory;
+        long offset = term.Append(Mutation.WriteClear(log, keyspace.Data.Id, origin, entries));
+        keyspace.Data.Clear(EntryVersion.Pack(term.Epoch, offset));
+        sessions.Remember(origin, keyspace, 0, offset, entries, clears: true);
+        return keyspace.ClearedAt = keyspace.EmptiedAt = offset;
     }
 
     /// <summary>Appends a compound mutation to the log and applies it as a replica would.</summary>

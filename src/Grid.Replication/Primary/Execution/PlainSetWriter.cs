@@ -79,6 +79,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         && run.DiskProblem is null
         && run.Reply.Length <= BatchExecutor.ReplyBytesMax - (MaxSets * OperationResult.OverheadMax)
         && keyspace.Bounds is null
+        && run.Following?.FindFollowed(keyspace.Data.Name) is null
         && !term.Locks.IsInUse
         && limits.HasNoPressure
         && term.LogEnd < EntryVersion.OffsetMax - MaxSets;

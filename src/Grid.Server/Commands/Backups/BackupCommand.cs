@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
 using Grid.Silo.Cuts;
@@ -52,6 +53,7 @@ internal static class BackupCommand
             string path = GivenPath.Full(parsed.GetValue(folder)!, "DIRECTORY");
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+            await FollowCalls.WarnOfIncompleteKeyspacesAsync(cluster, status, cancellation);
             using FileFolder files = Open(path);
             ClusterSource source = new(cluster.Operator, cluster.Services.GetRequiredService<IGrainFactory>(), cluster.Services.GetRequiredService<IClusterManifestProvider>(), status)
             {

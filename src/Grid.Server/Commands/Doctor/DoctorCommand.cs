@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Status;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
@@ -105,6 +106,7 @@ internal static class DoctorCommand
             RecordChecks.Check(status, findings);
             DiskChecks.Check(status, findings);
             TransactionChecks.Check(await TransactionsCommand.AskAsync(cluster.Operator, status, TransactionChecks.MinAge, cancellation), findings);
+            FollowChecks.Check(await FollowCalls.GetLinksAsync(cluster, status, cancellation), findings);
             SiloChecks.Check(silos, NameOf, findings);
             foreach (SiloExamination silo in silos.Where(static silo => silo is { Problem: null, StopGraceSeconds: > 0 }))
                 CheckDrain(silo, $"{NameOf(silo.Silo)}: ", findings);

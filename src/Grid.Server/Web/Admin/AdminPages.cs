@@ -30,6 +30,7 @@ internal static class AdminPages
             web,
             new AdminSite(settings.Silo.ClusterId, settings.Name, token.IsSet ? ActionAccess.Token : ActionAccess.None, settings.Admin.DataAccess),
             () => health.IsStarted && usersKnown.IsCompleted ? silo.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0) : null,
+            () => silo.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0),
             silo.GetRequiredService<IGrid>,
             new AdminTokenFilter(token, logger),
             logger);

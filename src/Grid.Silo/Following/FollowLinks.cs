@@ -1,0 +1,138 @@
+using Grid.Client;
+using Grid.Formats.Operations;
+using Grid.Silo.Keyspaces;
+using Grid.Silo.Membership;
+using Grid.Silo.Metadata;
+
+namespace Grid.Silo.Following;
+
+/// <summary>Reads and changes the links in the metadata store. Thread-safe.</summary>
+internal sealed class FollowLinks(
+    ClusterKeyspaces keyspaces, IRoutingParticipants cluster, ClusterFormat format, SiloMembership membership, TimeProvider time) : IRunLinks
+{
+    private const int MaxLinks = 16;
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ConfirmationInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The links as known to this silo.</summary>
+    public IReadOnlyList<FollowLink> All => keyspaces.State.Links ?? [];
+
+    /// <summary>Completes when the links may have changed. Get it before reading them.</summary>
+    public Task NextChange => keyspaces.NextLoad;
+
+    public static string NewToken() => Guid.NewGuid().ToString("N");
+
+    public FollowLink? Find(string name) => keyspaces.State.FindLink(name);
+
+    /// <summary>Loads the links from the store.</summary>
+    public Task RefreshAsync() => keyspaces.InspectAsync();
+
+    /// <summary>Returns the silo that should run a link: its last one if that is active, and otherwise one on which all silos agree.</summary>
+    public string SiloOf(FollowLink link) => membership.Current.Active switch
+    {
+        var active when active.Contains(link.Silo) => link.Silo,
+        [] => "",
+        var active => active[link.Token.Sum(static letter => letter) % active.Count],
+    };
+
+    public bool RunsHere(FollowLink link) => SiloOf(link) == membership.Local;
+
+    /// <summary>Returns why a link cannot be added to those that this silo knows, or null. A pending link with its name is no obstacle.</summary>
+    public string? FindConflict(FollowLink link) => FindConflict(keyspaces.State, link);
+
+    /// <summary>Adds a link with a new token, and returns when every silo rejects writes to its keyspaces.</summary>
+    /// <exception cref="GridException">The link was not added, or a silo did not confirm it.</exception>
+    public async Task<FollowLink> AddAsync(FollowLink link)
+    {
+        if (await format.RaiseAsync(FormatLevels.Extended).ConfigureAwait(false) is { } refusal)
+            throw new GridException($"Following needs format level {FormatLevels.Extended}, but {refusal.Reason}.");
+        FollowLink added = link with { Token = NewToken(), Run = 0, Silo = "" };
+
+        // A write whose outcome was unknown can come back as a conflict with itself.
+        await keyspaces.ChangeLinkAsync(link.Name, state => state.FindLink(link.Name) is { } stored && stored.Token == added.Token ? stored
+            : FindConflict(state, added) is { } conflict ? throw new GridException(conflict)
+            : added).ConfigureAwait(false);
+        await ConfirmAsync(CancellationToken.None).ConfigureAwait(false);
+        return added;
+    }
+
+    /// <summary>Changes a link, and returns it when every silo has loaded it. A change of its phase ends its current run.</summary>
+    /// <param name="name">The link's name.</param>
+    /// <param name="change">Returns the new link, or null for no change. It is called again after a conflict.</param>
+    /// <returns>Null if there is no such link.</returns>
+    public async Task<FollowLink?> UpdateAsync(string name, Func<FollowLink, FollowLink?> change)
+    {
+        FollowLink? link = await keyspaces.ChangeLinkAsync(name, state => state.FindLink(name) is not { } stored ? null
+            : change(stored) is not { } next ? stored
+            : next.Phase == stored.Phase ? next
+            : next with { Run = state.Version }).ConfigureAwait(false);
+        await ConfirmAsync(CancellationToken.None).ConfigureAwait(false);
+        return link;
+    }
+
+    /// <summary>Removes a link at once. It does not fence the link's runner, so it is for links that have applied nothing.</summary>
+    public Task RemoveAsync(string name) => keyspaces.ChangeLinkAsync(name, static _ => null);
+
+    /// <summary>Ends a link's current run, so that a new one starts at once.</summary>
+    public Task RestartAsync(string name) =>
+        keyspaces.ChangeLinkAsync(name, state => state.FindLink(name) is { } link ? link with { Run = state.Version } : null);
+
+    /// <summary>Changes a link and gives it a new run number, which ends its current run.</summary>
+    /// <param name="known">The link, in any version.</param>
+    /// <param name="change">Returns the new link or null to remove it, or throws. It is called again after a conflict.</param>
+    /// <exception cref="GridException">The link has been removed or replaced.</exception>
+    public Task<FollowLink?> InterruptAsync(FollowLink known, Func<FollowLink, FollowLink?> change) =>
+        keyspaces.ChangeLinkAsync(known.Name, state => state.FindLink(known.Name) is { } stored && stored.Token == known.Token
+            ? change(stored) is { } next ? next with { Run = state.Version } : null
+            : throw new GridException($"Link '{known.Name}' has ended."));
+
+    /// <summary>Starts a run on this silo, and returns the link with its number.</summary>
+    /// <exception cref="GridException">The link has ended, belongs to another silo, or waits for an operator.</exception>
+    public async Task<FollowLink> BeginRunAsync(FollowLink known) =>
+        (await InterruptAsync(known, stored => RunsHere(stored) && stored.NeedsRunner
+            ? stored with { Silo = membership.Local }
+            : throw Superseded(known)).ConfigureAwait(false))!;
+
+    public Task<FollowLink?> ChangeInRunAsync(FollowLink run, Func<FollowLink, FollowLink?> change) =>
+        keyspaces.ChangeLinkAsync(run.Name, state => state.FindLink(run.Name) is { } stored && (stored.Token, stored.Run) == (run.Token, run.Run)
+            ? change(stored)
+            : throw Superseded(run));
+
+    public async Task ConfirmAsync(CancellationToken cancellation)
+    {
+        long began = time.GetTimestamp();
+        while (await cluster.ReloadEverywhereAsync().WaitAsync(cancellation).ConfigureAwait(false) is { Length: > 0 } silent)
+        {
+            if (time.GetElapsedTime(began) > ConfirmationTimeout)
+                throw new GridUnavailableException($"These silos did not confirm a change of the links: {string.Join(", ", silent)}.");
+            await Task.Delay(ConfirmationInterval, time, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns the keyspaces of a link that have entries.</summary>
+    public async Task<string[]> FindUsedKeyspacesAsync(FollowLink link)
+    {
+        long[] counts = await Task.WhenAll(link.Keyspaces.Select(cluster.CountAsync)).ConfigureAwait(false);
+        return [.. link.Keyspaces.Where((_, index) => counts[index] > 0)];
+    }
+
+    private static GridException Superseded(FollowLink run) => new($"Link '{run.Name}' has ended, or another run has taken it over.");
+
+    private static string? FindConflict(KeyspacesState state, FollowLink link)
+    {
+        FollowLink[] others = [.. state.Links?.Where(other => other.Name != link.Name || other.Phase != FollowPhase.Pending) ?? []];
+        if (others.Length >= MaxLinks)
+            return $"A cluster can have at most {MaxLinks} links.";
+        if (Array.Exists(others, other => other.Name == link.Name))
+            return $"Link '{link.Name}' exists. Choose another name, or stop that link first.";
+        foreach (string keyspace in link.Keyspaces)
+        {
+            if (Array.Find(others, other => other.Phase != FollowPhase.Promoted && other.Keyspaces.Contains(keyspace)) is { } other)
+                return $"Keyspace '{keyspace}' already follows link '{other.Name}'.";
+            if (state.Routing?.Frozen.Contains(keyspace) is true)
+                return $"Keyspace '{keyspace}' is changing its routing. Try again.";
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,174 @@
+using System.Text;
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Formats.Buffers;
+using Grid.Formats.Commands;
+using Grid.Formats.Following;
+using Grid.Silo.Keyspaces;
+
+namespace Grid.Silo.Following;
+
+/// <summary>The stored links, as a run uses them.</summary>
+internal interface IRunLinks
+{
+    /// <summary>Changes a link on behalf of its run.</summary>
+    /// <param name="run">The link as the run knows it.</param>
+    /// <param name="change">Returns the new link, the same instance for no change, or null to remove it.</param>
+    /// <exception cref="GridException">The run is no longer the link's latest one.</exception>
+    Task<FollowLink?> ChangeInRunAsync(FollowLink run, Func<FollowLink, FollowLink?> change);
+
+    /// <summary>Waits until every silo that can host a copy has loaded the stored links.</summary>
+    /// <exception cref="GridUnavailableException">A silo did not.</exception>
+    Task ConfirmAsync(CancellationToken cancellation);
+}
+
+/// <summary>The steps of one run on the shards and the stored link. Their order is what makes a failure at any point safe.</summary>
+/// <param name="started">The link with the run's number.</param>
+/// <param name="links">The links.</param>
+/// <param name="shards">Sends the commands.</param>
+/// <param name="report">Receives the progress.</param>
+internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCaller shards, Action<FollowProgress> report) : IFollowTarget
+{
+    /// <summary>After a load, a disk can be behind by many timeouts of a persisted write.</summary>
+    private const int MaxFlushAttempts = 30;
+
+    private readonly FollowFence _fence = new(started.Name, started.Token, started.Run);
+    private volatile FollowLink _link = started;
+
+    public FollowLink Link => _link;
+
+    public int ShardCount => shards.ShardCount;
+
+    public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => shards.ShardOf(keyspace, key);
+
+    /// <remarks>It also makes every shard reject earlier runs.</remarks>
+    public Task<FollowRecord[]> ReadPositionsAsync(CancellationToken cancellation) =>
+        Task.WhenAll(AllShards(shard => FenceAsync(shard, resetsPositions: false, Durability.Replicated, cancellation)));
+
+    public async Task ApplyAsync(FollowBatch batch, CancellationToken cancellation)
+    {
+        PooledBuffer command = PooledBuffer.Rent(batch.Bytes + 1024);
+        batch.Write(command, _fence);
+        await CallAsync(batch.Home, command, Durability.Replicated, cancellation).ConfigureAwait(false);
+    }
+
+    public Task BeginSyncAsync(CancellationToken cancellation) => RejectReadsAsync(keepsEntries: true, cancellation);
+
+    public async Task ResetAsync(CancellationToken cancellation)
+    {
+        await RejectReadsAsync(keepsEntries: false, cancellation).ConfigureAwait(false);
+
+        // The positions go first, so that no failure leaves a shard with a position but without its entries.
+        await Task.WhenAll(AllShards(shard => FenceAsync(shard, resetsPositions: true, Durability.Replicated, cancellation))).ConfigureAwait(false);
+        await Task.WhenAll(AllShards(shard => ApplyAsync(
+            Link.Keyspaces.Aggregate(new FollowBatch().Advance(shard, [], []), static (batch, keyspace) => batch.Clear(keyspace)),
+            cancellation))).ConfigureAwait(false);
+    }
+
+    public async Task CompleteSyncAsync(CancellationToken cancellation)
+    {
+        await FlushAsync(cancellation).ConfigureAwait(false);
+        await ChangeAsync(static link => link.IsComplete ? link : link with { IsComplete = true, IsRepairing = false }).ConfigureAwait(false);
+    }
+
+    public Task SaveStateAsync(string state, CancellationToken cancellation) =>
+        ChangeAsync(link => link.SourceState == state ? link : link with { SourceState = state }).WaitAsync(cancellation);
+
+    public void Report(FollowProgress progress) => report(progress);
+
+    /// <summary>Applies the source's last changes so that they survive a restart. A planned promotion can then be decided.</summary>
+    public async Task<string[]> DrainAsync(IFollowSession session, PromoteRequest request, CancellationToken cancellation)
+    {
+        string[] notes = await session.DrainAsync(request, cancellation).ConfigureAwait(false);
+        await FlushAsync(cancellation).ConfigureAwait(false);
+        return notes;
+    }
+
+    /// <summary>Makes the keyspaces writable, and returns the source's notes.</summary>
+    public async Task<string[]> PromoteAsync(IFollowSource source, CancellationToken cancellation)
+    {
+        // No batch of an earlier run may arrive after a client's first write.
+        await FlushAsync(cancellation).ConfigureAwait(false);
+        string[] notes = await source.PreparePromotionAsync(this, cancellation).ConfigureAwait(false);
+        await ChangeAsync(static link => link with { Phase = FollowPhase.Promoted }).ConfigureAwait(false);
+        return notes;
+    }
+
+    /// <summary>Removes the link. If its keyspaces are not writable yet, it fences earlier runs first.</summary>
+    public async Task RemoveAsync(CancellationToken cancellation)
+    {
+        if (Link.Phase != FollowPhase.Promoted)
+            await FlushAsync(cancellation).ConfigureAwait(false);
+        await links.ChangeInRunAsync(Link, static _ => null).ConfigureAwait(false);
+    }
+
+    /// <summary>Stops the link until an operator acts, unless the run has been superseded.</summary>
+    public Task FailAsync(string reason) => ChangeAsync(link => link with { Phase = FollowPhase.Failed, Error = reason });
+
+    private async Task ChangeAsync(Func<FollowLink, FollowLink> change) => _link = (await links.ChangeInRunAsync(_link, change).ConfigureAwait(false))!;
+
+    private async Task RejectReadsAsync(bool keepsEntries, CancellationToken cancellation)
+    {
+        await ChangeAsync(link => link with { IsComplete = false, IsRepairing = keepsEntries && (link.IsComplete || link.IsRepairing) })
+            .ConfigureAwait(false);
+        await links.ConfirmAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Fences every shard, and waits until that and all earlier changes are on its disks, if it has any.</summary>
+    private Task FlushAsync(CancellationToken cancellation) => Task.WhenAll(AllShards(shard => FlushShardAsync(shard, cancellation)));
+
+    private IEnumerable<T> AllShards<T>(Func<int, T> call) => Enumerable.Range(0, ShardCount).Select(call);
+
+    private async Task FlushShardAsync(int shard, CancellationToken cancellation)
+    {
+        Durability durability = Durability.Persisted;
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await FenceAsync(shard, resetsPositions: false, durability, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (GridNotPersistedException)
+            {
+                durability = Durability.Replicated;
+            }
+            catch (GridIndeterminateException) when (attempt < MaxFlushAttempts)
+            {
+                // A fence can be repeated.
+            }
+        }
+    }
+
+    private async Task<FollowRecord> FenceAsync(int shard, bool resetsPositions, Durability durability, CancellationToken cancellation)
+    {
+        PooledBuffer command = PooledBuffer.Rent(256);
+        FollowBatch.WriteFence(command, _fence, shard, resetsPositions);
+        byte[] reply = await CallAsync(shard, command, durability, cancellation).ConfigureAwait(false);
+        return FollowRecord.Read(new RespReader(reply).Read().Text);
+    }
+
+    /// <summary>Sends a command and releases its buffer.</summary>
+    private async Task<byte[]> CallAsync(int shard, PooledBuffer command, Durability durability, CancellationToken cancellation)
+    {
+        Task<byte[]> call;
+        try
+        {
+            call = command.Length <= GridLimits.ValueBytesMax
+                ? shards.CallAsync(shard, command.Span, durability, cancellation)
+                : throw new FollowException($"A transaction of the source has {command.Length >> 20} MiB, but a call can have at most 64 MiB.");
+        }
+        finally
+        {
+            command.Release();
+        }
+
+        byte[] reply = await call.ConfigureAwait(false);
+        if (reply[0] != (byte)RespType.Error)
+            return reply;
+        string[] error = Encoding.UTF8.GetString(new RespReader(reply).Read().Text).Split(' ', 2);
+        throw error[0] is "FENCED" or "TRYAGAIN" or "OOM" or "CROSSSLOT"
+            ? new GridUnavailableException($"{error[^1]}.")
+            : new FollowException($"A change of the source cannot be applied: {error[^1].TrimEnd('.')}.");
+    }
+}
