@@ -172,6 +172,26 @@ groups:
           description: "A transaction across shards has been unfinished for over a minute, and its keys are locked. Run 'grid transactions' and 'grid status'."
           runbook_url: deploy/README.md#gridtransactionsindoubt
 
+      - alert: GridFollowerDisconnected
+        expr: max by (job, grid_follow_link) (grid_follow_connected) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Link {{ $labels.grid_follow_link }} is not following its source"
+          description: "The link has received nothing for two minutes, so its keyspaces are getting stale. Run 'grid follow status'."
+          runbook_url: deploy/README.md#gridfollowerdisconnected
+
+      - alert: GridFollowerLagging
+        expr: max by (job, grid_follow_link) (grid_follow_lag_seconds) > 30
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Link {{ $labels.grid_follow_link }} is behind its source"
+          description: "The link has been over 30 s behind for two minutes. A forced promotion would lose these changes. Run 'grid follow status'."
+          runbook_url: deploy/README.md#gridfollowerlagging
+
       - alert: GridOperationsFailing
         expr: job:grid_operations_failed:ratio_rate5m > 0.01
         for: 5m

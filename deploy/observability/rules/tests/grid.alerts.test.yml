@@ -548,6 +548,62 @@ tests:
         alertname: GridTransactionsInDoubt
         exp_alerts: []
 
+  - name: GridFollowerDisconnected fires
+    interval: 1m
+    input_series:
+      - series: 'grid_follow_connected{job="grid", instance="a:8080", grid_follow_link="east"}'
+        values: '1 1 0x8'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: GridFollowerDisconnected
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid"
+              grid_follow_link: "east"
+            exp_annotations:
+              summary: "Link east is not following its source"
+              description: "The link has received nothing for two minutes, so its keyspaces are getting stale. Run 'grid follow status'."
+              runbook_url: "deploy/README.md#gridfollowerdisconnected"
+
+  - name: GridFollowerDisconnected is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_follow_connected{job="grid", instance="a:8080", grid_follow_link="east"}'
+        values: '1 0 1x8'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: GridFollowerDisconnected
+        exp_alerts: []
+
+  - name: GridFollowerLagging fires
+    interval: 1m
+    input_series:
+      - series: 'grid_follow_lag_seconds{job="grid", instance="a:8080", grid_follow_link="east"}'
+        values: '0 1 40+60x8'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: GridFollowerLagging
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_follow_link: "east"
+            exp_annotations:
+              summary: "Link east is behind its source"
+              description: "The link has been over 30 s behind for two minutes. A forced promotion would lose these changes. Run 'grid follow status'."
+              runbook_url: "deploy/README.md#gridfollowerlagging"
+
+  - name: GridFollowerLagging is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_follow_lag_seconds{job="grid", instance="a:8080", grid_follow_link="east"}'
+        values: '0 45 1x8'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: GridFollowerLagging
+        exp_alerts: []
+
   - name: GridOperationsFailing fires
     interval: 1m
     input_series:
