@@ -33,6 +33,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
             .SelectMany(static file => File.ReadLines(file).Where(static line => !line.TrimStart().StartsWith('#') && !line.Contains("description:", StringComparison.Ordinal)))
             .SelectMany(static line => Metric().Matches(line))
             .Select(static match => match.Value)
+            .Where(static metric => !metric.StartsWith("grid_follow_", StringComparison.Ordinal)) // This cluster has no link.
             .Distinct()
             .Order(StringComparer.Ordinal)];
 

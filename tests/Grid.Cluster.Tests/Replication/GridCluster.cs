@@ -71,7 +71,9 @@ internal sealed class GridCluster : IAsyncDisposable
     public const int QuickProbeMs = 500;
 
     /// <summary>Starts silos. By default, a silo that stalls for a few seconds is not declared dead.</summary>
-    public static async Task<GridCluster> StartAsync(short silos, Action<GridOptions> configure, IGridStreamFaults? faults = null, TimeSpan claimTime = default, int probeMs = 5000)
+    public static async Task<GridCluster> StartAsync(
+        short silos, Action<GridOptions> configure, IGridStreamFaults? faults = null, TimeSpan claimTime = default, int probeMs = 5000,
+        Action<IServiceCollection>? services = null)
     {
         TestRecordStorage records = new();
         Counters counters = new();
@@ -86,6 +88,7 @@ internal sealed class GridCluster : IAsyncDisposable
         {
             silo.Services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, records);
             silo.Services.AddSingleton<IMeterFactory>(counters);
+            services?.Invoke(silo.Services);
             if (faults is not null)
                 silo.Services.AddKeyedSingleton(GridConstants.StreamProvider, faults);
 
@@ -102,9 +105,9 @@ internal sealed class GridCluster : IAsyncDisposable
             });
 
             // Only a test empties the store during bootstrap, and the membership is never lost.
-            silo.Services.AddSingleton(services =>
+            silo.Services.AddSingleton(provider =>
             {
-                ClusterBootstrap bootstrap = ActivatorUtilities.CreateInstance<ClusterBootstrap>(services);
+                ClusterBootstrap bootstrap = ActivatorUtilities.CreateInstance<ClusterBootstrap>(provider);
                 bootstrap.ClaimTime = claimTime;
                 bootstrap.WriteBackTime = TimeSpan.Zero;
                 return bootstrap;
