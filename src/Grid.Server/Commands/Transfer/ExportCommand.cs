@@ -4,6 +4,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
+using Grid.Server.Commands.Following;
 using Grid.Server.Terminals;
 using Grid.Silo;
 using Grid.Silo.Cuts;
@@ -58,6 +59,7 @@ internal static class ExportCommand
             ExportTarget target = ExportTarget.Find(parsed.GetValue(file)!);
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+            await FollowCalls.WarnOfIncompleteKeyspacesAsync(cluster, status, cancellation);
             string[] chosen = parsed.GetValue(keyspace) ?? [];
             KeyspacePage known = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
             ExpectKnown(known, chosen);
