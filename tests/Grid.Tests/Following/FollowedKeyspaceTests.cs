@@ -40,6 +40,7 @@ public sealed class FollowedKeyspaceTests : IDisposable
         [
             Op.Set("0a"), Op.Delete("0a"), Op.Add("0a", 1), Op.Expire("0a", 1), Op.Clear(), Command("SET 0a 2"), Command("DEL 0missing"),
             Command("GETEX 0a PERSIST"), Command("MSET 0a 2 1a 3"), Command("SORT 0list STORE 0a"),
+            Command("GRID.DB.FLUSHDB"), Command("GRID.DB.SWAPDB other ks") with { Keyspace = "other" },
             Command("GRID.MOVE 0b ks") with { Keyspace = "other" },
         ];
         Do(Op.Set("0b") with { Keyspace = "other" });
@@ -83,6 +84,14 @@ public sealed class FollowedKeyspaceTests : IDisposable
         Assert.Equal((OperationStatus.NotFound, ":0\r\n"), (Do(Op.Get("0a")).Status, Do(Command("EXISTS 0a 1a")).Value));
         Apply("PERSIST 0a", "PERSIST 1a");
         Assert.Equal(":2\r\n", Do(Command("EXISTS 0a 1a")).Value);
+    }
+
+    [Fact]
+    public void An_expired_entry_keeps_its_expiry_when_it_moves_between_shards()
+    {
+        Apply("PEXPIREAT 1a 1");
+        Apply("RENAME 1a 0b");
+        Assert.Equal(("2", OperationStatus.NotFound), (_shards.StoredAt("0b"), Do(Op.Get("0b")).Status));
     }
 
     [Fact]
