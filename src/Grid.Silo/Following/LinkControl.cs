@@ -30,6 +30,7 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
         if (request is { Force: true, Reverse: not null })
             throw new GridException("A forced promotion cannot reverse the link. Run 'grid follow' on the former source when it returns.");
         FollowLink link = DemandPromotable(Link, request.Force);
+        double? lagSeconds = runner.Progress.StatusOf(link, "").LagSeconds;
         (string[] drained, long run) = request.Force || link.Phase == FollowPhase.Promoting
             ? ([], 0)
             : await CallSessionAsync("be promoted without --force", request.Timeout, async (running, token) =>
@@ -43,8 +44,8 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
         string[] remaining = await HasEndedAsync().ConfigureAwait(false)
             ? []
             : ["The link remains until the former source has been notified. See 'grid follow status'."];
-        string[] mixed = decided is { IsComplete: false } ? ["A sync was interrupted, so the keyspaces mix older and newer data of the source."] : [];
-        return new FollowOutcome([.. link.Keyspaces], [.. drained, .. mixed, .. prepared, .. remaining]);
+        string[] losses = decided!.IsForced ? [DescribeLoss(decided, lagSeconds)] : [];
+        return new FollowOutcome([.. link.Keyspaces], [.. drained, .. losses, .. prepared, .. remaining]);
     }
 
     public async Task<FollowOutcome> StopAsync(bool force)
@@ -64,6 +65,11 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
         return new FollowOutcome(
             [.. link.Keyspaces], stopping is { IsComplete: false } ? ["The sync was incomplete, so the keyspaces lack some of the source's data."] : []);
     }
+
+    private static string DescribeLoss(FollowLink link, double? lagSeconds) =>
+        !link.IsComplete ? "A sync was interrupted, so the keyspaces mix older and newer data of the source."
+        : lagSeconds is { } seconds ? $"Changes that the source made in the last {(long)Math.Ceiling(seconds)} s may be lost."
+        : "Changes that the source made since the link was last connected are lost.";
 
     private static FollowLink DemandPromotable(FollowLink link, bool force) => link switch
     {
