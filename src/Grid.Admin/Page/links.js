@@ -15,7 +15,7 @@ export function links(overview, redraw) {
   const actions = link => !state.unlocked ? null : [
     link.state === "Promoted" ? null : [button("Verify …", () => askVerify(link, redraw)), " ", button("Promote …", () => askPromote(link, redraw)), " "],
     button("Stop …", () => askStop(link, redraw))];
-  const cells = link => [link.name, link.source, link.keyspaces.join(", "), describe(link), lag(link), actions(link)];
+  const cells = link => [link.name, link.source, names(link.keyspaces), describe(link), lag(link), actions(link)];
   return h("section", { key: "links", id: "links", "aria-labelledby": "links-title" },
     h("div", { class: "head" }, h("h2", { id: "links-title" }, "Following"), h("span", { class: "grow" }),
       h("span", { class: "note", role: "status" }, outcome),
@@ -24,6 +24,8 @@ export function links(overview, redraw) {
       h("thead", null, h("tr", null, ["Link", "Source", "Keyspaces", "State", "Lag", "Actions"].map(text => h("th", { key: text, scope: "col" }, text)))),
       h("tbody", null, all.map(link => h("tr", { key: link.name }, cells(link).map(cell => h("td", null, cell))))))));
 }
+
+const names = all => h("span", { title: all.join(", ") }, all.slice(0, 3).join(", "), all.length > 3 ? ` and ${all.length - 3} more` : "");
 
 const describe = link => [link.state.toLowerCase(), link.isReadable ? "" : ", reads rejected", link.detail ? `: ${link.detail}` : "",
   link.error ? h("div", { class: "bad-text" }, link.error) : null];
