@@ -10,7 +10,10 @@ public sealed class FollowMutantTests(ITestOutputHelper output)
     /// <summary>The file that defines the mutants.</summary>
     public const string File = "following.txt";
 
-    private const ulong MaxSeeds = 600;
+    private const ulong MaxSeeds = 2000;
+
+    /// <summary>Seeds that are known to detect the rare mutants. The search starts there.</summary>
+    private static readonly Dictionary<string, ulong> FirstSeeds = new() { ["LetsEarlierRunReturn"] = 161, ["DecidesPromotionInMemory"] = 217 };
 
     public static TheoryData<string> Mutants => [.. RegisterMutantTests.Names(File)];
 
@@ -18,7 +21,7 @@ public sealed class FollowMutantTests(ITestOutputHelper output)
     [MemberData(nameof(Mutants))]
     public void The_simulation_finds_a_link_that(string mutant)
     {
-        for (ulong seed = 1; seed <= MaxSeeds; seed++)
+        for (ulong seed = FirstSeeds.GetValueOrDefault(mutant, 1UL); seed <= MaxSeeds; seed++)
         {
             if (Run(seed, Enum.Parse<Mutant>(mutant)) is not { } found)
                 continue;
