@@ -1,0 +1,209 @@
+using Grid.Commands.Transactions;
+using Grid.Formats.Aof;
+using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
+using Grid.Formats.Commands;
+using Grid.Formats.Following;
+using Grid.Formats.Rdb;
+using Grid.Resp.Commands;
+using Grid.Silo.Following;
+
+namespace Grid.Silo.Psync;
+
+/// <summary>Writes the entries of a snapshot or of DUMP payloads, in batches that have no position. Not thread-safe.</summary>
+/// <remarks>Anything that Grid cannot store throws <see cref="FollowException"/>. Expired entries are stored too, until the source deletes them.</remarks>
+internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
+{
+    /// <summary>Keeps a batch's buffer off the large object heap.</summary>
+    private const int BatchBytes = 48 << 10;
+    private const int MaxBytesInFlight = 8 << 20;
+
+    private readonly IFollowTarget _target;
+    private readonly SourceSettings _settings;
+    private readonly string _stream;
+    private readonly FollowBatch?[] _filling;
+    private readonly Queue<FollowBatch> _full = new();
+    private readonly Queue<(Task Call, int Bytes)> _inFlight = new();
+    private readonly ReusableBuffer _command = new();
+    private readonly PieceBuilder _pieces;
+    private long _bytesInFlight;
+    private string? _keyspace;
+    private bool _isSet;
+
+    /// <summary>Distinguishes the staged pieces of each collection from those of earlier loads of its key.</summary>
+    private ulong _load = (ulong)Random.Shared.NextInt64();
+
+    public EntryLoader(IFollowTarget target, SourceSettings settings, string stream)
+    {
+        (_target, _settings, _stream, _filling) = (target, settings, stream, new FollowBatch?[target.ShardCount]);
+        _pieces = new PieceBuilder(OnPiece);
+        _keyspace = settings.Databases.GetValueOrDefault(0);
+    }
+
+    /// <summary>The libraries of the snapshot.</summary>
+    public FunctionLibraries Functions { get; } = new();
+
+    public long Entries { get; private set; }
+
+    /// <summary>The database that is selected where the commands begin. A replica that passes on its primary's stream sends no SELECT.</summary>
+    public int StreamDatabase { get; private set; }
+
+    public void OnAux(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        if (name.SequenceEqual("repl-stream-db"u8) && NumberText.TryParse(value, out long database) && database is >= 0 and <= int.MaxValue)
+            StreamDatabase = (int)database;
+    }
+
+    public void OnSelectDb(int database) => _keyspace = _settings.KeyspaceOf(database);
+
+    public void OnString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
+    {
+        if (!Accepts(key))
+            return;
+        CommandWriter set = Start("SET"u8).Add(key).Add(value);
+        Add(_keyspace!, key, (expiryUnixMs is { } expiry ? set.Add("PXAT"u8).Add(Math.Max(expiry, 1)) : set).Written);
+    }
+
+    public void OnCollection(ReadOnlySpan<byte> key, EntryType type, long? expiryUnixMs)
+    {
+        _ = Accepts(key);
+        (_isSet, _load) = (type == EntryType.Set, _load + 1);
+        _pieces.Begin(key, type, expiryUnixMs is { } expiry ? Math.Max(expiry, 1) : 0);
+    }
+
+    public void OnItem(Item item, long expiryUnixMs)
+    {
+        if (_keyspace is null)
+            return;
+        if (_isSet && expiryUnixMs != 0)
+            throw Unsupported(_pieces.Key, "has set members with their own expiry");
+        _pieces.Add(item);
+    }
+
+    public void OnCollectionEnd(ulong oversizedBytes)
+    {
+        if (_keyspace is not null && oversizedBytes > 0)
+            throw Unsupported(_pieces.Key, $"has an element of {oversizedBytes} bytes");
+        _pieces.End();
+    }
+
+    public void OnSkipped(string typeName, ReadOnlySpan<byte> key)
+    {
+        // A loaded module writes auxiliary data even if nothing uses it. The check warns of modules.
+        if (typeName == "slot-import")
+            throw new ResyncException("The source is moving slots");
+        if (_keyspace is not null && !typeName.StartsWith("module-aux", StringComparison.Ordinal))
+            throw Unsupported(key, $"has the type '{typeName}'");
+    }
+
+    public void OnTooLong(ReadOnlySpan<byte> key, ulong keyLength, ulong valueLength)
+    {
+        if (_keyspace is not null)
+            throw Unsupported(key, valueLength > 0 ? $"has a value of {valueLength} bytes" : $"is {keyLength} bytes long");
+    }
+
+    public void OnCommand(LoggedCommand command) =>
+        throw new FollowException("The source's snapshot contains commands, which Grid cannot apply. Make the source fork for its snapshots.");
+
+    public void OnLibrary(ReadOnlySpan<byte> code) => Functions.Load(code.ToArray());
+
+    /// <summary>Replaces an entry of the selected database with a payload of DUMP, or deletes it if there is none.</summary>
+    public void Restore(byte[] key, SourceReply dump, long? expiryUnixMs)
+    {
+        if (dump.IsNull)
+        {
+            if (key.Length > 0)
+                Add(_keyspace!, key, Start("DEL"u8).Add(key).Written);
+            return;
+        }
+
+        if (dump.IsOversized)
+            throw Unsupported(key, $"has more than {SourceConnection.MaxReplyBytes >> 20} MiB, which is the limit without PSYNC");
+        EntryType type = (DumpPayload.IsIntact(dump.Bytes) ? DumpPayload.TypeOf(dump.Bytes) : null)
+            ?? throw Unsupported(key, $"has the RDB type {dump.Bytes.FirstOrDefault()} or an unknown RDB version");
+        if (type == EntryType.String)
+        {
+            DumpPayload.Read(dump.Bytes, Client.GridLimits.ValueBytesMax, new StringReceiver(this, key, expiryUnixMs));
+            return;
+        }
+
+        OnCollection(key, type, expiryUnixMs);
+        DumpPayload.Read(dump.Bytes, Client.GridLimits.ValueBytesMax, this);
+        OnCollectionEnd(oversizedBytes: 0);
+    }
+
+    public void Store(FunctionLibraries functions)
+    {
+        foreach (byte[] command in functions.TakeCommands())
+            Add(FunctionStore.Keyspace, FunctionStore.Key, command);
+    }
+
+    /// <summary>Sends the full batches, and waits while too many are in flight.</summary>
+    public async ValueTask SendAsync(CancellationToken cancellation)
+    {
+        while (_full.TryDequeue(out FollowBatch? batch))
+        {
+            _inFlight.Enqueue((_target.ApplyAsync(batch, cancellation), batch.Bytes));
+            _bytesInFlight += batch.Bytes;
+            await WaitAsync(MaxBytesInFlight).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Sends all batches and waits for them.</summary>
+    public async Task FlushAsync(CancellationToken cancellation)
+    {
+        foreach (FollowBatch batch in _filling.OfType<FollowBatch>())
+            _full.Enqueue(batch);
+        Array.Clear(_filling);
+        await SendAsync(cancellation).ConfigureAwait(false);
+        await WaitAsync(maxBytes: 0).ConfigureAwait(false);
+    }
+
+    private async ValueTask WaitAsync(long maxBytes)
+    {
+        while (_bytesInFlight > maxBytes)
+        {
+            (Task call, int bytes) = _inFlight.Dequeue();
+            await call.ConfigureAwait(false);
+            _bytesInFlight -= bytes;
+        }
+    }
+
+    private bool Accepts(ReadOnlySpan<byte> key)
+    {
+        if (_keyspace is null)
+            return false;
+        if (key.IsEmpty)
+            throw Unsupported(key, "is empty");
+        Entries++;
+        return true;
+    }
+
+    private void OnPiece(in CollectionPiece piece) =>
+        Add(_keyspace!, piece.Key, Start("GRID.LOAD"u8).Add(piece.Key).Add((piece with { Version = _load }).ToArray()).Written);
+
+    private CommandWriter Start(ReadOnlySpan<byte> name)
+    {
+        _command.Clear();
+        return new CommandWriter(_command.Buffer).Add(name);
+    }
+
+    private void Add(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> command)
+    {
+        int shard = _target.ShardOf(keyspace, key);
+        FollowBatch batch = _filling[shard] ??= new FollowBatch(_stream).Advance(shard, [], []);
+        if (batch.Add(keyspace, command).Bytes < BatchBytes)
+            return;
+        _full.Enqueue(batch);
+        _filling[shard] = null;
+    }
+
+    private FollowException Unsupported(ReadOnlySpan<byte> key, string problem) => new(
+        $"Grid cannot store the key '{CommandException.Quote(key)}' of keyspace '{_keyspace}': it {problem}. Remove it from the source, " +
+        "or leave out its database, and run `grid follow` again.");
+
+    private sealed class StringReceiver(EntryLoader loader, byte[] key, long? keyExpiryUnixMs) : IRdbItemHandler
+    {
+        public void OnItem(Item item, long expiryUnixMs) => loader.OnString(key, item.Value, keyExpiryUnixMs);
+    }
+}

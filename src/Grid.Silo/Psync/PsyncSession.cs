@@ -1,0 +1,92 @@
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Formats.Following;
+using Grid.Silo.Following;
+
+namespace Grid.Silo.Psync;
+
+/// <summary>Follows each primary of the source as a replica does. Either all streams resume, or all begin with a snapshot.</summary>
+internal sealed class PsyncSession(IFollowTarget target, IGrid grid, TimeProvider time) : RedisSession(target, time)
+{
+    private PrimaryFollower[] _followers = [];
+
+    protected override async Task FollowAsync(SourceSettings settings, CancellationToken cancellation)
+    {
+        FollowRecord[]? records = Target.Link.IsComplete ? await Target.ReadPositionsAsync(cancellation).ConfigureAwait(false) : null;
+        string standalone = PrimaryFollower.StreamNameOf(settings, new SourcePrimary(default, Slots: ""));
+        CommandStream? applied = records is null ? null : CommandStream.Resume(Target, standalone, records);
+        SourceLayout layout = await FindAsync(settings, info => PrimaryFollower.CanResume(applied, info), cancellation).ConfigureAwait(false);
+        _followers = [.. layout.Primaries.Select(primary => new PrimaryFollower(Target, layout, primary, grid, Time))];
+        try
+        {
+            await Task.WhenAll(_followers.Select(follower => follower.ConnectAsync(records, cancellation))).ConfigureAwait(false);
+            if (!Array.TrueForAll(_followers, static follower => follower.Resumes))
+            {
+                await Task.WhenAll(_followers.Where(static one => one.Resumes).Select(one => one.ConnectAsync(records: null, cancellation)))
+                    .ConfigureAwait(false);
+                await Target.ResetAsync(cancellation).ConfigureAwait(false);
+            }
+
+            await ConcurrentWork.RunAsync(
+                [.. _followers.Select(Func<CancellationToken, Task> (follower) => follower.RunAsync), token => ReportAsync(layout, token)],
+                cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            Array.ForEach(_followers, static follower => follower.Dispose());
+        }
+    }
+
+    protected override Task<FollowComparison> CompareAsync(SourceLayout layout, CancellationToken cancellation)
+    {
+        return new SourceComparison(layout, grid, Time, ReadAtOneOffsetAsync, isExact: true).RunAsync(cancellation);
+
+        // The stream is held before the source reads the keys, and then runs exactly to the offset of that read.
+        async Task<List<KeyPair>> ReadAtOneOffsetAsync(KeyPage page)
+        {
+            PrimaryFollower follower = _followers[page.Primary];
+            List<KeyPair> pairs = [];
+            try
+            {
+                foreach (byte[][] keys in page.SplitForTransactions(layout.Primaries[page.Primary].IsInCluster))
+                {
+                    follower.Gate.Limit = 0;
+                    (SourceInfo info, EntryDigest[] digests) = await page.Source.DigestAtomicallyAsync(keys, cancellation).ConfigureAwait(false);
+                    long offset = follower.Gate.Limit = follower.OffsetOf(info);
+                    await follower.Gate.WaitUntilAppliedAsync(offset, cancellation).ConfigureAwait(false);
+                    pairs.AddRange(await page.Local.PairAsync(keys, digests, cancellation).ConfigureAwait(false));
+                }
+            }
+            finally
+            {
+                follower.Gate.Limit = long.MaxValue;
+            }
+
+            return pairs;
+        }
+    }
+
+    protected override async Task<string[]> CatchUpAsync(SourceLayout layout, SourceInfo[] infos, CancellationToken cancellation)
+    {
+        foreach ((PrimaryFollower follower, SourceInfo info) in _followers.Zip(infos))
+            await follower.Gate.WaitUntilAppliedAsync(follower.OffsetOf(info), cancellation).ConfigureAwait(false);
+        return [$"Grid has all writes of the source, up to offset {string.Join(", ", infos.Select(static info => info.Offset))}."];
+    }
+
+    private async Task ReportAsync(SourceLayout layout, CancellationToken cancellation)
+    {
+        Task loaded = Task.WhenAll(_followers.Select(static follower => follower.Loaded));
+        await AwaitSyncAsync(layout, loaded, () => _followers.Sum(static follower => follower.LoadedEntries), cancellation).ConfigureAwait(false);
+        while (true)
+        {
+            (long CurrentAt, long Bytes)[] lags = [.. _followers.Select(static follower => follower.Lag.Measure(follower.Gate.Applied))];
+            Target.Report(new FollowProgress(FollowState.Streaming)
+            {
+                Lag = Time.GetElapsedTime(lags.Min(static lag => lag.CurrentAt)),
+                LagBytes = lags.Sum(static lag => lag.Bytes),
+                Detail = string.Join(", ", layout.Primaries.Zip(_followers, static (one, follower) => $"{one.Address} at offset {follower.Gate.Applied}")),
+            });
+            await Task.Delay(ReportInterval, Time, cancellation).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Silo.Following;
+
+namespace Grid.Silo.Psync;
+
+/// <summary>One run of a link to Redis or Valkey: what both modes share.</summary>
+internal abstract class RedisSession(IFollowTarget target, TimeProvider time) : IFollowSession
+{
+    protected static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long no client may write before the source counts as drained.</summary>
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(1);
+
+    private readonly TaskCompletionSource<SourceLayout> _complete = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    protected IFollowTarget Target => target;
+
+    protected TimeProvider Time => time;
+
+    /// <summary>A number that changes with the writes that the source's statistics may not show.</summary>
+    protected virtual long ObservedWrites => 0;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await FollowAsync(new SourceSettings(target.Link), cancellation).ConfigureAwait(false);
+        }
+        catch (ResyncException)
+        {
+            await target.BeginSyncAsync(cancellation).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    public async Task<FollowComparison> VerifyAsync(CancellationToken cancellation) =>
+        await CompareAsync(await _complete.Task.WaitAsync(cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);
+
+    public async Task<string[]> DrainAsync(PromoteRequest request, CancellationToken cancellation)
+    {
+        if (request.Reverse is not null)
+            throw new GridException("Redis and Valkey cannot follow Grid. Promote without --reverse.");
+        long began = time.GetTimestamp();
+        SourceLayout layout = await _complete.Task.WaitAsync(cancellation).ConfigureAwait(false);
+        do
+        {
+            (string before, _) = await MarkAsync(layout, cancellation).ConfigureAwait(false);
+            await Task.Delay(QuietPeriod, time, cancellation).ConfigureAwait(false);
+            (string quiet, SourceInfo[] infos) = await MarkAsync(layout, cancellation).ConfigureAwait(false);
+            if (quiet != before)
+                continue;
+            string[] notes = await CatchUpAsync(layout, infos, cancellation).ConfigureAwait(false);
+            if ((await MarkAsync(layout, cancellation).ConfigureAwait(false)).Mark != quiet)
+                continue;
+            return infos.All(static info => info.IsPrimary)
+                ? [.. notes, "The source still accepts writes, and Grid no longer receives them."]
+                : [.. notes, "The source is a replica. Writes that it had not received from its own primary are not in Grid."];
+        }
+        while (time.GetElapsedTime(began) + (2 * QuietPeriod) < request.Timeout);
+        throw new GridException("Clients are still writing to the source. Stop them, and promote again.");
+    }
+
+    protected abstract Task FollowAsync(SourceSettings settings, CancellationToken cancellation);
+
+    protected abstract Task<FollowComparison> CompareAsync(SourceLayout layout, CancellationToken cancellation);
+
+    /// <summary>Returns when Grid has all data of a source that is not being written.</summary>
+    /// <param name="layout">The source.</param>
+    /// <param name="infos">The state of each primary after its last write.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <returns>Sentences for the operator.</returns>
+    protected abstract Task<string[]> CatchUpAsync(SourceLayout layout, SourceInfo[] infos, CancellationToken cancellation);
+
+    /// <summary>Finds the source, and remembers the nodes of a cluster in case the one in the URL goes away.</summary>
+    protected async Task<SourceLayout> FindAsync(SourceSettings settings, Func<SourceInfo, bool> hasHistory, CancellationToken cancellation)
+    {
+        SourceLayout layout = await SourceLayout.FindAsync(settings, SourceAddress.ParseList(target.Link.SourceState), hasHistory, cancellation)
+            .ConfigureAwait(false);
+        string nodes = string.Join(',', layout.Nodes.Select(static node => node.ToString()).Order(StringComparer.Ordinal));
+        if (nodes != target.Link.SourceState)
+            await target.SaveStateAsync(nodes, cancellation).ConfigureAwait(false);
+        return layout;
+    }
+
+    /// <summary>Reports the progress of a sync until it has ended, and then makes the keyspaces readable.</summary>
+    protected async Task AwaitSyncAsync(SourceLayout layout, Task sync, Func<long> loadedKeys, CancellationToken cancellation)
+    {
+        while (!sync.IsCompleted)
+        {
+            if (!target.Link.IsComplete)
+                target.Report(new FollowProgress(FollowState.Syncing) { Detail = $"{loadedKeys()} keys loaded" });
+            await Task.WhenAny(sync, Task.Delay(ReportInterval, time, cancellation)).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+        }
+
+        await sync.ConfigureAwait(false);
+        if (!target.Link.IsComplete)
+            await target.CompleteSyncAsync(cancellation).ConfigureAwait(false);
+        _complete.SetResult(layout);
+    }
+
+    /// <summary>Returns text that changes with every write of a client, and the state of each primary.</summary>
+    private async Task<(string Mark, SourceInfo[] Infos)> MarkAsync(SourceLayout layout, CancellationToken cancellation)
+    {
+        SourceInfo[] infos = await Task.WhenAll(layout.Primaries.Select(async primary =>
+        {
+            using SourceConnection connection = await layout.ConnectAsync(primary, cancellation).ConfigureAwait(false);
+            await layout.ConfirmAsync(connection, cancellation).ConfigureAwait(false);
+            return await SourceInfo.ReadAsync(connection, "default", cancellation).ConfigureAwait(false);
+        })).ConfigureAwait(false);
+        return ($"{ObservedWrites} {string.Join(' ', infos.Select(static info => info.WriteMark))}", infos);
+    }
+}
