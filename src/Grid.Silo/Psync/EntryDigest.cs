@@ -68,6 +68,8 @@ internal readonly record struct EntryDigest
     /// <summary>Sums the hashes of the items, so that only the order of a list matters.</summary>
     private sealed class Accumulator(EntryType type, long nowMs) : IRdbItemHandler
     {
+        private readonly HashSet<StreamId> _entries = [];
+
         public EntryDigest Digest { get; private set; }
 
         public long Count { get; private set; }
@@ -77,7 +79,7 @@ internal readonly record struct EntryDigest
             if (expiryUnixMs != 0 && expiryUnixMs <= nowMs)
                 return;
             ReadOnlySpan<byte> key = (type == ExpiringHashLayout.Type ? ExpiringHashLayout.ToPlain(item) : item).Key;
-            if (type == EntryType.Stream && (StreamSection)key[0] == StreamSection.Consumer)
+            if (type == EntryType.Stream && !IsCompared(key))
                 return;
             long seed = (long)XxHash3.HashToUInt64(key, type == EntryType.List ? Count : Math.Sign(expiryUnixMs));
             Count++;
@@ -102,6 +104,14 @@ internal readonly record struct EntryDigest
                 return stored;
             }
         }
+
+        /// <summary>A claim drops a pending entry that has been deleted from its stream, except in Redis 6.2. The entries come first.</summary>
+        private bool IsCompared(ReadOnlySpan<byte> key) => (StreamSection)key[0] switch
+        {
+            StreamSection.Entry => _entries.Add(StreamLayout.IdOf(key)),
+            StreamSection.Pending => _entries.Contains(StreamLayout.IdOf(key)),
+            var section => section != StreamSection.Consumer,
+        };
 
         private ReadOnlySpan<byte> ValueOf(Item item) => type switch
         {

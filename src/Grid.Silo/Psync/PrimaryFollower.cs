@@ -2,7 +2,6 @@ using System.IO.Hashing;
 using System.Text;
 using Grid.Client;
 using Grid.Formats.Following;
-using Grid.Formats.Rdb;
 using Grid.Replication.Following;
 using Grid.Silo.Following;
 
@@ -100,19 +99,12 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
         EntryLoader loader = new(target, layout.Settings, _name);
         using SnapshotDecoder snapshot = new(loader);
         ReadOnlyMemory<byte> input = default;
-        try
+        while (!snapshot.IsDone)
         {
-            while (!snapshot.IsDone)
-            {
-                if (!snapshot.Read(ref input) && !snapshot.IsDone)
-                    input = await _link!.ReadAsync(cancellation).ConfigureAwait(false);
-                await loader.SendAsync(cancellation).ConfigureAwait(false);
-                LoadedEntries = loader.Entries;
-            }
-        }
-        catch (RdbFormatException unknown) when (unknown.Error is RdbError.Unsupported or RdbError.TooLarge)
-        {
-            throw new FollowException($"Grid cannot read the snapshot of {primary.Address}: {unknown.Detail}.", unknown);
+            if (!snapshot.Read(ref input) && !snapshot.IsDone)
+                input = await _link!.ReadAsync(cancellation).ConfigureAwait(false);
+            await loader.SendAsync(cancellation).ConfigureAwait(false);
+            LoadedEntries = loader.Entries;
         }
 
         if (FollowsFunctions)

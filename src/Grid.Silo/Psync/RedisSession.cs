@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Rdb;
 using Grid.Silo.Following;
 
 namespace Grid.Silo.Psync;
@@ -31,6 +32,10 @@ internal abstract class RedisSession(IFollowTarget target, TimeProvider time) : 
         {
             await target.BeginSyncAsync(cancellation).ConfigureAwait(false);
             throw;
+        }
+        catch (RdbFormatException unknown) when (unknown.Error is RdbError.Unsupported or RdbError.TooLarge)
+        {
+            throw new FollowException($"Grid cannot read a value of the source: {unknown.Detail}.", unknown);
         }
     }
 

@@ -33,7 +33,8 @@ internal sealed class SourceInfo
         .Where(static lines => lines.Key.StartsWith("db", StringComparison.Ordinal) && lines.First().StartsWith("keys=", StringComparison.Ordinal))
         .Select(static lines => int.Parse(lines.Key.AsSpan(2), CultureInfo.InvariantCulture));
 
-    public IEnumerable<string> Modules => _fields["module"].Select(static line => Part(line, "name"));
+    /// <summary>The loaded modules, except for Valkey's scripting engine.</summary>
+    public IEnumerable<string> Modules => _fields["module"].Select(static line => Part(line, "name")).Where(static name => name != "lua");
 
     /// <summary>The commands that have succeeded since the statistics were reset, in lowercase. A subcommand follows a bar.</summary>
     public IEnumerable<string> UsedCommands => _fields

@@ -81,7 +81,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         source.CallMany([["FLUSHDB"], ["PFADD", "visitors", 1], ["SET", "before", 1], ["PFDEBUG", "TODENSE", "visitors"], ["SET", "after", 1]]);
         Assert.Contains("PFDEBUG", (await WaitForAsync(Name, FollowState.Failed)).Error, StringComparison.Ordinal);
         Assert.Equal(["before", "visitors"], await KeysAsync("selected"));
-        await Links.StopLinkAsync(Name);
+        await Links.StopLinkAsync(Name, force: false);
         FollowCheck check = await Links.FollowAsync(new FollowRequest { Source = $"redis://127.0.0.1:{source.Port}", IsDryRun = true });
         Assert.Contains(check.Problems, static problem => problem.Contains("PFDEBUG", StringComparison.Ordinal));
     }
