@@ -17,6 +17,7 @@ using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Operators;
 using Grid.Silo.Pairs;
+using Grid.Silo.Psync;
 using Grid.Silo.Rebalancing;
 using Grid.Silo.Requests;
 using Grid.Silo.Security;
@@ -181,6 +182,7 @@ public static class GridSiloExtensions
         services.AddLoop<ClusterKeyspaces>();
         services.AddKeyspaceRouting();
         services.AddFollowing();
+        services.AddSingleton<IFollowSource, RedisSource>();
         services.AddSingleton<SiloCommands>();
         services.AddLoop<IndexBuilder>();
         EncryptedListeners.AddTo(services);
