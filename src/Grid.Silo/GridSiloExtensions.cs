@@ -19,6 +19,7 @@ using Grid.Silo.Operators;
 using Grid.Silo.Pairs;
 using Grid.Silo.Psync;
 using Grid.Silo.Rebalancing;
+using Grid.Silo.Regions;
 using Grid.Silo.Requests;
 using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
@@ -183,6 +184,7 @@ public static class GridSiloExtensions
         services.AddKeyspaceRouting();
         services.AddFollowing();
         services.AddSingleton<IFollowSource, RedisSource>();
+        RegionSource.AddTo(services);
         services.AddSingleton<SiloCommands>();
         services.AddLoop<IndexBuilder>();
         EncryptedListeners.AddTo(services);

@@ -16,6 +16,9 @@ public sealed partial class ShardStore
     /// </summary>
     public int? FormerIdOf(string name) => _formerIds.TryGetValue(name, out int id) && Find(id) is null ? id : null;
 
+    /// <summary>Returns the name of the keyspace that was removed with an ID, or null if it is unknown.</summary>
+    internal string? FormerNameOf(int id) => _formerIds.FirstOrDefault(former => former.Value == id).Key;
+
     /// <summary>The ID for a new keyspace, which is higher than any that this copy has seen.</summary>
     public int NextId { get; private set; }
 

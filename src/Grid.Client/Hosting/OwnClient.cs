@@ -72,6 +72,9 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     /// <summary>The client's services, including the Orleans grain factory and serializer.</summary>
     public IServiceProvider Services => _services;
 
+    /// <summary>The reason why the last connection attempt failed, as a clause.</summary>
+    public string FailureReason => _failureReason;
+
     /// <summary>Connects, retrying as needed. Fails on a permanent error, such as a gateway of another cluster.</summary>
     public Task ConnectAsync()
     {

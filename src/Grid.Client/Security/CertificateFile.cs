@@ -24,11 +24,12 @@ internal static class CertificateFile
         chain.ImportFromPem(text);
         if (chain.Count == 0)
             throw new CryptographicException("it contains no complete certificate");
-        X509Certificate2 own = WithKey(chain, keyFile, passwords);
-
-        // TLS on Windows cannot use an ephemeral key, so import it through PKCS#12.
-        return OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null) : own;
+        return ForTls(WithKey(chain, keyFile, passwords));
     }
+
+    /// <summary>Imports a certificate through PKCS#12 on Windows, where TLS cannot use an ephemeral key.</summary>
+    public static X509Certificate2 ForTls(X509Certificate2 own) =>
+        OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null) : own;
 
     private static X509Certificate2 LoadPkcs12(byte[] bytes, string[] passwords, X509Certificate2Collection chain)
     {

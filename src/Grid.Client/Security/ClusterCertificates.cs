@@ -47,6 +47,22 @@ internal sealed class ClusterCertificates
         return read.Fault(isSilo: false, "") is { } fault ? throw Wrong(nameof(options.Certificate), options.Certificate, fault) : read;
     }
 
+    /// <summary>Returns certificates from PEM text. A part that is null comes from the files of <paramref name="defaults"/>.</summary>
+    /// <exception cref="CryptographicException">The text is invalid.</exception>
+    public static ClusterCertificates FromText(string? certificate, string? key, string? authority, GridSecurityOptions defaults)
+    {
+        ClusterCertificates? files = certificate is null || authority is null ? Read(defaults) : null;
+        (X509Certificate2Collection chain, X509Certificate2Collection authorities) = (new(), new());
+        chain.ImportFromPem(certificate);
+        authorities.ImportFromPem(authority);
+        if (authority is not null && authorities.Count == 0)
+            throw new CryptographicException("The authority contains no certificate.");
+        return new ClusterCertificates(
+            certificate is null ? files!.Own : CertificateFile.ForTls(X509Certificate2.CreateFromPem(certificate, key ?? certificate)),
+            certificate is null ? files!._between : chain,
+            authority is null ? files!.Anchors : new TrustAnchors(authorities));
+    }
+
     /// <summary>Returns a fingerprint that changes when the certificate files or stores change.</summary>
     public static string StateOf(GridSecurityOptions options) => string.Join(' ', new[] { options.Certificate, KeyOf(options), AuthorityOf(options) }.Select(static place =>
         StoredCertificates.AreNamedBy(place) ? StoredCertificates.StateOf(place) : StateOfFile(place)));

@@ -26,6 +26,11 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     /// <summary>The period in which identical rejections are logged only once.</summary>
     internal TimeSpan RejectionLogPeriod { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Certificates that are used instead of the files in the options.</summary>
+    internal ClusterCertificates? FixedCertificates { get; init; }
+
+    private ClusterCertificates Certificates => FixedCertificates ?? _certificates.Current;
+
     /// <summary>Whether a certificate is configured.</summary>
     public bool IsOn => _options.Certificate.Length > 0;
 
@@ -36,14 +41,14 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     public bool TakesOpen => !IsOn || _options.Encryption != GridEncryption.Required;
 
     /// <summary>Names this process's certificate and its issuer, for messages.</summary>
-    public string Description => Describe(_certificates.Current.Own);
+    public string Description => Describe(Certificates.Own);
 
     /// <summary>Declares that this process is a silo, so that renewed certificates must pass <see cref="FaultAsSilo"/>.</summary>
     public void UseAsSilo() => _certificates.IsSilo = true;
 
     /// <summary>Returns a clause that explains why other silos would reject this silo's certificate, or null if it is valid.</summary>
     /// <exception cref="OptionsValidationException">The certificate cannot be used.</exception>
-    public string? FaultAsSilo() => IsOn ? _certificates.Current.Fault(isSilo: true, _options.Name) : null;
+    public string? FaultAsSilo() => IsOn ? Certificates.Fault(isSilo: true, _options.Name) : null;
 
     /// <summary>Encrypts an outgoing connection to a silo if encryption is enabled.</summary>
     /// <param name="open">The plaintext stream. The returned stream owns it.</param>
@@ -54,7 +59,7 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     {
         if (!Connects)
             return open;
-        ClusterCertificates certificates = _certificates.Current;
+        ClusterCertificates certificates = Certificates;
         SslClientAuthenticationOptions wanted = new()
         {
             TargetHost = _options.Name,
@@ -76,8 +81,8 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     public Task<Stream> AcceptAsync(Stream open, EndPoint? from, bool isSilo)
     {
         Peer peer = isSilo
-            ? new Peer(NameOf(from), _certificates.Current.Anchors, CertificateUse.Silo, _options.Name)
-            : new Peer(NameOf(from), _certificates.Current.Anchors, CertificateUse.Client, "");
+            ? new Peer(NameOf(from), Certificates.Anchors, CertificateUse.Silo, _options.Name)
+            : new Peer(NameOf(from), Certificates.Anchors, CertificateUse.Client, "");
         SslServerAuthenticationOptions wanted = ForBrowsers();
         wanted.ClientCertificateRequired = true;
         wanted.CertificateChainPolicy = peer.Anchors.Policy(peer.Use);
@@ -88,7 +93,7 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     }
 
     /// <summary>Returns TLS options for peers that present no client certificate.</summary>
-    public SslServerAuthenticationOptions ForBrowsers() => new() { EnabledSslProtocols = Protocols, ServerCertificateContext = _certificates.Current.Context };
+    public SslServerAuthenticationOptions ForBrowsers() => new() { EnabledSslProtocols = Protocols, ServerCertificateContext = Certificates.Context };
 
     /// <summary>Logs a rejected connection. Rate limited, because most peers retry immediately.</summary>
     public void LogRejection(EndPoint? from, string why) => LogRejection(NameOf(from), why);

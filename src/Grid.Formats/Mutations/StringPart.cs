@@ -46,5 +46,5 @@ internal readonly ref struct StringPart(int offset, ReadOnlySpan<byte> bytes)
         buffer.WriteBytes(Bytes);
     }
 
-    private static StringPart Read(scoped ref SpanReader reader) => new(reader.ReadVarInt(), reader.ReadBytes());
+    public static StringPart Read(scoped ref SpanReader reader) => new(reader.ReadVarInt(), reader.ReadBytes());
 }

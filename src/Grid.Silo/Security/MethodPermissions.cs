@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Silo.Contracts;
 
 namespace Grid.Silo.Security;
 
@@ -8,7 +9,8 @@ internal static class MethodPermissions
 {
     /// <summary>Returns whether a call continues an export or backup whose start is already in the audit log.</summary>
     public static bool IsNextPiece(IIncomingGrainCallContext call) => call.MethodName is nameof(IExportGrain.NextAsync)
-        or nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) or nameof(IGridOperatorGrain.GetMarksAsync);
+        or nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) or nameof(IGridOperatorGrain.GetMarksAsync)
+        || (IsRegionRead(call) && call.MethodName is not (nameof(IRegionGrain.StreamShardsAsync) or nameof(IRegionReaderGrain.OpenSnapshotAsync)));
 
     /// <summary>Returns the keyspace on which a call requires its permissions, or null if it requires them on the cluster.</summary>
     public static string? KeyspaceOf(IIncomingGrainCallContext call) => call.MethodName switch
@@ -38,6 +40,8 @@ internal static class MethodPermissions
         nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) => GridPermissions.Export,
         nameof(IGridOperatorGrain.GetMarksAsync) or nameof(IGridOperatorGrain.PauseTransactionsAsync) => GridPermissions.Export,
         nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridPermissions.Administer,
+        _ when IsRegionRead(call) => GridPermissions.Export,
+        nameof(IRegionGrain.FreezeAsync) or nameof(IRegionGrain.ThawAsync) or nameof(IRegionGrain.FenceAsync) => GridPermissions.Administer,
         nameof(IFollowGrain.GetLinksAsync) => GridPermissions.View,
         nameof(IFollowGrain.FollowAsync) or nameof(IFollowGrain.VerifyLinkAsync) or nameof(IFollowGrain.PromoteLinkAsync)
             or nameof(IFollowGrain.StopLinkAsync) => GridPermissions.Administer,
@@ -45,4 +49,8 @@ internal static class MethodPermissions
         nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) or nameof(IIndexGrain.SetIndexAsync) => GridPermissions.Administer,
         _ => null,
     };
+
+    private static bool IsRegionRead(IIncomingGrainCallContext call) => call.Request.GetInterfaceType() == typeof(IRegionReaderGrain)
+        || call.MethodName is nameof(IRegionGrain.DescribeRegionAsync) or nameof(IRegionGrain.TakeCutAsync)
+            or nameof(IRegionGrain.StreamShardsAsync) or nameof(IRegionGrain.NextDeliveryAsync);
 }

@@ -17,7 +17,7 @@ internal sealed class TargetRules(IClusterManifestProvider manifests)
 
     private const int KnownMax = 10_000;
     private static readonly string[] Closed = ["grid-shard", "grid-replica"];
-    private static readonly string[] Open = ["grid-front", "grid-keyspace", "grid-management", "grid-operator", "grid-export", "grid-backup", "grid-user", "grid-keyspace-settings", "grid-indexes", "grid-topic", "grid-follow", "sys.svc.manifest"];
+    private static readonly string[] Open = ["grid-front", "grid-keyspace", "grid-management", "grid-operator", "grid-export", "grid-backup", "grid-user", "grid-keyspace-settings", "grid-indexes", "grid-topic", "grid-follow", "grid-region", "grid-region-reader", "sys.svc.manifest"];
 
     private readonly ConcurrentDictionary<string, bool> _known = new(Open.Select(static type => KeyValuePair.Create(type, true)), StringComparer.Ordinal);
 

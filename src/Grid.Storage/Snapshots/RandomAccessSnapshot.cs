@@ -24,8 +24,14 @@ internal sealed class RandomAccessSnapshot : IDisposable
 
     /// <inheritdoc cref="ShardStore.BeginSnapshot"/>
     public RandomAccessSnapshot(ShardStore store, ulong baseVersion)
+        : this(store, store.BeginSnapshot(baseVersion))
     {
-        _snapshot = store.BeginSnapshot(baseVersion);
+    }
+
+    /// <summary>Wraps a snapshot of <paramref name="store"/> that has just begun.</summary>
+    public RandomAccessSnapshot(ShardStore store, ShardSnapshot snapshot)
+    {
+        _snapshot = snapshot;
         Collection = store.CreateOpenCollection();
         Keyspaces = [.. _snapshot.Parts.Where(static part => !part.IsOmitted).Select(part => new SnapshotKeyspace(_snapshot, part))];
     }

@@ -1,0 +1,208 @@
+using System.Text;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Mutations;
+using Grid.Formats.Transactions;
+using Grid.Replication.Copies;
+using Grid.Replication.Log;
+using Grid.Storage;
+
+namespace Grid.Replication.Regions;
+
+/// <summary>The state of a primary that holds its lease.</summary>
+/// <param name="Mark">The shard's lineage and branch.</param>
+/// <param name="Epoch">The primary's epoch.</param>
+/// <param name="Committed">The committed offset.</param>
+/// <param name="NowMs">The Unix time.</param>
+internal readonly record struct PrimaryState(long Mark, long Epoch, long Committed, long NowMs);
+
+/// <summary>
+/// Turns a primary's committed mutations into the steps that a follower in another cluster applies. It only reads the backlog and pins
+/// nothing, so a follower cannot slow the primary or hold its memory.
+/// </summary>
+/// <remarks>Not thread-safe. The caller holds the copy's lock.</remarks>
+/// <param name="isFollowed">Selects the keyspaces.</param>
+internal sealed class LogExporter(Func<string, bool> isFollowed)
+{
+    /// <summary>The log bytes that one run examines, apart from its last mutation. It bounds the time under the lock.</summary>
+    public int MaxRunBytes { get; init; } = 256 << 10;
+
+    private readonly ReusableBuffer _steps = new();
+
+    /// <summary>The changes of the ordinary mutations since the last step.</summary>
+    private readonly ReusableBuffer _ordinary = new();
+    private readonly ReusableBuffer _mutation = new();
+
+    /// <summary>The UTF-8 name of each followed keyspace by ID, and null for any other.</summary>
+    private readonly Dictionary<int, byte[]?> _names = [];
+    private ShardStore _store = null!;
+    private bool _isLost;
+
+    /// <summary>Appends the run after a cursor, unless the primary cannot judge the cursor yet.</summary>
+    public void Read(ShardCopy copy, in PrimaryState primary, in LogCursor cursor, PooledBuffer runs)
+    {
+        (long epoch, long offset) = (EntryVersion.Epoch(cursor.After), EntryVersion.Offset(cursor.After));
+
+        // Until its barrier is committed, a primary's committed offset can be lower than its predecessor's.
+        if (copy.History.EpochAt(primary.Committed) != primary.Epoch)
+            return;
+        if (cursor.Mark == primary.Mark && epoch == primary.Epoch && offset > primary.Committed)
+            return;
+        copy.Log.Readers.NotePosition(primary.Committed);
+        long oldest = cursor.Prepares.Length == 0 ? offset + 1 : EntryVersion.Offset(cursor.Prepares.Min());
+        bool isInHistory = cursor.Mark == primary.Mark && offset <= primary.Committed && copy.History.EpochAt(offset) == epoch;
+        (_store, _isLost) = (copy.Store, !isInHistory || !copy.Log.Reaches(oldest));
+        ulong last = _isLost ? 0 : Export(copy.Log, cursor, primary.Committed);
+        long end = EntryVersion.Offset(last);
+        ChangeRun run = _isLost
+            ? ChangeRun.Lost(cursor)
+            : new(cursor.Shard, cursor.After, last, end == primary.Committed ? primary.NowMs : 0, copy.Log.BytesFrom(end + 1), _steps.Buffer.Memory);
+        run.Write(runs);
+        _names.Clear();
+        _steps.Clear();
+    }
+
+    private ulong Export(MutationLog log, in LogCursor cursor, long committed)
+    {
+        foreach (ulong version in cursor.Prepares)
+            Export(Mutation.Read(log.Read(EntryVersion.Offset(version), bytesMax: 1).Bytes), version, before: 0);
+        ulong last = cursor.After;
+        for (int examined = 0; examined < MaxRunBytes && EntryVersion.Offset(last) < committed;)
+        {
+            LogSlice slice = log.Read(EntryVersion.Offset(last) + 1, MaxRunBytes - examined, committed);
+            examined += slice.Bytes.Length;
+            ReadOnlySpan<byte> rest = slice.Bytes;
+            for (int i = 0; i < slice.Count; i++)
+            {
+                Mutation mutation = Mutation.Read(rest);
+                rest = rest[mutation.Length..];
+                ulong version = EntryVersion.Pack(slice.Epoch, slice.FirstOffset + i);
+                Export(mutation, version, last);
+                last = version;
+            }
+        }
+
+        EndOrdinary(last);
+        return last;
+    }
+
+    private void Export(in Mutation mutation, ulong version, ulong before)
+    {
+        if (mutation.Kind == MutationKind.Compound)
+        {
+            ExportCompound(mutation, version, before);
+        }
+        else if (KeyspaceRemoval.Is(mutation))
+        {
+            // If another keyspace has the ID now, the earlier mutations were exported under the wrong name.
+            _isLost |= _store.Find(mutation.Keyspace) is { } current && _store.FormerNameOf(current.Id) is { } former && former != current.Name;
+        }
+        else if (mutation.Kind == MutationKind.Clear && NameOf(mutation.Keyspace) is { } cleared)
+        {
+            EndOrdinary(before);
+            ChangeStep.Write(_steps.Buffer, ChangeStepKind.Clear, version, cleared);
+        }
+        else if (mutation.Kind is MutationKind.Set or MutationKind.Delete or MutationKind.Expire && NameOf(mutation.Keyspace) is { } name)
+        {
+            KeyChangeKind kind = mutation.Kind switch
+            {
+                MutationKind.Set => KeyChangeKind.Set,
+                MutationKind.Delete => KeyChangeKind.Delete,
+                _ => KeyChangeKind.Expire,
+            };
+            KeyChange change = new() { Kind = kind, Key = mutation.Key, ExpiryUnixMs = mutation.ExpiryUnixMs, Body = mutation.Value };
+            new NamedChange(name, change).Write(_ordinary.Buffer);
+        }
+    }
+
+    private void ExportCompound(in Mutation mutation, ulong version, ulong before)
+    {
+        (ChangeStepKind kind, TransactionId id) = (ChangeStepKind.Changes, default);
+        ReadOnlySpan<byte> record = default;
+        for (SpanReader changes = new(mutation.Changes); changes.Remaining > 0;)
+        {
+            KeyChange change = KeyChange.Read(ref changes);
+            if (KindOf(change, out TransactionId found) is not ChangeStepKind.Changes and var step)
+            {
+                (kind, id) = (step, found);
+                record = change.Body;
+            }
+        }
+
+        if (kind == ChangeStepKind.Changes)
+        {
+            Translate(mutation.Changes, _ordinary.Buffer);
+            return;
+        }
+
+        // The follower waits for a participant only if it has seen its prepare, so one without followed changes needs no step.
+        Translate(kind == ChangeStepKind.Prepare ? PrepareRecord.Read(record).Changes : mutation.Changes, _mutation.Buffer);
+        if (kind != ChangeStepKind.Prepare || _mutation.Buffer.Length > 0)
+        {
+            EndOrdinary(before);
+            ChangeStep.Write(_steps.Buffer, kind, version, _mutation.Buffer.Span, id, record);
+        }
+
+        _mutation.Clear();
+    }
+
+    /// <summary>Returns the step of a transaction that a change records, or <see cref="ChangeStepKind.Changes"/>.</summary>
+    private ChangeStepKind KindOf(in KeyChange change, out TransactionId id)
+    {
+        if (!TransactionId.TryReadKey(change.Key, out TransactionRecordKind kind, out id) || AnyNameOf(change.Keyspace) != StagingKeyspace.Name)
+            return ChangeStepKind.Changes;
+        return (kind, change.Kind) switch
+        {
+            (TransactionRecordKind.Prepare, KeyChangeKind.Set) => ChangeStepKind.Prepare,
+            (TransactionRecordKind.Prepare, KeyChangeKind.Delete) => ChangeStepKind.Resolution,
+            (TransactionRecordKind.Decision, KeyChangeKind.Set) => ChangeStepKind.Decision,
+            _ => ChangeStepKind.Changes,
+        };
+    }
+
+    private void Translate(ReadOnlySpan<byte> encoded, PooledBuffer named)
+    {
+        for (SpanReader changes = new(encoded); changes.Remaining > 0;)
+        {
+            KeyChange change = KeyChange.Read(ref changes);
+            byte[]? name = NameOf(change.Keyspace);
+            if (change.Kind == KeyChangeKind.MoveFrom)
+                TranslateMove(name, change, KeyChange.Read(ref changes), named);
+            else if (name is not null && change.Kind != KeyChangeKind.Events)
+                new NamedChange(name, change).Write(named);
+        }
+    }
+
+    private void TranslateMove(byte[]? fromName, in KeyChange moveFrom, in KeyChange moveTo, PooledBuffer named)
+    {
+        byte[]? toName = NameOf(moveTo.Keyspace);
+        if (fromName is null)
+        {
+            // The follower lacks the collection, and the log does not have it.
+            _isLost |= toName is not null;
+            return;
+        }
+
+        new NamedChange(fromName, toName is null ? moveFrom with { Kind = KeyChangeKind.Delete } : moveFrom).Write(named);
+        if (toName is not null)
+            new NamedChange(toName, moveTo).Write(named);
+    }
+
+    private void EndOrdinary(ulong version)
+    {
+        if (_ordinary.Buffer.Length > 0)
+            ChangeStep.Write(_steps.Buffer, ChangeStepKind.Changes, version, _ordinary.Buffer.Span);
+        _ordinary.Clear();
+    }
+
+    private byte[]? NameOf(int keyspace)
+    {
+        if (_names.TryGetValue(keyspace, out byte[]? known))
+            return known;
+        string? name = AnyNameOf(keyspace);
+        _isLost |= name is null;
+        return _names[keyspace] = name is not (null or StagingKeyspace.Name) && isFollowed(name) ? Encoding.UTF8.GetBytes(name) : null;
+    }
+
+    private string? AnyNameOf(int keyspace) => _store.Find(keyspace)?.Name ?? _store.FormerNameOf(keyspace);
+}
