@@ -58,7 +58,7 @@ internal sealed class PrimaryCopier : IDisposable
     public async Task CopyAllAsync(CancellationToken cancellation)
     {
         using SourceKeys scanner = new(await _layout.ConnectAsync(_primary, cancellation).ConfigureAwait(false), _layout.Version, _time);
-        await foreach ((int database, byte[][] keys) in scanner.ScanAsync(_layout.Settings, cancellation).ConfigureAwait(false))
+        await foreach ((int database, byte[][] keys) in scanner.ScanAsync(_layout.Settings, _primary, cancellation).ConfigureAwait(false))
             await CopyAsync(database, keys, cancellation).ConfigureAwait(false);
     }
 
@@ -141,7 +141,9 @@ internal sealed class PrimaryCopier : IDisposable
             long takenAt = _time.GetTimestamp();
             foreach ((int database, HashSet<byte[]> changed) in Changed.Take())
             {
-                foreach (byte[][] keys in _layout.Settings.KeyspaceOf(database) is null ? [] : changed.Chunk(SourceKeys.PageKeys))
+                if (_layout.Settings.KeyspaceOf(database) is null)
+                    continue;
+                foreach (byte[][] keys in changed.Where(key => _primary.Owns(key)).Chunk(SourceKeys.PageKeys))
                     await CopyAsync(database, keys, cancellation).ConfigureAwait(false);
             }
 

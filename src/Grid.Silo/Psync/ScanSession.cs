@@ -40,7 +40,7 @@ internal sealed class ScanSession(IFollowTarget target, IGrid grid, TimeProvider
         await Task.WhenAll(_copiers.Select(copier => copier.CopyFunctionsAsync(cancellation))).ConfigureAwait(false);
         FollowComparison result = await new SourceComparison(layout, grid, Time, CopyAndReadAsync, isExact: false).RunAsync(cancellation)
             .ConfigureAwait(false);
-        return copied == 0 ? result : result with { Details = [$"{copied} keys were out of date, and were copied again.", .. result.Details] };
+        return copied == 0 ? result : result with { Details = [$"Keys that were out of date and were copied again: {copied}.", .. result.Details] };
 
         async Task<List<KeyPair>> CopyAndReadAsync(KeyPage page)
         {

@@ -58,7 +58,8 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
 
     private async Task CompareSourceKeysAsync(int primary, SourceKeys source, CancellationToken cancellation)
     {
-        await foreach ((int database, byte[][] keys) in source.ScanAsync(layout.Settings, cancellation).ConfigureAwait(false))
+        await foreach ((int database, byte[][] keys) in source.ScanAsync(layout.Settings, layout.Primaries[primary], cancellation)
+            .ConfigureAwait(false))
         {
             LocalKeys local = LocalOf(database);
             EntryDigest[] digests = await source.DigestAsync(keys, cancellation).ConfigureAwait(false);

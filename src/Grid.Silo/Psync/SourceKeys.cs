@@ -28,8 +28,9 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
     }
 
     /// <summary>Lists the keys of the followed databases. A key can occur twice, and its database is selected when it is returned.</summary>
+    /// <remarks>A node of a cluster can hold keys of other nodes' slots, which no client can read.</remarks>
     public async IAsyncEnumerable<(int Database, byte[][] Keys)> ScanAsync(
-        SourceSettings settings, [EnumeratorCancellation] CancellationToken cancellation)
+        SourceSettings settings, SourcePrimary primary, [EnumeratorCancellation] CancellationToken cancellation)
     {
         SourceInfo info = await SourceInfo.ReadAsync(connection, "keyspace", cancellation).ConfigureAwait(false);
         foreach (int database in info.Databases.Where(database => settings.KeyspaceOf(database) is not null))
@@ -40,7 +41,7 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
                 await SelectAsync(database, cancellation).ConfigureAwait(false);
                 SourceReply page = await connection.CallAsync(["SCAN", cursor, "COUNT", PageKeys], cancellation).ConfigureAwait(false);
                 cursor = page.Items[0].Text;
-                yield return (database, [.. page.Items[1].Items.Select(static key => key.Bytes)]);
+                yield return (database, [.. page.Items[1].Items.Select(static key => key.Bytes).Where(key => primary.Owns(key))]);
             }
             while (cursor != "0");
         }
