@@ -27,6 +27,11 @@ internal sealed class RandomWriter(int seed)
     public Task WriteAsync(int port, int steps) =>
         Task.Factory.StartNew(() => Write(port, steps), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
+    /// <summary>An empty key would stop the link, and an extreme count can keep the server busy.</summary>
+    private string[] Next() => _generator.Next() is var command && Array.TrueForAll(command, static word => word.Length is > 0 and < 19)
+        ? command
+        : Next();
+
     private void Write(int port, int steps)
     {
         using RespConnection server = new(new IPEndPoint(IPAddress.Loopback, port), isResp3: false);
@@ -34,12 +39,12 @@ internal sealed class RandomWriter(int seed)
         {
             server.Send("SELECT", $"{_random.Next(2)}");
             server.Send(Extra[_random.Next(Extra.Length)].Split(' '));
-            server.Send(["EVAL", "return redis.pcall(unpack(ARGV))", "0", .. _generator.Next()]);
+            server.Send(["EVAL", "return redis.pcall(unpack(ARGV))", "0", .. Next()]);
             server.Send("MULTI");
-            server.Send(_generator.Next());
-            server.Send(_generator.Next());
+            server.Send(Next());
+            server.Send(Next());
             server.Send("EXEC");
-            if (_generator.Next() is var command && command[0] is not ['B', not 'I', ..])
+            if (Next() is var command && command[0] is not ['B', not 'I', ..])
                 server.Send(command);
             server.Send("SELECT", "0");
             server.Send("EVAL", Transfer, "0");

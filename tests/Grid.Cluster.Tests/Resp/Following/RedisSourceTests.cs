@@ -3,6 +3,7 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
+using Grid.Silo.Psync;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
@@ -36,25 +37,29 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         Task writing = writer.WriteAsync(first.Port, steps: 500);
         for (int streams = 1; streams <= 2; streams++)
         {
-            await Until.TrueAsync("the link has connected", () => proxy.CompressedStreams >= streams);
+            await UntilAsync(Name, "the link has connected", _ => proxy.CompressedStreams >= streams);
             Assert.Equal("0", await grid.CallAsync("EVAL_RO \"return redis.call('GET', 'from') + redis.call('GET', 'to')\" 0"));
             proxy.Cut(first.Port);
         }
 
         await writing;
         first.Call("FUNCTION", "LOAD", "#!lua name=two\nredis.register_function('two', function() return 2 end)");
-        await Until.TrueAsync("both replicas have acknowledged", () => first.Call("WAIT", 2, 100) is 2L);
+        await UntilAsync(Name, "both replicas have acknowledged", _ => first.Call("WAIT", 2, 100) is 2L);
+
+        // Grid could otherwise get a ping or an expiry that the promoted replica lacks, and would need a full sync.
+        first.Call("CLIENT", "PAUSE", 600_000, "WRITE");
+        await Until.TrueAsync("the replica has everything", () => Info(first, "master_repl_offset") == Info(second, "master_repl_offset"));
         second.Call("REPLICAOF", "NO", "ONE");
         first.Kill();
         proxy.Cut(second.Port);
         await writer.WriteAsync(second.Port, steps: 100);
-        await Until.TrueAsync("the link has resumed", () => second.Call("WAIT", 1, 100) is 1L && Info(second).Contains("sync_partial_ok:1"));
+        await UntilAsync(Name, "the link has resumed", _ => second.Call("WAIT", 1, 100) is 1L);
 
         writing = writer.WriteAsync(second.Port, steps: 300);
         Assert.Empty((await Links.VerifyLinkAsync(Name)).Details);
         await writing;
         Assert.Empty((await Links.VerifyLinkAsync(Name)).Details);
-        Assert.Contains("sync_full:0", Info(second), StringComparison.Ordinal);
+        Assert.Equal("0", Info(second, "sync_full"));
         Assert.StartsWith("READONLY", await grid.CallAsync("INCR to"), StringComparison.Ordinal);
         await Links.PromoteLinkAsync(Name, new PromoteRequest());
         Assert.Equal($"{writer.Transfers + 1};3000;1;2", await grid.CallAsync("INCR to", "LLEN long", "FCALL one 0", "FCALL two 0"));
@@ -74,12 +79,12 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         Assert.Equal(["changed", "expiring", "gone", "list", "new"], comparison.Details.Select(static detail => detail.Split('\'')[1]).Order());
 
         source.CallMany([["SWAPDB", 0, 1], ["SWAPDB", 0, 1]]);
-        await Until.TrueAsync("a second sync has begun", () => Info(source).Contains("sync_full:2"));
-        await WaitForAsync(Name, FollowState.Streaming);
+        await UntilAsync(Name, "a second sync has begun", _ => Info(source, "sync_full") != "1");
+        await UntilAsync(Name, "the sync has ended", static link => link.State == FollowState.Streaming);
         Assert.Equal(0, (await Links.VerifyLinkAsync(Name)).Different);
 
         source.CallMany([["FLUSHDB"], ["PFADD", "visitors", 1], ["SET", "before", 1], ["PFDEBUG", "TODENSE", "visitors"], ["SET", "after", 1]]);
-        Assert.Contains("PFDEBUG", (await WaitForAsync(Name, FollowState.Failed)).Error, StringComparison.Ordinal);
+        await UntilAsync(Name, "the link has stopped", static link => link.State == FollowState.Failed && link.Error!.Contains("PFDEBUG"));
         Assert.Equal(["before", "visitors"], await KeysAsync("selected"));
         await Links.StopLinkAsync(Name, force: false);
         FollowCheck check = await Links.FollowAsync(new FollowRequest { Source = $"redis://127.0.0.1:{source.Port}", IsDryRun = true });
@@ -102,7 +107,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         Assert.Empty(await KeysAsync("scanned0"));
     }
 
-    private static string Info(RedisServer server) => Encoding.ASCII.GetString((byte[])server.Call("INFO", "stats")!);
+    private static string Info(RedisServer server, string field) => new SourceInfo(Encoding.ASCII.GetString((byte[])server.Call("INFO")!))[field];
 
     private async Task<RedisServer> StartAsync(string name)
     {
@@ -121,18 +126,22 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
             Options = new() { ["mode"] = mode },
         });
         Assert.Empty(check.Problems);
-        await WaitForAsync(name, FollowState.Streaming);
+        await UntilAsync(name, "the link is streaming", static link => link.State == FollowState.Streaming);
     }
 
-    private async Task<FollowStatus> WaitForAsync(string name, FollowState state)
+    /// <summary>Waits for a condition, and fails at once if the link stops instead.</summary>
+    private async Task UntilAsync(string name, string what, Func<FollowStatus, bool> condition)
     {
-        FollowStatus? status = null;
-        await Until.AnswersAsync(
-            $"the link is {state}",
-            async () => (status = (await Links.GetLinksAsync()).Single(link => link.Name == name)).State == state || status.State == FollowState.Failed,
-            () => $"{status}");
-        Assert.True(status!.State == state, status.Error);
-        return status;
+        FollowStatus? link = null;
+        await Until.AnswersAsync(what, IsMetAsync, () => $"{link}");
+
+        async Task<bool> IsMetAsync()
+        {
+            link = (await Links.GetLinksAsync()).Single(one => one.Name == name);
+            bool isMet = condition(link);
+            Assert.True(isMet || link.State != FollowState.Failed, link.Error);
+            return isMet;
+        }
     }
 
     private async Task<string[]> KeysAsync(string keyspace)
