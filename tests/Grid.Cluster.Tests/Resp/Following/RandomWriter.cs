@@ -27,10 +27,12 @@ internal sealed class RandomWriter(int seed)
     public Task WriteAsync(int port, int steps) =>
         Task.Factory.StartNew(() => Write(port, steps), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <summary>An empty key would stop the link, and an extreme count can keep the server busy.</summary>
-    private string[] Next() => _generator.Next() is var command && Array.TrueForAll(command, static word => word.Length is > 0 and < 19)
-        ? command
-        : Next();
+    /// <summary>Avoids empty keys, extreme numbers, and the <see cref="KnownDifferences"/> of SORT.</summary>
+    private string[] Next() =>
+        _generator.Next() is var command && Array.TrueForAll(command, static word => word.Length is > 0 and < 19 && word != "ALPHA")
+        && !(command[0] == "SORT" && command.Contains("GET"))
+            ? command
+            : Next();
 
     private void Write(int port, int steps)
     {
