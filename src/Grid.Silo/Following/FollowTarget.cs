@@ -30,12 +30,15 @@ internal interface IRunLinks
 internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCaller shards, Action<FollowProgress> report) : IFollowTarget
 {
     /// <summary>After a load, a disk can be behind by many timeouts of a persisted write.</summary>
-    private const int MaxFlushAttempts = 30;
+    private const int MaxFlushAttempts = 120;
 
     private readonly FollowFence _fence = new(started.Name, started.Token, started.Run);
     private volatile FollowLink _link = started;
 
     public FollowLink Link => _link;
+
+    /// <summary>Whether the session has drained its source, which may take no writes until the run ends.</summary>
+    public bool HasDrained { get; private set; }
 
     public int ShardCount => shards.ShardCount;
 
@@ -67,7 +70,8 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
 
     public async Task CompleteSyncAsync(CancellationToken cancellation)
     {
-        await FlushAsync(cancellation).ConfigureAwait(false);
+        // A failed disk must not keep the keyspaces unreadable. If a restart then loses a position, the next run syncs again.
+        await FlushAsync(MaxFlushAttempts, cancellation).ConfigureAwait(false);
         await ChangeAsync(static link => link.IsComplete ? link : link with { IsComplete = true, IsRepairing = false }).ConfigureAwait(false);
     }
 
@@ -80,25 +84,27 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
     public async Task<string[]> DrainAsync(IFollowSession session, PromoteRequest request, CancellationToken cancellation)
     {
         string[] notes = await session.DrainAsync(request, cancellation).ConfigureAwait(false);
-        await FlushAsync(cancellation).ConfigureAwait(false);
-        return notes;
+        HasDrained = true;
+        return await FlushAsync(MaxFlushAttempts, cancellation).ConfigureAwait(false)
+            ? notes
+            : throw new GridException("A silo has not written the source's last changes to its disk. See 'grid doctor'.");
     }
 
     /// <summary>Makes the keyspaces writable, and returns the source's notes.</summary>
     public async Task<string[]> PromoteAsync(IFollowSource source, CancellationToken cancellation)
     {
         // No batch of an earlier run may arrive after a client's first write.
-        await FlushAsync(cancellation).ConfigureAwait(false);
+        bool isOnDisk = await FlushAsync(maxAttempts: 1, cancellation).ConfigureAwait(false);
         string[] notes = await source.PreparePromotionAsync(this, cancellation).ConfigureAwait(false);
         await ChangeAsync(static link => link with { Phase = FollowPhase.Promoted }).ConfigureAwait(false);
-        return notes;
+        return isOnDisk || !Link.IsForced ? notes : [.. notes, "A silo's disk is behind or has failed, so a restart of all silos can lose more."];
     }
 
     /// <summary>Removes the link. If its keyspaces are not writable yet, it fences earlier runs first.</summary>
     public async Task RemoveAsync(CancellationToken cancellation)
     {
         if (Link.Phase != FollowPhase.Promoted)
-            await FlushAsync(cancellation).ConfigureAwait(false);
+            await FlushAsync(maxAttempts: 1, cancellation).ConfigureAwait(false);
         await links.ChangeInRunAsync(Link, static _ => null).ConfigureAwait(false);
     }
 
@@ -115,29 +121,30 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
     }
 
     /// <summary>Fences every shard, and waits until that and all earlier changes are on its disks, if it has any.</summary>
-    private Task FlushAsync(CancellationToken cancellation) => Task.WhenAll(AllShards(shard => FlushShardAsync(shard, cancellation)));
+    /// <returns>False if a disk did not confirm that.</returns>
+    private async Task<bool> FlushAsync(int maxAttempts, CancellationToken cancellation) =>
+        !(await Task.WhenAll(AllShards(shard => FlushShardAsync(shard, maxAttempts, cancellation))).ConfigureAwait(false)).Contains(false);
 
     private IEnumerable<T> AllShards<T>(Func<int, T> call) => Enumerable.Range(0, ShardCount).Select(call);
 
-    private async Task FlushShardAsync(int shard, CancellationToken cancellation)
+    private async Task<bool> FlushShardAsync(int shard, int maxAttempts, CancellationToken cancellation)
     {
-        Durability durability = Durability.Persisted;
-        for (int attempt = 1; ; attempt++)
+        for (int attempt = 0; attempt < maxAttempts && shards.HasDisks; attempt++)
         {
             try
             {
-                await FenceAsync(shard, resetsPositions: false, durability, cancellation).ConfigureAwait(false);
-                return;
+                await FenceAsync(shard, resetsPositions: false, Durability.Persisted, cancellation).ConfigureAwait(false);
+                return true;
             }
-            catch (GridNotPersistedException)
+            catch (GridException failure) when (failure is GridNotPersistedException or GridIndeterminateException)
             {
-                durability = Durability.Replicated;
-            }
-            catch (GridIndeterminateException) when (attempt < MaxFlushAttempts)
-            {
-                // A fence can be repeated.
+                // A disk that is behind gives the same errors as one that has failed.
+                await shards.PauseAsync(cancellation).ConfigureAwait(false);
             }
         }
+
+        await FenceAsync(shard, resetsPositions: false, Durability.Replicated, cancellation).ConfigureAwait(false);
+        return !shards.HasDisks;
     }
 
     private async Task<FollowRecord> FenceAsync(int shard, bool resetsPositions, Durability durability, CancellationToken cancellation)

@@ -33,8 +33,8 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
         double? lagSeconds = runner.Progress.StatusOf(link, "").LagSeconds;
         (string[] drained, long run) = request.Force || link.Phase == FollowPhase.Promoting
             ? ([], 0)
-            : await CallSessionAsync("be promoted without --force", request.Timeout, async (running, token) =>
-                (await running.Target.DrainAsync(running.Session, request, token).ConfigureAwait(false), running.Target.Link.Run)).ConfigureAwait(false);
+            : await CallSessionAsync("be promoted without --force", request.Timeout, (running, token) => DrainAsync(running, request, token))
+                .ConfigureAwait(false);
 
         // A later run may have let the source take writes again.
         FollowLink? decided = await links.InterruptAsync(link, stored => DemandPromotable(stored, request.Force).Phase == FollowPhase.Promoting ? stored
@@ -79,6 +79,20 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
             $"The sync of link '{link.Name}' is incomplete. Wait for it, or keep what has arrived with 'grid follow stop --force'."),
         _ => link,
     };
+
+    private async Task<(string[] Notes, long Run)> DrainAsync(RunningSession running, PromoteRequest request, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await running.Target.DrainAsync(running.Session, request, cancellation).ConfigureAwait(false), running.Target.Link.Run);
+        }
+        catch when (running.Target.HasDrained)
+        {
+            // The next run lets the source take writes again.
+            await links.RestartAsync(running.Target.Link.Name).ConfigureAwait(false);
+            throw;
+        }
+    }
 
     private async Task<T> CallSessionAsync<T>(string action, TimeSpan timeout, Func<RunningSession, CancellationToken, Task<T>> call)
     {

@@ -13,7 +13,7 @@ namespace Grid.Silo.Following;
 
 /// <summary>Uses a client session of its own, so that a link neither uses up the application's limits nor holds up its calls.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class ShardCaller(IServiceProvider services, GridSettings settings) : IShardCaller, IAsyncDisposable
+internal sealed class ShardCaller(IServiceProvider services, GridSettings settings, TimeProvider time) : IShardCaller, IAsyncDisposable
 {
     /// <summary>Only routes the calls, and never has entries.</summary>
     private const string RoutingKeyspace = "grid-follow";
@@ -29,8 +29,12 @@ internal sealed class ShardCaller(IServiceProvider services, GridSettings settin
 
     public int ShardCount => settings.Current.ShardCount;
 
+    public bool HasDisks => !string.IsNullOrEmpty(settings.Current.DataDirectory);
+
     /// <summary>A key of each shard.</summary>
     private byte[][] Keys => field ??= FindKeys(ShardCount);
+
+    public Task PauseAsync(CancellationToken cancellation) => Task.Delay(TimeSpan.FromSeconds(1), time, cancellation);
 
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => settings.Current.Routing.ShardOf(keyspace, key, ShardCount);
 

@@ -45,6 +45,9 @@ internal sealed class FollowSimulation : IShardCaller, IRunLinks, IDisposable
     /// <summary>Whether faults occur at random. They end some time after the promotion begins.</summary>
     public bool HasRandomFaults { get; init; } = true;
 
+    /// <summary>Whether most persisted writes are rejected until the promotion is decided.</summary>
+    public bool HasSlowDisks { get => field && _link?.Phase == FollowPhase.Following; init; }
+
     /// <summary>A step, and a fault that occurs before it.</summary>
     public (int Step, Action<FollowSimulation> Inject)? Fault { get; init; }
 
@@ -53,6 +56,8 @@ internal sealed class FollowSimulation : IShardCaller, IRunLinks, IDisposable
     public int Resumptions => _source.Resumptions;
 
     int IShardCaller.ShardCount => FollowerShards.Count;
+
+    bool IShardCaller.HasDisks => true;
 
     private FollowedKeyspace? StoredView =>
         _link is { Phase: not FollowPhase.Promoted } link ? new FollowedKeyspace(link.Name, link.Token, link.IsComplete) : null;
@@ -99,10 +104,15 @@ internal sealed class FollowSimulation : IShardCaller, IRunLinks, IDisposable
 
     public void Dispose() => _shards.Dispose();
 
+    Task IShardCaller.PauseAsync(CancellationToken cancellation) => Task.CompletedTask;
+
     int IShardCaller.ShardOf(string keyspace, ReadOnlySpan<byte> key) => key[0] - '0';
 
     Task<byte[]> IShardCaller.CallAsync(int shard, ReadOnlySpan<byte> command, Durability durability, CancellationToken cancellation)
     {
+        // The disks are slow, but never for as long as a flush waits.
+        if (durability == Durability.Persisted && HasSlowDisks && _random.Chance(0.7))
+            return Task.FromException<byte[]>(new GridNotPersistedException("The disk is behind."));
         (byte[] bytes, TaskCompletionSource<byte[]> reply) = (command.ToArray(), new());
         _events.Add(() => _calls.Add((_shards.Execute(shard, bytes), OnAnswer)));
 
