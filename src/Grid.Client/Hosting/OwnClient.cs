@@ -37,8 +37,9 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     /// <summary>Builds the client without connecting.</summary>
     /// <param name="application">The application's service registrations.</param>
     /// <param name="host">The host's services.</param>
+    /// <param name="filter">A filter for all calls, or null.</param>
     /// <exception cref="OptionsValidationException">The connection string is invalid.</exception>
-    public OwnClient(IServiceCollection application, IServiceProvider host)
+    public OwnClient(IServiceCollection application, IServiceProvider host, IOutgoingGrainCallFilter? filter = null)
     {
         IConfiguration configuration = host.GetService<IConfiguration>() ?? new ConfigurationBuilder().Build();
         GridClientOptions options = host.GetRequiredService<IOptions<GridClientOptions>>().Value;
@@ -52,6 +53,8 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
         services.AddSingleton(host.GetRequiredService<ClusterSecurity>());
         foreach (ServiceDescriptor setting in application.Where(IsOrleansSetting))
             services.Add(setting);
+        if (filter is not null)
+            services.AddSingleton(filter);
         ClientMiddleware.AddTo(services);
         GatewayWatch.AddTo(services);
         services.AddSingleton<IClientConnectionRetryFilter>(this);

@@ -23,7 +23,7 @@ internal sealed class RegionConnection : IAsyncDisposable
     private readonly OwnClient _client;
     private Task _lost = Task.CompletedTask;
 
-    public RegionConnection(RegionUrl url, ClusterSecurity security, TimeProvider time)
+    public RegionConnection(RegionUrl url, ClusterSecurity security, OwnManifestFilter filter, TimeProvider time)
     {
         _url = url;
         _host = new ServiceCollection()
@@ -35,7 +35,7 @@ internal sealed class RegionConnection : IAsyncDisposable
             .Configure<GridClientOptions>(options => options.ConnectionString = $"{url.Gateway};cluster={url.ClusterId}")
             .BuildServiceProvider();
         _client = new OwnClient(
-            new ServiceCollection().Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = CallTime), _host);
+            new ServiceCollection().Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = CallTime), _host, filter);
     }
 
     public IGrainFactory Grains => _client.Services.GetRequiredService<IGrainFactory>();

@@ -11,7 +11,12 @@ namespace Grid.Silo.Regions;
 
 /// <summary>Connects to the cluster that a link names. Thread-safe.</summary>
 internal sealed class RegionConnector(
-    IGrainFactory grains, GridSettings settings, IOptions<GridSecurityOptions> ownSecurity, TimeProvider time, ILogger<ClusterSecurity> logger)
+    IGrainFactory grains,
+    IClusterManifestProvider manifest,
+    GridSettings settings,
+    IOptions<GridSecurityOptions> ownSecurity,
+    TimeProvider time,
+    ILogger<ClusterSecurity> logger)
 {
     private static readonly TimeSpan ConnectTime = TimeSpan.FromSeconds(10);
 
@@ -26,7 +31,7 @@ internal sealed class RegionConnector(
     public async Task<RegionCluster> ConnectAsync(FollowLink link, CancellationToken cancellation, TimeSpan? timeout = null)
     {
         RegionUrl url = RegionUrl.Parse(link.Source);
-        RegionConnection connection = new(url, SecurityOf(url, link.Secrets), time);
+        RegionConnection connection = new(url, SecurityOf(url, link.Secrets), new OwnManifestFilter(manifest), time);
         try
         {
             await connection.OpenAsync(timeout ?? ConnectTime, cancellation);
