@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Regions;
 
-/// <summary>Tests the links between two clusters of one silo each, over real sockets.</summary>
+/// <summary>Tests the links between two clusters of one silo each, through load balancers.</summary>
 public sealed class RegionTests
 {
     private const int Shards = 4;
@@ -23,7 +23,7 @@ public sealed class RegionTests
     public async Task A_follower_takes_over_by_plan_and_by_force()
     {
         IHost[] hosts = await Task.WhenAll(StartAsync("east"), StartAsync("west"));
-        (Region east, Region west) = (new(hosts[0], "east"), new(hosts[1], "west"));
+        using Region east = new(hosts[0], "east"), west = new(hosts[1], "west");
         await east.Jobs.PushManyAsync([.. Enumerable.Range(0, 5000)], cancellationToken: Token);
         await west.Bank.SetAsync("stale", 1, cancellationToken: Token);
         await west.Grid.GetKeyspace<string, string>("local").SetAsync("home", "west", cancellationToken: Token);
@@ -105,8 +105,10 @@ public sealed class RegionTests
         }
     }
 
-    private sealed class Region(IHost host, string cluster)
+    private sealed class Region(IHost host, string cluster) : IDisposable
     {
+        private readonly Balancer _balancer = new(EmbeddedHost.GatewayOf(host));
+
         public IGrid Grid => EmbeddedHost.GridOf(host);
 
         public IKeyspace<string, long> Bank => Grid.GetKeyspace<string, long>("bank");
@@ -115,7 +117,7 @@ public sealed class RegionTests
 
         public IFollowGrain Links => host.Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0);
 
-        public string Url => $"grid://{EmbeddedHost.GatewayOf(host)}/{cluster}";
+        public string Url => $"grid://{_balancer.Address}/{cluster}";
 
         public async Task FollowAsync(Region source, string name, params string[] keyspaces)
         {
@@ -135,6 +137,8 @@ public sealed class RegionTests
             copy.Store.Find(keyspace)!.Set(key, KeyHash.Compute(key), "1"u8, 0, copy.Store.LastVersion);
             return true;
         });
+
+        public void Dispose() => _balancer.Dispose();
 
         private HostedCopy PrimaryOf(byte[] key) => host.Services.GetRequiredService<CopyHost>().Find(ShardHash.Shard(key, Shards))!;
     }

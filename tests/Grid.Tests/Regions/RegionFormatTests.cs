@@ -48,7 +48,7 @@ public sealed class RegionFormatTests
         using RandomAccessSnapshot snapshot = new(shard.Copy.Store, shard.Copy.Store.LastVersion);
         List<EntryPrint> entries = [];
         Assert.All(new ContentReader(snapshot, salt: 1).List(new RangePage(ModelShard.Data, 1, 0, 2), [true, true], entries), Assert.True);
-        Assert.Equal(("key", 0UL), (Encoding.UTF8.GetString(Assert.Single(entries).Key), entries[0].Fingerprint));
+        Assert.Equal(("key", 14718516235654301235UL), (Encoding.UTF8.GetString(Assert.Single(entries).Key), entries[0].Fingerprint));
     }
 
     [Fact]

@@ -15,5 +15,5 @@ public sealed class RegionSimulationTests
     });
 
     [Fact]
-    public void Two_clusters_never_issue_the_same_version() => Assert.All(Enumerable.Range(1, Seeds), EpochSimulation.Run);
+    public void Two_clusters_keep_their_epochs_apart() => Assert.All(Enumerable.Range(1, Seeds), EpochSimulation.Run);
 }

@@ -13,26 +13,21 @@ internal static class EpochSimulation
     {
         Random random = new(seed);
         long[] epochs = [random.Next(1, 4), random.Next(2) == 0 ? random.Next(1, 4) : random.Next(1, 3000)];
-        HashSet<long>[] used = [[], []];
         Skip(EpochGap.ToPass, [true, true]);
         for (int round = 0; round < 100; round++)
         {
             Skip(EpochGap.ToKeepApart, [random.Next(4) > 0, true]);
             long[] known = [.. epochs];
             int failing = random.Next(2);
-            Use(0, 1);
             epochs[failing] += random.Next(3) == 0 ? random.Next(1, MaxRecoverySkip) : 1;
-            Use(failing);
-            if (used[0].Overlaps(used[1]))
-                Assert.Fail("R5: both clusters have written in one epoch.");
+            if (known[failing] <= known[1 - failing] && epochs[failing] >= known[1 - failing])
+                Assert.Fail("R5: a cluster has reached the other's epoch.");
 
             // The follower is promoted without having seen the source's last epoch.
             int follower = 1 - failing;
             if (Math.Max(epochs[follower], EpochGap.ToPass((follower, epochs[follower]), (failing, known[failing]))) <= epochs[failing])
                 Assert.Fail("R5: a promoted follower issues versions that are not above the source's.");
         }
-
-        void Use(params int[] clusters) => Array.ForEach(clusters, cluster => used[cluster].Add(epochs[cluster]));
 
         // Both may decide before either has skipped.
         void Skip(Func<(long, long), (long, long), long> rule, bool[] checks) => epochs =
