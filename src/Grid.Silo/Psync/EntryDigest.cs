@@ -12,6 +12,8 @@ namespace Grid.Silo.Psync;
 /// <remarks>It leaves out what a primary does not replicate exactly: the statistics and consumers of streams, and a HyperLogLog's cache.</remarks>
 internal readonly record struct EntryDigest
 {
+    public const string UnreadableText = "is too large or has an unknown type";
+
     /// <summary>Each side converts expiries between its clocks.</summary>
     private const long ExpiryToleranceMs = 1000;
 
@@ -21,6 +23,9 @@ internal readonly record struct EntryDigest
     public bool IsUnreadable { get; private init; }
 
     public bool Exists => IsUnreadable || Type is not null;
+
+    /// <summary>The time at which the entry or one of its live fields expires, or null.</summary>
+    public long? ChangesAtMs { get; private init; }
 
     private EntryType? Type { get; init; }
 
@@ -49,7 +54,12 @@ internal readonly record struct EntryDigest
             return Unreadable;
         }
 
-        return items.Count == 0 ? default : items.Digest with { Type = type.Visible(), ExpiryUnixMs = expiryUnixMs };
+        return items.Count == 0 ? default : items.Digest with
+        {
+            Type = type.Visible(),
+            ExpiryUnixMs = expiryUnixMs,
+            ChangesAtMs = Earlier(items.Digest.ChangesAtMs, expiryUnixMs),
+        };
     }
 
     /// <summary>Describes how Grid's entry differs from this one of the source, or returns null if they are equal.</summary>
@@ -57,13 +67,15 @@ internal readonly record struct EntryDigest
     /// <param name="comparesTimes">False if the source replicates relative expiries, which the lag makes later.</param>
     public string? Describe(EntryDigest local, bool comparesTimes) =>
         Exists != local.Exists ? Exists ? "is missing in Grid" : "exists only in Grid"
-        : IsUnreadable || local.IsUnreadable ? "is too large or has an unknown type"
+        : IsUnreadable || local.IsUnreadable ? UnreadableText
         : Type != local.Type ? "has another type"
         : Hash != local.Hash ? "has another value"
         : ExpiryUnixMs.HasValue != local.ExpiryUnixMs.HasValue ? "expires on only one side"
         : comparesTimes && Int128.Abs((Int128)(ExpiryUnixMs ?? 0) - (local.ExpiryUnixMs ?? 0)) > ExpiryToleranceMs ? "has another expiry"
         : Int128.Abs(FieldExpirySum - local.FieldExpirySum) > ExpiringFields * ExpiryToleranceMs ? "has fields with other expiries"
         : null;
+
+    private static long? Earlier(long? first, long? second) => first is null || second < first ? second : first;
 
     /// <summary>Sums the hashes of the items, so that only the order of a list matters.</summary>
     private sealed class Accumulator(EntryType type, long nowMs) : IRdbItemHandler
@@ -88,6 +100,7 @@ internal readonly record struct EntryDigest
                 Hash = Digest.Hash + XxHash3.HashToUInt64(ValueOf(item), seed),
                 ExpiringFields = Digest.ExpiringFields + Math.Sign(expiryUnixMs),
                 FieldExpirySum = Digest.FieldExpirySum + expiryUnixMs,
+                ChangesAtMs = Earlier(Digest.ChangesAtMs, expiryUnixMs == 0 ? null : expiryUnixMs),
             };
         }
 

@@ -4,8 +4,12 @@ using Grid.Client.Commands;
 
 namespace Grid.Silo.Psync;
 
-/// <summary>A key with its state on both sides.</summary>
-internal readonly record struct KeyPair(byte[] Key, EntryDigest Source, EntryDigest Local);
+/// <summary>A key with its state on both sides. Grid's was read second, and by the Unix time <paramref name="ReadAtMs"/>.</summary>
+internal readonly record struct KeyPair(byte[] Key, EntryDigest Source, EntryDigest Local, long ReadAtMs)
+{
+    /// <summary>Describes the difference, or returns null if there is none or an expiry between the two reads explains it.</summary>
+    public string? Describe(bool comparesTimes) => Source.ChangesAtMs <= ReadAtMs ? null : Source.Describe(Local, comparesTimes);
+}
 
 /// <summary>Reads the keys of a followed keyspace for a comparison. Thread-safe.</summary>
 internal sealed class LocalKeys(IKeyspace keyspace, TimeProvider time)
@@ -23,6 +27,8 @@ internal sealed class LocalKeys(IKeyspace keyspace, TimeProvider time)
     { Tolerated = ("LIMIT", EntryDigest.Unreadable) };
 
     public string Name => keyspace.Name;
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     public async IAsyncEnumerable<byte[][]> ScanAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -52,10 +58,10 @@ internal sealed class LocalKeys(IKeyspace keyspace, TimeProvider time)
     private async Task<KeyPair> PairAsync(byte[] key, EntryDigest source, CancellationToken cancellation)
     {
         if (key.Length is 0 or > GridLimits.KeyBytesMax)
-            return new KeyPair(key, source, default);
+            return new KeyPair(key, source, default, NowMs);
         long expiry = await ReadAsync("PEXPIRETIME"u8, key, Replies.Integer, state: null, cancellation).ConfigureAwait(false);
-        (long, long) times = (expiry, time.GetUtcNow().ToUnixTimeMilliseconds());
-        return new KeyPair(key, source, await ReadAsync("DUMP"u8, key, Dump, times, cancellation).ConfigureAwait(false));
+        EntryDigest local = await ReadAsync("DUMP"u8, key, Dump, (expiry, NowMs), cancellation).ConfigureAwait(false);
+        return new KeyPair(key, source, local, NowMs);
     }
 
     private ValueTask<T> ReadAsync<T>(ReadOnlySpan<byte> name, byte[] key, ReplyParser<T> parser, object? state, CancellationToken cancellation) =>

@@ -25,7 +25,7 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
 {
     private const int MaxDetails = 100;
 
-    /// <summary>The pauses between rereads. A key can expire between the reads of the two sides, whose clocks also differ.</summary>
+    /// <summary>The pauses between rereads. The two sides can disagree on an expiry for as long as their clocks differ.</summary>
     private static readonly int[] PausesMs = [0, 20, 200, 1000];
 
     private readonly List<string> _details = [];
@@ -131,7 +131,7 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
         foreach (KeyPair pair in pairs)
         {
             if (pair is { Source.Exists: true, Local.Exists: true } && (pair.Source.IsUnreadable || pair.Local.IsUnreadable))
-                Skip(pair, local, Describe(pair)!);
+                Skip(pair, local, EntryDigest.UnreadableText);
             else if (Describe(pair) is not null)
                 different.Add(pair);
         }
@@ -139,7 +139,7 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
         return different;
     }
 
-    private string? Describe(KeyPair pair) => pair.Source.Describe(pair.Local, comparesTimes: !isExact || layout.Version.Major >= 7);
+    private string? Describe(KeyPair pair) => pair.Describe(comparesTimes: !isExact || layout.Version.Major >= 7);
 
     private void Skip(KeyPair pair, LocalKeys local, string reason)
     {

@@ -1,3 +1,5 @@
+using Grid.Formats.Buffers;
+using Grid.Formats.Rdb;
 using Grid.Replication.Following;
 using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
@@ -62,6 +64,17 @@ public sealed class SourceStateTests
         Assert.Equal((1, 201), meter.Measure(applied: 99));
         Assert.Equal((10, 1), meter.Measure(applied: 299));
         Assert.Equal((20, 0), meter.Measure(applied: 400));
+    }
+
+    [Fact]
+    public void A_key_that_expires_between_the_two_reads_does_not_differ()
+    {
+        PooledBuffer dump = PooledBuffer.Rent(64);
+        dump.Write("\0\u0001v"u8);
+        DumpPayload.Seal(dump, version: 9);
+        EntryDigest source = EntryDigest.Of(dump.Span, expiryUnixMs: 1000, nowMs: 900);
+        Assert.Equal("is missing in Grid", new KeyPair([], source, Local: default, ReadAtMs: 999).Describe(comparesTimes: true));
+        Assert.Null(new KeyPair([], source, Local: default, ReadAtMs: 1000).Describe(comparesTimes: true));
     }
 
     [Fact]

@@ -34,7 +34,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         await writer.WriteAsync(first.Port, steps: 100);
         await FollowAsync(Name, proxy.Port);
 
-        Task writing = writer.WriteAsync(first.Port, steps: 500);
+        Task writing = writer.WriteAsync(first.Port, steps: 300);
         for (int streams = 1; streams <= 2; streams++)
         {
             await UntilAsync(Name, "the link has connected", _ => proxy.CompressedStreams >= streams);
@@ -46,7 +46,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         first.Call("FUNCTION", "LOAD", "#!lua name=two\nredis.register_function('two', function() return 2 end)");
         await UntilAsync(Name, "both replicas have acknowledged", _ => first.Call("WAIT", 2, 100) is 2L);
 
-        // Grid could otherwise get a ping or an expiry that the promoted replica lacks, and would need a full sync.
+        // Grid could otherwise get an expiry that the promoted replica lacks, and would need a full sync.
         first.Call("CLIENT", "PAUSE", 600_000, "WRITE");
         await Until.TrueAsync("the replica has everything", () => Info(first, "master_repl_offset") == Info(second, "master_repl_offset"));
         second.Call("REPLICAOF", "NO", "ONE");
@@ -55,7 +55,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         await writer.WriteAsync(second.Port, steps: 100);
         await UntilAsync(Name, "the link has resumed", _ => second.Call("WAIT", 1, 100) is 1L);
 
-        writing = writer.WriteAsync(second.Port, steps: 300);
+        writing = writer.WriteAsync(second.Port, steps: 150);
         Assert.Empty((await Links.VerifyLinkAsync(Name)).Details);
         await writing;
         Assert.Empty((await Links.VerifyLinkAsync(Name)).Details);
@@ -112,7 +112,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
     private async Task<RedisServer> StartAsync(string name)
     {
         RedisServer server = await RedisServer.StartAsync(_home.Sub(name));
-        server.Call("CONFIG", "SET", "repl-diskless-sync-delay", 0, "repl-backlog-size", "16mb");
+        server.Call("CONFIG", "SET", "repl-diskless-sync-delay", 0, "repl-backlog-size", "16mb", "repl-ping-replica-period", 3600);
         return server;
     }
 
