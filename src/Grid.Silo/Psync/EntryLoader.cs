@@ -11,7 +11,7 @@ using Grid.Silo.Following;
 namespace Grid.Silo.Psync;
 
 /// <summary>Writes the entries of a snapshot or of DUMP payloads, in batches that have no position. Not thread-safe.</summary>
-/// <remarks>Anything that Grid cannot store throws <see cref="FollowException"/>. Expired entries are stored too, until the source deletes them.</remarks>
+/// <remarks>Anything that Grid cannot store throws <see cref="FollowException"/>. Expired entries are stored too.</remarks>
 internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 {
     /// <summary>Keeps a batch's buffer off the large object heap.</summary>

@@ -64,6 +64,6 @@ internal sealed class LocalKeys(IKeyspace keyspace, TimeProvider time)
         return new KeyPair(key, source, local, NowMs);
     }
 
-    private ValueTask<T> ReadAsync<T>(ReadOnlySpan<byte> name, byte[] key, ReplyParser<T> parser, object? state, CancellationToken cancellation) =>
-        ClusterChannel.Of(keyspace).SendAsync(CommandEffect.Read, key, CommandBuilder.Start(name).Add(key), parser, state, Linearizable, cancellation);
+    private ValueTask<T> ReadAsync<T>(ReadOnlySpan<byte> name, byte[] key, ReplyParser<T> parser, object? state, CancellationToken token) =>
+        ClusterChannel.Of(keyspace).SendAsync(CommandEffect.Read, key, CommandBuilder.Start(name).Add(key), parser, state, Linearizable, token);
 }

@@ -84,7 +84,7 @@ internal sealed class PsyncSession(IFollowTarget target, IGrid grid, TimeProvide
             {
                 Lag = Time.GetElapsedTime(lags.Min(static lag => lag.CurrentAt)),
                 LagBytes = lags.Sum(static lag => lag.Bytes),
-                Detail = string.Join(", ", layout.Primaries.Zip(_followers, static (one, follower) => $"{one.Address} at offset {follower.Gate.Applied}")),
+                Detail = string.Join(", ", layout.Primaries.Zip(_followers, static (at, one) => $"{at.Address} at offset {one.Gate.Applied}")),
             });
             await Task.Delay(ReportInterval, Time, cancellation).ConfigureAwait(false);
         }

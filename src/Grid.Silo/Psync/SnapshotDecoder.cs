@@ -28,6 +28,10 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
     private ReadOnlyMemory<byte> _mark;
     private State _state;
 
+    /// <summary>The size of the body before decompression, or null if it ends with a mark.</summary>
+    private long? _length;
+    private long _bytesRead;
+
     private enum State
     {
         Header,
@@ -37,12 +41,6 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
     }
 
     public bool IsDone => _state == State.Done;
-
-    /// <summary>The size of the body, or null if the primary is streaming it.</summary>
-    public long? Length { get; private set; }
-
-    /// <summary>The bytes of the body so far, before decompression.</summary>
-    public long BytesRead { get; private set; }
 
     /// <summary>Decodes at most one block, and never consumes the commands after the snapshot.</summary>
     /// <returns>False if the snapshot is complete or more input is needed.</returns>
@@ -77,7 +75,7 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
         if (line.StartsWith("$EOF:"u8) && line.Length == "$EOF:"u8.Length + MarkBytes)
             _mark = line[^MarkBytes..].ToArray();
         else if (line.StartsWith((byte)'$') && NumberText.TryParse(line[1..], out long length) && length > 0)
-            Length = length;
+            _length = length;
         else
             throw new IOException($"The source did not send its snapshot: {Encoding.UTF8.GetString(line)}");
         _state = State.Body;
@@ -86,7 +84,7 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
 
     private bool ReadBody(ref ReadOnlyMemory<byte> input)
     {
-        ReadOnlySpan<byte> rest = input.Span[..(int)Math.Min(input.Length, Length - BytesRead ?? long.MaxValue)];
+        ReadOnlySpan<byte> rest = input.Span[..(int)Math.Min(input.Length, _length - _bytesRead ?? long.MaxValue)];
         int offered = rest.Length;
         VcsReadStatus status = _frame.Read(ref rest, out ReadOnlySpan<byte> plain);
         int consumed = offered - rest.Length;
@@ -96,9 +94,9 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
         else
             _rdb.Feed(plain);
         input = input[consumed..];
-        BytesRead += consumed;
+        _bytesRead += consumed;
         bool isEnded = isPlain ? _rdb.IsEnded : status == VcsReadStatus.FrameEnd;
-        if (Length is { } length && (isEnded ? BytesRead < length : status == VcsReadStatus.NeedInput && BytesRead == length))
+        if (_length is { } length && (isEnded ? _bytesRead < length : status == VcsReadStatus.NeedInput && _bytesRead == length))
             throw new IOException($"The source's snapshot does not have the {length} bytes that it announced.");
         if (!isEnded)
             return status == VcsReadStatus.Produced;

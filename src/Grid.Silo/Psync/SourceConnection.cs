@@ -157,7 +157,11 @@ internal sealed class SourceConnection : IDisposable
         {
             if (secrets.TryGetValue(FollowSecrets.Authority, out string? authorities))
             {
-                options.CertificateChainPolicy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+                options.CertificateChainPolicy = new X509ChainPolicy
+                {
+                    TrustMode = X509ChainTrustMode.CustomRootTrust,
+                    RevocationMode = X509RevocationMode.NoCheck,
+                };
                 options.CertificateChainPolicy.CustomTrustStore.ImportFromPem(authorities);
             }
 

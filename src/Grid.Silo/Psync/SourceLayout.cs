@@ -42,7 +42,8 @@ internal sealed record SourceLayout(SourceSettings Settings, SourcePrimary[] Pri
         {
             [var only] => new SourceLayout(settings, [new SourcePrimary(only.Address, Slots: "")], [], only.Info.Version),
             [] => throw firstFailure ?? new IOException($"None of {string.Join(", ", settings.Seeds)} is a primary."),
-            _ => throw new IOException($"{string.Join(" and ", candidates.Select(static one => one.Address))} are all primaries. Make all but one a replica."),
+            _ => throw new IOException(
+                $"{string.Join(" and ", candidates.Select(static one => one.Address))} are all primaries. Make all but one a replica."),
         };
     }
 

@@ -23,7 +23,8 @@ public sealed class SnapshotDecoderTests
     public async Task Either_framing_carries_a_plain_or_compressed_snapshot_and_leaves_the_commands(bool isDiskless, bool isCompressed)
     {
         byte[] body = isCompressed ? Compress(Snapshot()) : Snapshot();
-        byte[] wire = [.. Bytes(isDiskless ? $"\n\n$EOF:{Mark}\r\n" : $"\n${body.Length}\r\n"), .. body, .. Bytes(isDiskless ? Mark : ""), .. "*1\r\n"u8];
+        (string header, string trailer) = isDiskless ? ($"\n\n$EOF:{Mark}\r\n", Mark) : ($"\n${body.Length}\r\n", "");
+        byte[] wire = [.. Bytes(header), .. body, .. Bytes(trailer), .. "*1\r\n"u8];
         foreach (int chunkBytes in (int[])[1, 7, wire.Length])
         {
             _target.Commands.Clear();

@@ -24,7 +24,8 @@ public sealed class SourceStateTests
     public void The_stored_position_and_stream_name_never_change()
     {
         Assert.Equal("0201000000000000030000006964", Convert.ToHexString(new StreamPosition(258, new StreamContext("id", 3).ToArray()).ToArray()));
-        Assert.Equal("e275858262365c7c", PrimaryFollower.StreamNameOf(new SourceSettings(new RecordingTarget().Link), new SourcePrimary(default, "0-99")));
+        SourceSettings settings = new(new RecordingTarget().Link);
+        Assert.Equal("e275858262365c7c", PrimaryFollower.StreamNameOf(settings, new SourcePrimary(default, "0-99")));
     }
 
     [Fact]

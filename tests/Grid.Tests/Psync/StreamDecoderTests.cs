@@ -73,8 +73,8 @@ public sealed class StreamDecoderTests
     {
         Read(Create(), "SELECT 2", "JSON.SET k0 x", "FLUSHDB");
         Assert.All(Groups(), static group => Assert.Equal(" []", group));
-        Assert.Contains(
-            "database 2", Assert.Throws<FollowException>(() => Read(Create(isWholeServer: true), "SELECT 2", "INCR k0")).Message, StringComparison.Ordinal);
+        FollowException stop = Assert.Throws<FollowException>(() => Read(Create(isWholeServer: true), "SELECT 2", "INCR k0"));
+        Assert.Contains("database 2", stop.Message, StringComparison.Ordinal);
     }
 
     [Theory]

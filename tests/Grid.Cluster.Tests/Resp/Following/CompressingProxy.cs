@@ -56,11 +56,13 @@ internal sealed class CompressingProxy : IDisposable
         }
     }
 
-    private static async Task CompressSnapshotAsync(PipeReader server, Stream client, CancellationToken cut)
+    private static async Task CompressSnapshotAsync(PipeReader server, NetworkStream client, CancellationToken cut)
     {
         string header = Encoding.ASCII.GetString(await ReadUntilAsync(server, "\r\n"u8.ToArray(), cut)).Trim();
         byte[] mark = header.StartsWith("$EOF:", StringComparison.Ordinal) ? Encoding.ASCII.GetBytes(header["$EOF:".Length..]) : [];
-        byte[] rdb = mark.Length > 0 ? (await ReadUntilAsync(server, mark, cut))[..^mark.Length] : new byte[int.Parse(header[1..], CultureInfo.InvariantCulture)];
+        byte[] rdb = mark.Length > 0
+            ? (await ReadUntilAsync(server, mark, cut))[..^mark.Length]
+            : new byte[int.Parse(header[1..], CultureInfo.InvariantCulture)];
         if (mark.Length == 0)
             await server.AsStream().ReadExactlyAsync(rdb, cut);
         ArrayBufferWriter<byte> body = new();
@@ -71,7 +73,7 @@ internal sealed class CompressingProxy : IDisposable
         await client.WriteAsync(wire, cut);
     }
 
-    private static async Task CompressCommandsAsync(Stream server, Stream client, CancellationToken cut)
+    private static async Task CompressCommandsAsync(Stream server, NetworkStream client, CancellationToken cut)
     {
         (ArrayBufferWriter<byte> wire, byte[] buffer) = (new(), new byte[64 << 10]);
         using VcsFrameWriter frame = new(wire, VcsStreamKind.Commands, VcsCodec.Lz4);
@@ -109,7 +111,7 @@ internal sealed class CompressingProxy : IDisposable
             }
         }
 
-        async Task ForwardRepliesAsync(PipeReader replies, Stream output)
+        async Task ForwardRepliesAsync(PipeReader replies, NetworkStream output)
         {
             ReadResult read;
             while (!(read = await replies.ReadAsync(cut)).IsCompleted && !compresses)
