@@ -176,6 +176,6 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
         string[] error = Encoding.UTF8.GetString(new RespReader(reply).Read().Text).Split(' ', 2);
         throw error[0] is "FENCED" or "TRYAGAIN" or "OOM" or "CROSSSLOT"
             ? new GridUnavailableException($"{error[^1]}.")
-            : new FollowException($"A change of the source cannot be applied: {error[^1].TrimEnd('.')}.");
+            : new FollowException($"A change of the source cannot be applied: {error[^1].TrimEnd('.')}.") { IsLimit = error[0] == "LIMIT" };
     }
 }

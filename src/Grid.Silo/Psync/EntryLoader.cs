@@ -5,12 +5,13 @@ using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;
 using Grid.Formats.Rdb;
+using Grid.Replication.Following;
 using Grid.Resp.Commands;
 using Grid.Silo.Following;
 
 namespace Grid.Silo.Psync;
 
-/// <summary>Writes the entries of a snapshot or of DUMP payloads, in batches that have no position. Not thread-safe.</summary>
+/// <summary>Writes the entries of a snapshot or of DUMP payloads, in batches. Not thread-safe.</summary>
 /// <remarks>Anything that Grid cannot store throws <see cref="FollowException"/>. Expired entries are stored too.</remarks>
 internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 {
@@ -22,6 +23,9 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     private readonly SourceSettings _settings;
     private readonly string _stream;
     private readonly FollowBatch?[] _filling;
+
+    /// <summary>The number of batches that each shard has been sent since the last flush.</summary>
+    private readonly long[] _sent;
     private readonly Queue<FollowBatch> _full = new();
     private readonly Queue<(Task Call, int Bytes)> _inFlight = new();
     private readonly ReusableBuffer _command = new();
@@ -33,8 +37,15 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     /// <summary>Distinguishes the staged pieces of each collection from those of earlier loads of its key.</summary>
     private ulong _load = (ulong)Random.Shared.NextInt64();
 
+    /// <param name="target">The destination.</param>
+    /// <param name="settings">The link's settings.</param>
+    /// <param name="stream">
+    /// The stream whose positions count the batches until the next flush, so that a shard that restarts from its disk cannot lose some
+    /// unnoticed. If it is empty, nothing is counted.
+    /// </param>
     public EntryLoader(IFollowTarget target, SourceSettings settings, string stream)
     {
+        _sent = new long[target.ShardCount];
         (_target, _settings, _stream, _filling) = (target, settings, stream, new FollowBatch?[target.ShardCount]);
         _pieces = new PieceBuilder(OnPiece);
         _keyspace = settings.Databases.GetValueOrDefault(0);
@@ -143,8 +154,9 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     {
         while (_full.TryDequeue(out FollowBatch? batch))
         {
-            _inFlight.Enqueue((_target.ApplyAsync(batch, cancellation), batch.Bytes));
-            _bytesInFlight += batch.Bytes;
+            // An empty batch must be awaited too.
+            _inFlight.Enqueue((_target.ApplyAsync(batch, cancellation), batch.Bytes + 1));
+            _bytesInFlight += batch.Bytes + 1;
             await WaitAsync(MaxBytesInFlight).ConfigureAwait(false);
         }
     }
@@ -152,9 +164,12 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     /// <summary>Sends all batches and waits for them.</summary>
     public async Task FlushAsync(CancellationToken cancellation)
     {
-        foreach (FollowBatch batch in _filling.OfType<FollowBatch>())
-            _full.Enqueue(batch);
-        Array.Clear(_filling);
+        for (int shard = 0; shard < _filling.Length; shard++)
+        {
+            if (_filling[shard] is not null || _sent[shard] > 0)
+                Seal(shard, sent: 0);
+        }
+
         await SendAsync(cancellation).ConfigureAwait(false);
         await WaitAsync(maxBytes: 0).ConfigureAwait(false);
     }
@@ -191,11 +206,18 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     private void Add(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> command)
     {
         int shard = _target.ShardOf(keyspace, key);
-        FollowBatch batch = _filling[shard] ??= new FollowBatch(_stream).Advance(shard, [], []);
-        if (batch.Add(keyspace, command).Bytes < BatchBytes)
-            return;
-        _full.Enqueue(batch);
-        _filling[shard] = null;
+        FollowBatch batch = _filling[shard] ??= new FollowBatch(_stream);
+        if (batch.Add(keyspace, command).Bytes >= BatchBytes)
+            Seal(shard, sent: _stream.Length == 0 ? 0 : _sent[shard] + 1);
+    }
+
+    private void Seal(int shard, long sent)
+    {
+        _full.Enqueue((_filling[shard] ?? new FollowBatch(_stream)).Advance(shard, PositionOf(_sent[shard]), PositionOf(sent)));
+        (_filling[shard], _sent[shard]) = (null, sent);
+
+        // No source resumes at a negative offset.
+        static byte[] PositionOf(long count) => count == 0 ? [] : new StreamPosition(-1 - count, new StreamContext("", 0).ToArray()).ToArray();
     }
 
     private FollowException Unsupported(ReadOnlySpan<byte> key, string problem) => new(

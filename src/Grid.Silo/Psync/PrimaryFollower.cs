@@ -90,8 +90,16 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
 
         // After a diskless snapshot, the primary holds back its commands until the first acknowledgement.
         RequestAcknowledgement();
-        for (CommandRound round = new(); ; round.Clear())
-            await ApplyRoundAsync(decoder, round, cancellation).ConfigureAwait(false);
+        try
+        {
+            for (CommandRound round = new(); ; round.Clear())
+                await ApplyRoundAsync(decoder, round, cancellation).ConfigureAwait(false);
+        }
+        catch (FollowException failure) when (failure.IsLimit)
+        {
+            // A snapshot has the result in pieces, such as a large collection that was renamed to another shard.
+            throw new ResyncException(failure.Message.TrimEnd('.'));
+        }
     }
 
     private async Task<(FunctionLibraries? Functions, ReadOnlyMemory<byte> Commands)> LoadAsync(CancellationToken cancellation)

@@ -13,6 +13,13 @@ internal sealed class PsyncSession(IFollowTarget target, IGrid grid, TimeProvide
     protected override async Task FollowAsync(SourceSettings settings, CancellationToken cancellation)
     {
         FollowRecord[]? records = Target.Link.IsComplete ? await Target.ReadPositionsAsync(cancellation).ConfigureAwait(false) : null;
+        if (records is not null && Array.Exists(records, static record => record.Positions.Count == 0))
+        {
+            // A shard has lost its data, and readers must not take its keys for missing while the source is down.
+            await Target.BeginSyncAsync(cancellation).ConfigureAwait(false);
+            records = null;
+        }
+
         string standalone = PrimaryFollower.StreamNameOf(settings, new SourcePrimary(default, Slots: ""));
         CommandStream? applied = records is null ? null : CommandStream.Resume(Target, standalone, records);
         SourceLayout layout = await FindAsync(settings, info => PrimaryFollower.CanResume(applied, info), cancellation).ConfigureAwait(false);

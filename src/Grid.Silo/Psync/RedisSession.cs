@@ -80,11 +80,13 @@ internal abstract class RedisSession(IFollowTarget target, TimeProvider time) : 
     /// <summary>Finds the source, and remembers the nodes of a cluster in case the one in the URL goes away.</summary>
     protected async Task<SourceLayout> FindAsync(SourceSettings settings, Func<SourceInfo, bool> hasHistory, CancellationToken cancellation)
     {
-        SourceLayout layout = await SourceLayout.FindAsync(settings, SourceAddress.ParseList(target.Link.SourceState), hasHistory, cancellation)
-            .ConfigureAwait(false);
-        string nodes = string.Join(',', layout.Nodes.Select(static node => node.ToString()).Order(StringComparer.Ordinal));
-        if (nodes != target.Link.SourceState)
-            await target.SaveStateAsync(nodes, cancellation).ConfigureAwait(false);
+        // The nodes of an earlier URL belong to another source.
+        (string owner, string stored) = ($"{target.Link.Source} ", target.Link.SourceState);
+        SourceAddress[] known = stored.StartsWith(owner, StringComparison.Ordinal) ? SourceAddress.ParseList(stored[owner.Length..]) : [];
+        SourceLayout layout = await SourceLayout.FindAsync(settings, known, hasHistory, cancellation).ConfigureAwait(false);
+        string state = owner + string.Join(',', layout.Nodes.Select(static node => node.ToString()).Order(StringComparer.Ordinal));
+        if (state != stored)
+            await target.SaveStateAsync(state, cancellation).ConfigureAwait(false);
         return layout;
     }
 

@@ -30,7 +30,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         RandomWriter writer = new(seed: 1);
         second.Call("REPLICAOF", "127.0.0.1", first.Port);
         first.Call("FUNCTION", "LOAD", "#!lua name=one\nredis.register_function('one', function() return 1 end)");
-        first.Call(["RPUSH", "long", .. Enumerable.Range(0, 3000).Cast<object>()]);
+        first.Call(["RPUSH", "long", .. Enumerable.Range(0, 20_000).Cast<object>()]);
         await writer.WriteAsync(first.Port, steps: 100);
         await FollowAsync(Name, proxy.Port);
 
@@ -62,7 +62,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         Assert.Equal("0", Info(second, "sync_full"));
         Assert.StartsWith("READONLY", await grid.CallAsync("INCR to"), StringComparison.Ordinal);
         await Links.PromoteLinkAsync(Name, new PromoteRequest());
-        Assert.Equal($"{writer.Transfers + 1};3000;1;2", await grid.CallAsync("INCR to", "LLEN long", "FCALL one 0", "FCALL two 0"));
+        Assert.Equal($"{writer.Transfers + 1};20000;1;2", await grid.CallAsync("INCR to", "LLEN long", "FCALL one 0", "FCALL two 0"));
     }
 
     [Fact]
