@@ -86,7 +86,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
 
     /// <summary>Returns the state in an evaluation. See <see cref="RemoteView.JudgesExpiry"/>.</summary>
     public EntryState StateAt(long clockMs) => Type is null ? EntryState.Missing
-        : view.JudgesExpiry && (HasPassed(Expiry, clockMs) || HasPassed(_lastFieldExpiry, clockMs)) ? EntryState.Expired
+        : view.JudgesExpiry && !IgnoresExpiry && (HasPassed(Expiry, clockMs) || HasPassed(_lastFieldExpiry, clockMs)) ? EntryState.Expired
         : EntryState.Live;
 
     /// <summary>Sets the shard. Versions of different shards are not comparable, so a change drops the contents.</summary>

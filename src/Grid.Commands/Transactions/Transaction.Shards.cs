@@ -25,7 +25,7 @@ internal sealed partial class Transaction
     /// <summary>Returns the part of each other shard after a complete evaluation. <see cref="WriteChanges"/> has only the local changes.</summary>
     public List<ShardPart> Split()
     {
-        if (Remote is { JudgesExpiry: true })
+        if (Remote is { JudgesExpiry: true } && !IsFollowing)
             AllowLateExpiries();
         Dictionary<int, List<Entry>> byShard = [];
         foreach (Entry entry in _remoteEntries)
