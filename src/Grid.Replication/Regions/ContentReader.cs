@@ -35,6 +35,9 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
 
     private readonly DeltaHasher _hasher = new(salt);
 
+    /// <summary>A longer string is sent in parts, because the longest one and a position do not fit in one call.</summary>
+    public int MaxStringBytes { get; init; } = 8 << 20;
+
     private delegate void Visitor(int range, ReadOnlySpan<byte> key, ulong version, ulong fingerprint);
 
     /// <summary>Adds the fingerprints of each range to its digest.</summary>
@@ -124,16 +127,13 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
     private ulong FingerprintOf(ReadOnlySpan<byte> key, in EntryView entry, ulong contents) =>
         XxHash3.HashToUInt64(key, (long)DeltaHasher.Mix(DeltaHasher.Mix((salt ^ contents) + (ulong)entry.ExpiryUnixMs) + (ulong)entry.Type));
 
-    /// <summary>Writes a string, or the items of a collection from a rank on. Returns the next rank, or -1 at the end.</summary>
+    /// <summary>Writes the bytes of a string or the items of a collection from a rank on. Returns the next rank, or -1 at the end.</summary>
     private long WritePiece(SnapshotKeyspace keyspace, byte[] name, byte[] key, long rank, PooledBuffer changes)
     {
         keyspace.TryFind(key, KeyHash.Compute(key), out EntryView entry);
         KeyChange change = new() { Key = key, Type = entry.Type, ExpiryUnixMs = entry.ExpiryUnixMs };
         if (entry.Type == EntryType.String)
-        {
-            new NamedChange(name, change with { Kind = KeyChangeKind.Set, Body = entry.Value }).Write(changes);
-            return -1;
-        }
+            return WriteString(name, change, entry.Value, (int)rank, changes);
 
         OpenCollection collection = snapshot.Collection;
         collection.Open(entry.Stored);
@@ -144,6 +144,24 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         new NamedChange(name, change with { Kind = kind, Body = edits.Span }).Write(changes);
         edits.Release();
         return rank < collection.Count ? rank : -1;
+    }
+
+    private long WriteString(byte[] name, in KeyChange change, ReadOnlySpan<byte> value, int offset, PooledBuffer changes)
+    {
+        ReadOnlySpan<byte> bytes = value.Slice(offset, Math.Min(MaxStringBytes, value.Length - offset));
+        if (offset == 0)
+        {
+            new NamedChange(name, change with { Kind = KeyChangeKind.Set, Body = bytes }).Write(changes);
+        }
+        else
+        {
+            PooledBuffer part = PooledBuffer.Rent(bytes.Length + 16);
+            new StringPart(offset, bytes).Write(part);
+            new NamedChange(name, change with { Kind = KeyChangeKind.Patch, Body = part.Span }).Write(changes);
+            part.Release();
+        }
+
+        return offset + bytes.Length < value.Length ? offset + bytes.Length : -1;
     }
 
     private sealed class Sink(ContentReader reader, RangePage page, bool[]? selected, bool hashesContents, Visitor visit) : IRangeSink

@@ -114,6 +114,8 @@ internal sealed record RegionDescription(
     /// <summary>Identifies the data. It changes if the cluster is created again or a shard's loss is accepted.</summary>
     public string DataId => Heads.Aggregate(0L, static (id, head) => id ^ BitConverter.ToInt64(head.Lineage.ToByteArray())).ToString("x16", null);
 
+    public long HighestEpoch => Heads.Max(static head => head.Epoch);
+
     /// <summary>Also changes when a shard restarts from disk.</summary>
     public long BranchId => Heads.Aggregate(0L, static (id, head) => id ^ head.Mark);
 }
@@ -184,4 +186,7 @@ internal sealed class SwitchRequest
 
     /// <summary>In a fence after a planned switch, the follower's position of each shard at which both sides were equal.</summary>
     [Id(6)] public byte[][] Seeds { get; init; } = [];
+
+    /// <summary>The follower's <see cref="RegionDescription.HighestEpoch"/>.</summary>
+    [Id(7)] public required long Epoch { get; init; }
 }

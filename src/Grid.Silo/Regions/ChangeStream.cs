@@ -72,7 +72,6 @@ internal sealed partial class ChangeStream(RegionPair pair, ShardWriter writer, 
 
     private async Task StartAsync(SourcePosition[] positions, long branchId, CancellationToken cancellation)
     {
-        // Shards that restart from disk resume at different moments, so they may have different parts of a group.
         if (!pair.Link.IsComplete || RegionState.Of(pair.Link).BranchId != branchId)
             await LoosenAsync(cancellation);
         List<LogCursor> cursors = [];
@@ -132,6 +131,7 @@ internal sealed partial class ChangeStream(RegionPair pair, ShardWriter writer, 
         if (_lost.Count > 0)
         {
             RegionDescription source = await pair.DescribeSourceAsync(cancellation);
+            await pair.Target.SaveStateAsync((RegionState.Of(pair.Link) with { OtherEpoch = source.HighestEpoch }).ToJson(), cancellation);
             await LoosenAsync(cancellation);
             int[] shards = [.. _lost];
             _lost.Clear();

@@ -50,6 +50,7 @@ internal sealed class PlannedSwitch(RegionPair pair, ChangeStream stream, TimePr
                 Reverse = reverse,
                 ReverseSecrets = secrets,
                 DataId = own.DataId,
+                Epoch = own.HighestEpoch,
             };
             await pair.Source.WaitAsync(pair.Source.Grain.FreezeAsync(freeze), cancellation);
             await CatchUpAsync(cancellation);

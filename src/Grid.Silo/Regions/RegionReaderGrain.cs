@@ -13,6 +13,7 @@ using Grid.Silo.Security;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
 using Grid.Silo.Time;
+using Grid.Storage;
 using Grid.Storage.Snapshots;
 using Microsoft.Extensions.Options;
 using Orleans.Placement;
@@ -127,7 +128,11 @@ internal sealed class RegionReaderGrain(CopyHost host, IOptions<GridOptions> opt
         Instant now = time.Now;
         if (host.Find(Shard) is not { } hosted || RegionSiloGrain.LeaseHolderOf(hosted, now) is not { } primary)
             throw new InvalidOperationException($"Shard {Shard} has moved to another primary.");
-        (_reader, _sending) = (new ContentReader(new RandomAccessSnapshot(copy.Store, Reading.Scan(copy)), salt), null);
+
+        // The staging keyspace has the tokens of this cluster's own links.
+        ShardSnapshot scan = Reading.Scan(copy);
+        scan.OmitStaging();
+        (_reader, _sending) = (new ContentReader(new RandomAccessSnapshot(copy.Store, scan), salt), null);
         copy.Log.Readers.NotePosition(copy.Applied);
         return new OpenedSnapshot(
             primary.Record.Mark,

@@ -30,8 +30,12 @@ internal sealed class RegionSession(IFollowTarget target, RegionConnector connec
                 $"'grid follow URL --name {target.Link.Name} --keyspace ... --replace'. To write in both clusters, run 'grid follow stop'.");
         }
 
+        // Shards that restart from disk resume at different moments, so they may have different parts of a group.
+        RegionCluster local = connector.Local();
+        if (target.Link.IsComplete && (await local.DescribeAsync(target.Link, cancellation)).BranchId != RegionState.Of(target.Link).BranchId)
+            await target.BeginSyncAsync(cancellation);
         await using RegionCluster source = await connector.ConnectAsync(target.Link, cancellation);
-        RegionPair pair = new(target, source, connector.Local());
+        RegionPair pair = new(target, source, local);
         ShardWriter writer = new(target);
         SourcePosition[] positions = await writer.LoadAsync(cancellation);
         await SeedAsync(pair, writer, positions, cancellation);

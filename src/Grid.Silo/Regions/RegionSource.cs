@@ -73,14 +73,14 @@ internal sealed class RegionSource(RegionConnector connector, TimeProvider time,
     {
         RegionCluster local = connector.Local();
         SourcePosition[] positions = await new ShardWriter(target).LoadAsync(cancellation);
-        long highest = positions.Max(static position => position.IsValid ? EntryVersion.Epoch(position.Version) : 0);
+        RegionState state = RegionState.Of(target.Link);
+        long highest = Math.Max(state.OtherEpoch, positions.Max(static one => one.IsValid ? EntryVersion.Epoch(one.Version) : 0));
         RegionDescription own = await EpochSkip.RunAsync(
             target,
             local,
             head => positions[head.Shard] is { IsValid: true } known ? (known.Mark, EntryVersion.Epoch(known.Version)) : (0, highest),
             EpochGap.ToPass,
             cancellation);
-        RegionState state = RegionState.Of(target.Link);
         bool hasRestarted = own.BranchId != state.BranchId;
         if (target.Link.IsForced || hasRestarted)
             return DescribeLoss([.. positions.Where(static position => position.IsValid)], hasRestarted);
@@ -103,6 +103,7 @@ internal sealed class RegionSource(RegionConnector connector, TimeProvider time,
             Attempt = PlannedSwitch.AttemptOf(link, number: 0),
             Name = link.Name,
             Keyspaces = [.. link.Keyspaces],
+            Epoch = (await connector.Local().DescribeAsync(link, cancellation)).HighestEpoch,
             Seeds = link.IsForced ? [] : RegionState.Of(link).Seeds ?? [],
         };
         await source.WaitAsync(source.Grain.FenceAsync(request), cancellation);
@@ -136,6 +137,7 @@ internal sealed class RegionSource(RegionConnector connector, TimeProvider time,
                 ? (string[])["This cluster has restarted from disk since it last reached the source, so its last transactions may be partly applied."]
                 : [],
             "The source's keyspaces become read-only as soon as this cluster reaches it. Keep clients away from it until then.",
+            "If the source has other followers, let them follow this cluster before you promote one of them.",
         ];
 
         static string Format(long unixMs) => DateTimeOffset.FromUnixTimeMilliseconds(unixMs).ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", null);

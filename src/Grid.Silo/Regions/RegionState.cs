@@ -11,6 +11,9 @@ internal sealed record RegionState
     /// <summary>This cluster's <see cref="RegionDescription.BranchId"/> when its shards were last known to agree with each other.</summary>
     public long BranchId { get; init; }
 
+    /// <summary>The other cluster's highest known epoch. A promotion must pass it in the shards that have no position.</summary>
+    public long OtherEpoch { get; init; }
+
     /// <summary>On a former source, the attempt by which a follower has taken over, or is taking over.</summary>
     public SwitchAttempt? Successor { get; init; }
 

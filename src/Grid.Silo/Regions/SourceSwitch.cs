@@ -61,7 +61,7 @@ internal sealed class SourceSwitch(FollowLinks links, RegionConnector connector)
         await links.RefreshAsync();
         if (Find(request.Attempt) is { } known)
         {
-            await links.UpdateAsync(known.Name, link => IsFrozen(link) ? Unfreeze(link, request.Seeds) : null);
+            await links.UpdateAsync(known.Name, link => IsFrozen(link) ? Unfreeze(link, request) : null);
             await links.RestartAsync(known.Name);
         }
 
@@ -77,11 +77,11 @@ internal sealed class SourceSwitch(FollowLinks links, RegionConnector connector)
 
     private static bool IsFrozen(FollowLink link) => link.Phase == FollowPhase.Following && RegionState.Of(link).IsFrozen;
 
-    private static FollowLink Unfreeze(FollowLink link, byte[][] seeds)
+    private static FollowLink Unfreeze(FollowLink link, SwitchRequest request)
     {
-        RegionState state = RegionState.Of(link) with { IsFrozen = false };
-        return seeds.Length > 0 && link.Source != Fenced
-            ? link with { SourceState = (state with { Seeds = seeds }).ToJson() }
+        RegionState state = RegionState.Of(link) with { IsFrozen = false, OtherEpoch = request.Epoch };
+        return request.Seeds.Length > 0 && link.Source != Fenced
+            ? link with { SourceState = (state with { Seeds = request.Seeds }).ToJson() }
             : link with { Source = Fenced, Secrets = [], Options = [], SourceState = state.ToJson() };
     }
 
@@ -92,7 +92,8 @@ internal sealed class SourceSwitch(FollowLinks links, RegionConnector connector)
         string name = request.Name;
         for (int i = 2; links.Find(name) is not null; i++)
             name = $"{request.Name}-{i}";
-        return new FollowLink { Name = name, Source = Fenced, Keyspaces = [.. keyspaces], IsComplete = true, SourceState = state.ToJson() };
+        string json = (state with { OtherEpoch = request.Epoch }).ToJson();
+        return new FollowLink { Name = name, Source = Fenced, Keyspaces = [.. keyspaces], IsComplete = true, SourceState = json };
     }
 
     private async Task CheckReverseAsync(FollowLink link, string dataId)

@@ -259,7 +259,7 @@ internal sealed class RegionSimulation : IDisposable
         SourcePosition position = new(_source.Marks[shard], source.Version, _source.NowMs, []);
         using RandomAccessSnapshot theirs = new(source.Copy.Store, source.Copy.Store.LastVersion);
         foreach (RangePage page in ModelShard.Followed.SelectMany(keyspace => RangePage.Cover(keyspace, _random.Next(300))))
-            Repair(page, new ContentReader(theirs, salt), follower, salt);
+            Repair(page, new ContentReader(theirs, salt) { MaxStringBytes = 60 }, follower, salt);
         _stored[shard] = position.ToArray();
         _lost.Remove(shard);
         Start(shard);
