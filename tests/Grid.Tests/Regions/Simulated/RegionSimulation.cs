@@ -107,7 +107,9 @@ internal sealed class RegionSimulation : IDisposable
                 // A restored disk can have other data at the same position.
                 ModelShard restored = _source.Shards[shard];
                 restored.Commit();
-                restored.Copy.Store.Find(ModelShard.Data)!.Clear(restored.Version);
+                Keyspace data = restored.Copy.Store.Find(ModelShard.Data)!;
+                foreach (byte[] key in Enumerable.Range(0, ModelSource.DataKeys).Select(BitConverter.GetBytes))
+                    data.SetExpiry(key, KeyHash.Compute(key), _source.NowMs, restored.Version);
                 _source.Marks[shard]++;
                 break;
         }
