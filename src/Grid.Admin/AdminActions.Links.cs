@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Contracts.Operator;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
 namespace Grid.Admin;

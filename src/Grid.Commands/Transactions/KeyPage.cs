@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
-using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Storage;
 

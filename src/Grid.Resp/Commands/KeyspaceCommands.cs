@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using Grid.Client.Contracts.Operator;
-using Grid.Commands;
 using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;

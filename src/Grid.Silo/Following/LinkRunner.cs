@@ -1,5 +1,4 @@
 using Grid.Client;
-using Grid.Client.Contracts.Operator;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.Logging;
 

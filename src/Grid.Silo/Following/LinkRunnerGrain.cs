@@ -40,9 +40,9 @@ internal sealed class LinkRunnerGrain(FollowLinks links, FollowRunners runners, 
 
     private Task<T> CallAsync<T>(string name, Func<LinkControl, Task<T>> call) => Task.Run(async () =>
     {
-        await links.RefreshAsync().ConfigureAwait(false);
+        await links.RefreshAsync();
         return links.Find(name) is { } link && runners.Find(link) is { } control
-            ? await call(control).ConfigureAwait(false)
+            ? await call(control)
             : throw new GridUnavailableException($"Link '{name}' has just ended or moved to another silo. Try again.");
     });
 }

@@ -166,7 +166,9 @@ internal sealed partial class ChangeStream(RegionPair pair, ShardWriter writer, 
             _synced.Enqueue((shard, position));
             await StreamAsync([position.ToCursor(shard)], token);
         });
-        LogSynced(logger, pair.Link.Name, shards.Length, _syncedBytes - before, Math.Round(time.GetElapsedTime(began).TotalSeconds, 1));
+        double seconds = Math.Round(time.GetElapsedTime(began).TotalSeconds, 1);
+        long bytes = _syncedBytes - before;
+        LogSynced(logger, pair.Link.Name, shards.Length, bytes, seconds);
     }
 
     private async Task ApplyAsync(List<ShardPart> group, CancellationToken cancellation)

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
@@ -22,6 +23,7 @@ namespace Grid.Silo.Regions;
 
 /// <inheritdoc cref="IRegionReaderGrain"/>
 [SiloBoundPlacement, Immovable, GrainType("grid-region-reader")]
+[SuppressMessage("Design", "CA1001", Justification = "The base class ends the read when the grain is idle or deactivates.")]
 internal sealed class RegionReaderGrain(CopyHost host, IOptions<GridOptions> options, SyncServices syncs, CallGate gate, TimeProvider time)
     : CopyReaderGrain, IRegionReaderGrain, IIncomingGrainCallFilter
 {

@@ -11,7 +11,6 @@ using Grid.Formats.Transactions;
 using Grid.Replication.Transactions;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Transfer;
 using Grid.Silo.Copies;
 using Grid.Silo.Cuts;
 using Grid.Silo.Disks;

@@ -66,7 +66,7 @@ internal sealed class NearSimulation
                     run();
                 }
 
-                _group.Deliver(envelope => step < messagesHeldUntil && envelope.Kind == Formats.Transactions.TransactionMessageKind.Commit);
+                _group.Deliver(envelope => step < messagesHeldUntil && envelope.Kind == Grid.Formats.Transactions.TransactionMessageKind.Commit);
                 Assert.InRange(_store.Usage.Bytes, 0, CapacityBytes);
             }
 
