@@ -119,7 +119,7 @@ internal sealed class ChangeOrder(int shards)
 
     /// <summary>Returns whether a participant has everything that preceded its prepare, and can take the changes now.</summary>
     private bool IsReady(TransactionId id, PreparedPart part, ChangeBatch batch) => _queues[part.Shard] is { } queue
-        && queue.Version >= part.Version && HasRoom(part.Shard, batch) && queue.Find(id) is not { Changes.IsEmpty: true };
+        && queue.HasPassed(part.Version) && HasRoom(part.Shard, batch) && queue.Find(id) is not { Changes.IsEmpty: true };
 
     private void Decide(int home, in ChangeStep decision, ChangeBatch batch)
     {

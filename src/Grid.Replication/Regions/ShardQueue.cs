@@ -61,6 +61,11 @@ internal sealed class ShardQueue
         return hasStep;
     }
 
+    /// <summary>Returns whether all steps up to a mutation have been taken. The mutation itself may have no step.</summary>
+    /// <remarks>Only a step of ordinary changes covers several mutations, and it never waits for another shard.</remarks>
+    public bool HasPassed(ulong version) =>
+        Version >= version || (TryPeek(out ChangeStep next) && next.Kind != ChangeStepKind.Changes && next.Version > version);
+
     /// <summary>Moves the position over the next step.</summary>
     public void Advance()
     {
