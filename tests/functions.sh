@@ -7,7 +7,7 @@ run_tests() {
 }
 
 # The namespaces of Grid.Tests whose tests use no sockets or timeouts.
-computing=(Simulation Replication Storage Formats Client Histories Harness)
+computing=(Simulation Replication Storage Formats Client Histories Harness Following Regions Layout Engine.Shards)
 
 # Runs the CPU-bound tests, only on an idle CPU. The caller starts this in a new session.
 run_idle_tests() {
