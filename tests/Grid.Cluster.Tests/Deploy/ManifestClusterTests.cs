@@ -13,6 +13,7 @@ namespace Grid.Cluster.Tests.Deploy;
 
 /// <summary>Applies Kubernetes lifecycle operations to silos that run with the manifests' settings.</summary>
 [Collection(Processes.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class ManifestClusterTests
 {
     private const int Keys = 100;

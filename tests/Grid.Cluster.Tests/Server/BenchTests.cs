@@ -11,6 +11,7 @@ namespace Grid.Cluster.Tests.Server;
 /// Runs each benchmark command once at a small scale with the real binary, and checks that it completes with plausible results.
 /// </summary>
 [Collection(FewProcesses.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class BenchTests(OneSilo shared)
 {
     private const int SyncedShards = 16;

@@ -6,6 +6,7 @@ namespace Grid.Cluster.Tests.Server;
 
 /// <summary>Runs <c>grid bench peers</c> once at a small scale with the real binary.</summary>
 [Collection(FewProcesses.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class PeersBenchTests
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(4);
