@@ -142,7 +142,8 @@ internal sealed class NearSimulation
         {
             if (ticket.Done is { Status: BatchStatus.Ok, Results: [{ Status: OperationStatus.Ok } result] } && result.Value?[0] != '-')
                 write.AcknowledgedAtMs = NowMs;
-        }));
+        }
+        ));
     }
 
     private void Read(string key, int stalenessMs)
@@ -194,7 +195,8 @@ internal sealed class NearSimulation
         Ticket ticket = send();
         _pending.Add((() => !ticket.IsWaiting, () => _pending.Add((After(DrawDelayMs()), () =>
             receive(ticket.Done.Status == BatchStatus.Ok && _random.Next(20) != 0 ? ticket.Done.Only : null)))));
-    }));
+    }
+    ));
 
     private int DrawDelayMs() => _random.Next(6) == 0 ? _random.Next(700) : 0;
 
