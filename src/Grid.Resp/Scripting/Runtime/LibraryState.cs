@@ -4,8 +4,8 @@ namespace Grid.Resp.Scripting.Runtime;
 
 /// <summary>Keeps a function from changing the variables and tables that the code of its library has created.</summary>
 /// <remarks>
-/// Redis keeps such changes for later calls, but here each call starts with a new run of that code. A cache, which would survive that,
-/// can't be told from a counter, which would not, so every change is an error.
+/// Redis keeps such changes for later calls, but here each call starts with a new run of that code. That is harmless for a cache but
+/// not for a counter. Grid can't distinguish the two, so every change is an error.
 /// </remarks>
 internal static class LibraryState
 {
