@@ -18,6 +18,7 @@ internal static class FollowCommands
     [
         new("GRID.FENCE", 6, KeyAccess.None, Fence) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
         new("GRID.FOLLOW", -10, KeyAccess.None, Follow) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
+        new("GRID.FILL", 2, KeyAccess.Write, Fill) { Keys = (0, 0, 1) },
     ];
 
     /// <summary><c>GRID.FENCE link token run shard KEEP|RESET</c> rejects earlier runs from now on, and replies with the record.</summary>
@@ -55,6 +56,15 @@ internal static class FollowCommands
             Run(context, arguments.From(next));
         if (!IsVoid(context) && !context.Transaction.StaysWithin(shards))
             throw new CommandException("ERR a command uses a key of a shard that its batch does not name");
+        context.Reply.Ok();
+    }
+
+    /// <summary><c>GRID.FILL changes</c> adds strings of a snapshot. It is valid only in a batch.</summary>
+    private static void Fill(CommandContext context, CommandArguments arguments)
+    {
+        if (!context.Transaction.IsFollowing)
+            throw new CommandException("ERR GRID.FILL is only for a link that follows another system");
+        context.Transaction.Fill(context.Keyspace, arguments[1]);
         context.Reply.Ok();
     }
 

@@ -75,7 +75,7 @@ internal sealed class EventRecorder
         "SETBIT" or "BITFIELD" => "$setbit ",
         "PFADD" or "PFMERGE" => "$pfadd ",
         "COPY" => "gcopy_to ",
-        "RESTORE" or "GRID.LOAD" => "grestore ",
+        "RESTORE" or "GRID.LOAD" or "GRID.FILL" => "grestore ",
         "SORT" => "lsortstore ",
         "LPUSH" or "LPUSHX" => "llpush ",
         "RPUSH" or "RPUSHX" => "lrpush ",

@@ -1,3 +1,5 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 
 namespace Grid.Commands.Transactions;
@@ -17,6 +19,9 @@ internal sealed partial class Transaction
 
     /// <summary>The keyspaces that the owner must clear before it logs the changes, or null.</summary>
     public List<string>? Cleared { get; set; }
+
+    /// <summary>The strings that <see cref="Fill"/> has added without entries, or null. Their keyspace exists.</summary>
+    public NewStrings? Filled { get; private set; }
 
     /// <summary>Whether the cluster follows any keyspace. Otherwise <see cref="DemandAccess"/> allows everything.</summary>
     internal bool HasFollowedKeyspaces => _routing.Followed is not null;
@@ -52,7 +57,44 @@ internal sealed partial class Transaction
             DemandAccess(entry.Keyspace, reads: false, entry.IsChanged);
     }
 
+    /// <summary>Adds the strings of a snapshot. Their keys must be missing, and must occur nowhere else in the call.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="changes">A <see cref="KeyChangeKind.Set"/> for each string, with its expiry in wall-clock time.</param>
+    internal void Fill(string keyspace, ReadOnlySpan<byte> changes)
+    {
+        // Creating a keyspace, events and readers all need entries. Those cost several times as much as storing the string.
+        if (Filled is null && Events is null && Remote is null && _routing.FindFollowed(keyspace) is { IsComplete: false }
+            && store.Find(keyspace) is { Entries: > 0 } stored)
+        {
+            Filled = new NewStrings(stored, changes.Length);
+        }
+
+        NewStrings? filled = Filled?.Keyspace == keyspace ? Filled : null;
+        CountWrite(changes.Length);
+        for (SpanReader reader = new(changes); reader.Remaining > 0;)
+        {
+            KeyChange set = KeyChange.Read(ref reader);
+            if (set.Kind != KeyChangeKind.Set)
+                throw CommandException.Syntax();
+            if (filled is not null && IsValid(set.Key) && set.Body.Length <= store.Options.ValueBytesMax && Owns(keyspace, set.Key))
+            {
+                filled.Add(set.Key, set.Body, FromWall(set.ExpiryUnixMs));
+                continue;
+            }
+
+            Entry entry = Open(keyspace, set.Key);
+            entry.SetString(set.Body);
+            entry.SetExpiry(set.ExpiryUnixMs);
+        }
+    }
+
     /// <summary>Returns whether the call has opened no key outside some shards.</summary>
     internal bool StaysWithin(List<int> shards) =>
         (Entries.Count == 0 || shards.Contains(Shard)) && _remoteEntries.TrueForAll(entry => shards.Contains(entry.Shard));
+
+    private void DropFilled()
+    {
+        Filled?.Release();
+        Filled = null;
+    }
 }

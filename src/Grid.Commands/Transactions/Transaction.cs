@@ -153,6 +153,9 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
                 entry.WriteChange(changes, idOf);
             entry.WriteEvents(changes, idOf);
         }
+
+        if (Filled is not null)
+            changes.Write(Filled.Changes);
     }
 
     /// <summary>Returns whether a key with this hash was opened in any keyspace.</summary>
@@ -192,7 +195,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Estimates the bytes and entries that the changes add to a keyspace.</summary>
     public (long Bytes, int Entries) GrowthOf(string keyspace)
     {
-        (long bytes, int entries) = (0, 0);
+        (long bytes, int entries) = Filled?.Keyspace == keyspace ? Filled.Growth : default;
         foreach (Entry entry in Entries)
         {
             if (!entry.IsChanged || entry.Keyspace != keyspace)
@@ -226,6 +229,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         foreach (Entry entry in _remoteEntries)
             entry.DropChange();
         _moves.Clear();
+        DropFilled();
         (WrittenBytes, _createdBytes) = (0, 0);
     }
 
@@ -246,6 +250,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
             Entries = [];
         Entries.Clear();
         Scratch.Trim();
+        DropFilled();
         _moves.Clear();
         (Reservation, PriorityMs, _listing) = (null, null, null);
         _moves.Capacity = Math.Min(_moves.Capacity, MaxPooledEntries);

@@ -82,16 +82,14 @@ internal static class Lzf
         return to;
     }
 
-    // A match that overlaps its own output repeats the pattern.
+    // A match that overlaps its own output repeats the pattern, so each copy doubles what the next one can take.
     private static void CopyMatch(Span<byte> target, int start, int to, int length)
     {
-        if (start + length <= to)
+        for (int end = to + length; to < end;)
         {
-            target.Slice(start, length).CopyTo(target[to..]);
-            return;
+            int count = Math.Min(to - start, end - to);
+            target.Slice(start, count).CopyTo(target[to..]);
+            to += count;
         }
-
-        for (int i = 0; i < length; i++)
-            target[to + i] = target[start + i];
     }
 }

@@ -4,6 +4,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;
+using Grid.Formats.Mutations;
 using Grid.Formats.Rdb;
 using Grid.Replication.Following;
 using Grid.Resp.Commands;
@@ -19,10 +20,16 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     private const int BatchBytes = 48 << 10;
     private const int MaxBytesInFlight = 8 << 20;
 
+    /// <summary>A larger string gets a command of its own, so that a shard's buffer of strings never grows.</summary>
+    private const int MaxCollectedBytes = 8 << 10;
+
     private readonly IFollowTarget _target;
     private readonly SourceSettings _settings;
     private readonly string _stream;
     private readonly FollowBatch?[] _filling;
+
+    /// <summary>Each shard's strings of the selected database that are not in its batch yet, as the argument of GRID.FILL.</summary>
+    private readonly PooledBuffer?[] _strings;
 
     /// <summary>The number of batches that each shard has been sent since the last flush.</summary>
     private readonly long[] _sent;
@@ -45,7 +52,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     /// </param>
     public EntryLoader(IFollowTarget target, SourceSettings settings, string stream)
     {
-        _sent = new long[target.ShardCount];
+        (_sent, _strings) = (new long[target.ShardCount], new PooledBuffer?[target.ShardCount]);
         (_target, _settings, _stream, _filling) = (target, settings, stream, new FollowBatch?[target.ShardCount]);
         _pieces = new PieceBuilder(OnPiece);
         _keyspace = settings.Databases.GetValueOrDefault(0);
@@ -65,21 +72,34 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
             StreamDatabase = (int)database;
     }
 
-    public void OnSelectDb(int database) => _keyspace = _settings.KeyspaceOf(database);
+    public void OnSelectDb(int database)
+    {
+        for (int shard = 0; shard < _strings.Length; shard++)
+            AddStrings(shard);
+        _keyspace = _settings.KeyspaceOf(database);
+    }
 
     public void OnString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
     {
+        if (key.Length + value.Length > MaxCollectedBytes)
+        {
+            Replace(key, value, expiryUnixMs);
+            return;
+        }
+
         if (!Accepts(key))
             return;
-        CommandWriter set = Start("SET"u8).Add(key).Add(value);
-        Add(_keyspace!, key, (expiryUnixMs is { } expiry ? set.Add("PXAT"u8).Add(Math.Max(expiry, 1)) : set).Written);
+        int shard = _target.ShardOf(_keyspace!, key);
+        PooledBuffer strings = _strings[shard] ??= PooledBuffer.Rent(BatchBytes + (2 * MaxCollectedBytes));
+        new KeyChange { Kind = KeyChangeKind.Set, Key = key, ExpiryUnixMs = ExpiryOf(expiryUnixMs), Body = value }.Write(strings);
+        SealIfFull(shard);
     }
 
     public void OnCollection(ReadOnlySpan<byte> key, EntryType type, long? expiryUnixMs)
     {
         _ = Accepts(key);
         (_isSet, _load) = (type == EntryType.Set, _load + 1);
-        _pieces.Begin(key, type, expiryUnixMs is { } expiry ? Math.Max(expiry, 1) : 0);
+        _pieces.Begin(key, type, ExpiryOf(expiryUnixMs));
     }
 
     public void OnItem(Item item, long expiryUnixMs)
@@ -166,13 +186,16 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     {
         for (int shard = 0; shard < _filling.Length; shard++)
         {
-            if (_filling[shard] is not null || _sent[shard] > 0)
+            if (BytesOf(shard) > 0 || _sent[shard] > 0)
                 Seal(shard, sent: 0);
         }
 
         await SendAsync(cancellation).ConfigureAwait(false);
         await WaitAsync(maxBytes: 0).ConfigureAwait(false);
     }
+
+    /// <summary>Returns 0 for never, which an expiry in the past must not become.</summary>
+    private static long ExpiryOf(long? expiryUnixMs) => expiryUnixMs is { } expiry ? Math.Max(expiry, 1) : 0;
 
     private async ValueTask WaitAsync(long maxBytes)
     {
@@ -194,6 +217,14 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
         return true;
     }
 
+    private void Replace(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
+    {
+        if (!Accepts(key))
+            return;
+        CommandWriter set = Start("SET"u8).Add(key).Add(value);
+        Add(_keyspace!, key, (expiryUnixMs is null ? set : set.Add("PXAT"u8).Add(ExpiryOf(expiryUnixMs))).Written);
+    }
+
     private void OnPiece(in CollectionPiece piece) =>
         Add(_keyspace!, piece.Key, Start("GRID.LOAD"u8).Add(piece.Key).Add((piece with { Version = _load }).ToArray()).Written);
 
@@ -206,14 +237,32 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     private void Add(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> command)
     {
         int shard = _target.ShardOf(keyspace, key);
-        FollowBatch batch = _filling[shard] ??= new FollowBatch(_stream);
-        if (batch.Add(keyspace, command).Bytes >= BatchBytes)
+        BatchOf(shard).Add(keyspace, command);
+        SealIfFull(shard);
+    }
+
+    private void AddStrings(int shard)
+    {
+        if (_strings[shard] is not { Length: > 0 } strings)
+            return;
+        BatchOf(shard).Add(_keyspace!, Start("GRID.FILL"u8).Add(strings.Span).Written);
+        strings.Truncate(0);
+    }
+
+    private FollowBatch BatchOf(int shard) => _filling[shard] ??= new FollowBatch(_stream);
+
+    private int BytesOf(int shard) => (_filling[shard]?.Bytes ?? 0) + (_strings[shard]?.Length ?? 0);
+
+    private void SealIfFull(int shard)
+    {
+        if (BytesOf(shard) >= BatchBytes)
             Seal(shard, sent: _stream.Length == 0 ? 0 : _sent[shard] + 1);
     }
 
     private void Seal(int shard, long sent)
     {
-        _full.Enqueue((_filling[shard] ?? new FollowBatch(_stream)).Advance(shard, PositionOf(_sent[shard]), PositionOf(sent)));
+        AddStrings(shard);
+        _full.Enqueue(BatchOf(shard).Advance(shard, PositionOf(_sent[shard]), PositionOf(sent)));
         (_filling[shard], _sent[shard]) = (null, sent);
 
         // No source resumes at a negative offset.
@@ -226,6 +275,6 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 
     private sealed class StringReceiver(EntryLoader loader, byte[] key, long? keyExpiryUnixMs) : IRdbItemHandler
     {
-        public void OnItem(Item item, long expiryUnixMs) => loader.OnString(key, item.Value, keyExpiryUnixMs);
+        public void OnItem(Item item, long expiryUnixMs) => loader.Replace(key, item.Value, keyExpiryUnixMs);
     }
 }

@@ -31,7 +31,7 @@ public sealed class SnapshotDecoderTests
             EntryLoader loader = NewLoader();
             Assert.Equal("*1\r\n"u8.ToArray(), Decode(loader, wire, chunkBytes));
             await loader.FlushAsync(TestContext.Current.CancellationToken);
-            Assert.Equal(["a: SET k0 expired PXAT 5", "b: SET k1 kept"], _target.Commands);
+            Assert.Equal(["a: GRID.FILL \u0001\0\u0002k0\u0005\u0007expired", "b: GRID.FILL \u0001\0\u0002k1\0\u0004kept"], _target.Commands);
             Assert.Equal(1, loader.StreamDatabase);
             Assert.Equal(FunctionPayload.Write([Bytes("#!lua name=one\n")]), loader.Functions.Payload);
         }

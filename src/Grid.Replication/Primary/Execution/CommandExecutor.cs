@@ -107,6 +107,7 @@ internal sealed class CommandExecutor(
     {
         _now = now;
         KeyCheck?.BeginPart();
+        Context.Transaction.Limits = Host.Limits();
         Context.Transaction.Begin(now.UnixMs, now.WallAheadMs, isReadOnly: false);
         return Context.Transaction;
     }
@@ -319,8 +320,11 @@ internal sealed class CommandExecutor(
                 return false;
         }
 
-        if (transaction.NeedsStaging && !TryAddWritten(ref run, StagingKeyspace.Name))
+        if ((transaction.NeedsStaging && !TryAddWritten(ref run, StagingKeyspace.Name))
+            || (transaction.Filled is { } filled && !TryAddWritten(ref run, filled.Keyspace)))
+        {
             return false;
+        }
 
         // At the limit, a new keyspace replaces an empty one, which may be one that this transaction was about to write to.
         foreach (PrimaryKeyspace keyspace in _written)
