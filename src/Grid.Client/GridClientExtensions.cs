@@ -31,7 +31,12 @@ public static partial class GridClientExtensions
     /// <summary>
     /// The keys that identify a <c>Security</c> section as Grid's, since the application may use that name for something else.
     /// </summary>
-    private static readonly string[] Switches = [nameof(GridSecurityOptions.Certificate), nameof(GridSecurityOptions.User), nameof(GridSecurityOptions.TokenFile), nameof(GridSecurityOptions.TokenKeys), nameof(GridSecurityOptions.Administrator), nameof(GridSecurityOptions.AllowInsecure)];
+    private static readonly string[] Switches =
+    [
+        nameof(GridSecurityOptions.Certificate), nameof(GridSecurityOptions.User), nameof(GridSecurityOptions.TokenFile),
+        nameof(GridSecurityOptions.TokenKeys), nameof(GridSecurityOptions.Administrator), nameof(GridSecurityOptions.AllowInsecure),
+        nameof(GridSecurityOptions.CredentialsDirectory),
+    ];
 
     /// <summary>
     /// Registers <see cref="IGrid"/> in an Orleans client (<c>UseOrleansClient</c>). Nothing is sent until the first keyspace call.

@@ -97,6 +97,12 @@ public sealed class GridSecurityOptions
     [PasswordPropertyText(true)]
     public string AdministratorPassword { get; set; } = "";
 
+    /// <summary>
+    /// For silos: a directory with a subdirectory of credential files for each source that the cluster follows. A link then stores only the
+    /// subdirectory's name. If empty, links store their credentials in the metadata store.
+    /// </summary>
+    public string CredentialsDirectory { get; set; } = "";
+
     /// <summary>Whether to allow other machines to connect to a silo without encryption.</summary>
     public bool AllowInsecure { get; set; }
 

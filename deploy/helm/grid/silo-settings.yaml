@@ -24,6 +24,7 @@ Security:TokenIssuer: restart
 Security:TokenAudience: restart
 Security:Administrator: restart
 Security:AdministratorPassword: secret
+Security:CredentialsDirectory: restart
 Security:AllowInsecure: restart
 Clustering:Provider: restart
 Clustering:FirstSilo: restart

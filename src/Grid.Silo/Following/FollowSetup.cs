@@ -99,6 +99,7 @@ internal sealed class FollowSetup(FollowLinks links, FollowSources sources, Time
                     SourceState = keepsOptions ? stored.SourceState : "",
                     IsComplete = stored.IsComplete,
                     IsRepairing = stored.IsRepairing,
+                    SyncNumber = stored.SyncNumber,
                 }
                 : throw new GridException($"Link '{link.Name}' is ending.")).ConfigureAwait(false);
         }

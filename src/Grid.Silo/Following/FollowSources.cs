@@ -48,7 +48,7 @@ internal sealed class FollowSources(IEnumerable<IFollowSource> sources)
     {
         foreach ((string name, string secret) in link.Secrets)
         {
-            if (name != FollowSecrets.User && secret.Length > 0)
+            if (name is not (FollowSecrets.User or FollowSecrets.Credentials) && secret.Length > 0)
                 text = text.Replace(secret, "***", StringComparison.Ordinal);
         }
 

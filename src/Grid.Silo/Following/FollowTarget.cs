@@ -115,8 +115,12 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
 
     private async Task RejectReadsAsync(bool keepsEntries, CancellationToken cancellation)
     {
-        await ChangeAsync(link => link with { IsComplete = false, IsRepairing = keepsEntries && (link.IsComplete || link.IsRepairing) })
-            .ConfigureAwait(false);
+        await ChangeAsync(link => link with
+        {
+            IsComplete = false,
+            IsRepairing = keepsEntries && (link.IsComplete || link.IsRepairing),
+            SyncNumber = Math.Max(link.SyncNumber + 1, link.Run),
+        }).ConfigureAwait(false);
         await links.ConfirmAsync(cancellation).ConfigureAwait(false);
     }
 

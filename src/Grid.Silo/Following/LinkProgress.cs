@@ -41,6 +41,7 @@ internal sealed class LinkProgress(TimeProvider time)
         Keyspaces = [.. link.Keyspaces],
         Options = new Dictionary<string, string>(link.Options),
         IsReadable = link.IsComplete || link.Phase == FollowPhase.Promoted,
+        SyncNumber = link.SyncNumber,
         State = link.Phase switch
         {
             FollowPhase.Following => FollowState.Connecting,

@@ -67,6 +67,9 @@ internal sealed record FollowLink
     /// <summary>Whether the incomplete keyspaces were complete and are being updated in place, so that a forced promotion can keep them.</summary>
     [Id(13)] public bool IsRepairing { get; set; }
 
+    /// <summary>Increases with each sync, also from one link to the next with the same name.</summary>
+    [Id(14)] public long SyncNumber { get; set; }
+
     /// <summary>False while the link waits for an operator.</summary>
     internal bool NeedsRunner => Phase is not (FollowPhase.Failed or FollowPhase.Pending);
 

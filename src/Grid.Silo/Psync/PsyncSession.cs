@@ -6,7 +6,8 @@ using Grid.Silo.Following;
 namespace Grid.Silo.Psync;
 
 /// <summary>Follows each primary of the source as a replica does. Either all streams resume, or all begin with a snapshot.</summary>
-internal sealed class PsyncSession(IFollowTarget target, IGrid grid, TimeProvider time) : RedisSession(target, time)
+internal sealed class PsyncSession(IFollowTarget target, IGrid grid, string credentialsDirectory, TimeProvider time)
+    : RedisSession(target, credentialsDirectory, time)
 {
     private PrimaryFollower[] _followers = [];
 

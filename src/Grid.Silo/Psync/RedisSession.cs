@@ -6,7 +6,7 @@ using Grid.Silo.Following;
 namespace Grid.Silo.Psync;
 
 /// <summary>One run of a link to Redis or Valkey: what both modes share.</summary>
-internal abstract class RedisSession(IFollowTarget target, TimeProvider time) : IFollowSession
+internal abstract class RedisSession(IFollowTarget target, string credentialsDirectory, TimeProvider time) : IFollowSession
 {
     protected static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(100);
 
@@ -26,7 +26,7 @@ internal abstract class RedisSession(IFollowTarget target, TimeProvider time) : 
     {
         try
         {
-            await FollowAsync(new SourceSettings(target.Link), cancellation).ConfigureAwait(false);
+            await FollowAsync(new SourceSettings(target.Link, credentialsDirectory), cancellation).ConfigureAwait(false);
         }
         catch (ResyncException)
         {

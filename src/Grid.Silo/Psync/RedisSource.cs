@@ -4,11 +4,13 @@ using Grid.Resp.Commands;
 using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Psync;
 
 /// <summary>Redis and Valkey as the source of a link.</summary>
-internal sealed class RedisSource(IServiceProvider services, GridSettings settings, TimeProvider time) : IFollowSource
+internal sealed class RedisSource(IServiceProvider services, GridSettings settings, IOptions<GridSecurityOptions> security, TimeProvider time)
+    : IFollowSource
 {
     public IReadOnlyCollection<string> Schemes { get; } = ["redis", "rediss", "valkey", "valkeys"];
 
@@ -29,13 +31,14 @@ internal sealed class RedisSource(IServiceProvider services, GridSettings settin
             Keyspaces = link.Keyspaces.Count > 0 ? [.. databases.Values] : [.. databases.Values, FunctionStore.Keyspace],
             Options = new(link.Options) { [SourceSettings.DatabasesOption] = SourceSettings.Format(databases) },
         };
-        SourceLayout layout = await SourceLayout.FindAsync(new SourceSettings(link), [], static _ => false, cancellation).ConfigureAwait(false);
+        SourceSettings source = new(link, security.Value.CredentialsDirectory);
+        SourceLayout layout = await SourceLayout.FindAsync(source, [], static _ => false, cancellation).ConfigureAwait(false);
         SourceCheck check = new(layout, mode);
         FollowCheck result = await check.RunAsync(cancellation).ConfigureAwait(false);
         return result with { Keyspaces = [.. link.Keyspaces], Options = new(link.Options) { [SourceSettings.ModeOption] = check.Mode } };
     }
 
     public IFollowSession Open(IFollowTarget target) => target.Link.Options[SourceSettings.ModeOption] == SourceSettings.ScanMode
-        ? new ScanSession(target, services.GetRequiredService<IGrid>(), time)
-        : new PsyncSession(target, services.GetRequiredService<IGrid>(), time);
+        ? new ScanSession(target, services.GetRequiredService<IGrid>(), security.Value.CredentialsDirectory, time)
+        : new PsyncSession(target, services.GetRequiredService<IGrid>(), security.Value.CredentialsDirectory, time);
 }

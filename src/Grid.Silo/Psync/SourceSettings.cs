@@ -1,4 +1,5 @@
 using System.Globalization;
+using Grid.Client.Contracts.Operator;
 using Grid.Resp.Commands;
 using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
@@ -30,8 +31,9 @@ internal sealed class SourceSettings
 
     public const string PsyncMode = "psync", ScanMode = "scan";
 
-    /// <exception cref="FollowException">The URL or an option is invalid.</exception>
-    public SourceSettings(FollowLink link)
+    /// <exception cref="FollowException">The URL, an option or a secret is invalid.</exception>
+    /// <exception cref="IOException">The silo lacks the credentials that the link names.</exception>
+    public SourceSettings(FollowLink link, string credentialsDirectory = "")
     {
         if (!Uri.TryCreate(link.Source, UriKind.Absolute, out Uri? url) || url.PathAndQuery != "/")
         {
@@ -40,7 +42,11 @@ internal sealed class SourceSettings
                 "NUMBER=KEYSPACE, and name other servers with --option nodes=HOST:PORT,HOST:PORT.");
         }
 
-        (Secrets, UsesTls) = (link.Secrets, url.Scheme is "rediss" or "valkeys");
+        (Secrets, UsesTls) = (LinkCredentials.Resolve(link.Secrets, credentialsDirectory), url.Scheme is "rediss" or "valkeys");
+        if (!UsesTls && Secrets.Keys.Any(static name => name is FollowSecrets.Authority or FollowSecrets.Certificate or FollowSecrets.Key))
+            throw new FollowException("Certificates need a URL that starts with rediss://. With redis://, nothing is encrypted.");
+        if (Secrets.ContainsKey(FollowSecrets.Key) && !Secrets.ContainsKey(FollowSecrets.Certificate))
+            throw new FollowException("The key needs its client certificate. Add --source-cert.");
         Seeds = [SourceAddress.Parse(url.Authority), .. SourceAddress.ParseList(link.Options.GetValueOrDefault(NodesOption, ""))];
         Databases = ParseDatabases(link.Options.GetValueOrDefault(DatabasesOption, "").Split(',', StringSplitOptions.RemoveEmptyEntries));
         IsWholeServer = link.Keyspaces.Contains(FunctionStore.Keyspace);

@@ -60,6 +60,9 @@ internal static class FollowSecrets
     public const string Authority = "ca";
     public const string Certificate = "certificate";
     public const string Key = "key";
+
+    /// <summary>Names files on the silos that hold the other secrets. See <see cref="GridSecurityOptions.CredentialsDirectory"/>.</summary>
+    public const string Credentials = "credentials";
 }
 
 /// <summary>The result of checking a source.</summary>
@@ -173,4 +176,7 @@ public sealed record FollowStatus
 
     /// <summary>Gets the link's options.</summary>
     [Id(10)] public IReadOnlyDictionary<string, string> Options { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>Gets a number that changes whenever a sync makes the keyspaces incomplete.</summary>
+    [Id(11)] internal long SyncNumber { get; init; }
 }

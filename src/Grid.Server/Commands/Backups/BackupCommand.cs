@@ -36,12 +36,13 @@ internal static class BackupCommand
             DefaultValueFactory = _ => Packing.Lz4,
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        Option<bool> allowIncomplete = SyncGuard.CreateOption();
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command backup = new("backup",
             "Back up all data to a directory, reading from in-sync replicas where possible. Backups after the first are incremental. Every " +
             "transaction is included completely or not at all. Use 'grid restore' to restore.")
-        { folder, keep, acceptShrink, compression, perShard, json };
+        { folder, keep, acceptShrink, compression, perShard, allowIncomplete, json };
         connect.AddTo(backup);
         keep.Validators.Add(result =>
         {
@@ -53,7 +54,8 @@ internal static class BackupCommand
             string path = GivenPath.Full(parsed.GetValue(folder)!, "DIRECTORY");
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            await FollowCalls.WarnOfIncompleteKeyspacesAsync(cluster, status, cancellation);
+            SyncGuard syncs = new(() => FollowCalls.GetLinksAsync(cluster, cancellation), [], parsed.GetValue(allowIncomplete));
+            await syncs.BeginAsync();
             using FileFolder files = Open(path);
             ClusterSource source = new(cluster.Operator, cluster.Services.GetRequiredService<IGrainFactory>(), cluster.Services.GetRequiredService<IClusterManifestProvider>(), status)
             {
@@ -66,6 +68,7 @@ internal static class BackupCommand
                 Keep = parsed.GetValue(keep),
                 AcceptShrink = parsed.GetValue(acceptShrink),
                 Codec = parsed.GetValue(compression).ToCodec(),
+                ConfirmAsync = syncs.ConfirmAsync,
             };
             BackupRun run = new(new BackupDirectory(files), source, settings, TimeProvider.System);
             long began = Stopwatch.GetTimestamp();

@@ -34,6 +34,9 @@ internal sealed record BackupSettings
 
     /// <summary>The delay between attempts.</summary>
     public TimeSpan Pause { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>Is called when all shards have been read. If it throws, the backup is discarded.</summary>
+    public Func<Task> ConfirmAsync { get; init; } = static () => Task.CompletedTask;
 }
 
 /// <summary>The result of a backup.</summary>
@@ -181,6 +184,7 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
             await Parallel.ForEachAsync(order, Concurrency(cancellation), async (shard, token) =>
                 shards[shard] = await ShardAsync(cut, shard, number, last?.Shards.ElementAtOrDefault(shard), progress, token));
             await cut.ConfirmAsync(cancellation);
+            await settings.ConfirmAsync();
             return shards;
         }
         catch

@@ -1,7 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Server.Clusters;
-using Grid.Server.Terminals;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Commands.Following;
@@ -27,12 +26,9 @@ internal static class FollowCalls
             ? []
             : await OperatorCalls.ReadAsync(cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0).GetLinksAsync, cancellation);
 
-    /// <summary>Warns before a backup or an export, which read the copies directly and are therefore not rejected.</summary>
-    public static async Task WarnOfIncompleteKeyspacesAsync(ClusterConnection cluster, ClusterStatus status, CancellationToken cancellation)
-    {
-        foreach (FollowStatus link in (await GetLinksAsync(cluster, status, cancellation)).Where(static link => !link.IsReadable))
-            Terminal.Note($"warning: link '{link.Name}' is still copying {NamesOf(link.Keyspaces)}, so the saved data is incomplete there.");
-    }
+    /// <summary>Returns the links, also if the first of them has just raised the format level.</summary>
+    public static async Task<FollowStatus[]> GetLinksAsync(ClusterConnection cluster, CancellationToken cancellation) =>
+        await GetLinksAsync(cluster, await cluster.Operator.AskStatusAsync(cancellation), cancellation);
 
     public static string NamesOf(IReadOnlyList<string> keyspaces) =>
         $"{(keyspaces.Count == 1 ? "keyspace" : "keyspaces")} {string.Join(", ", keyspaces.Take(MaxNamedKeyspaces))}" +

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
@@ -27,6 +28,8 @@ internal static class FollowCommand
         { source, name, keyspaces, options, replace, dryRun, FollowStatusCommand.Create(), CreateVerify(), CreatePromote(), CreateStop() };
         secrets.AddTo(follow);
         connect.AddTo(follow);
+        foreach (Command subcommand in follow.Subcommands)
+            subcommand.Validators.Add(RejectArgumentsOfParent);
         follow.SetAction(async (parsed, cancellation) =>
         {
             FollowRequest request = new()
@@ -34,7 +37,8 @@ internal static class FollowCommand
                 Name = parsed.GetValue(name)!,
                 Source = parsed.GetValue(source) is { } url && url.Contains("://", StringComparison.Ordinal)
                     ? url
-                    : throw new CommandException(ExitCode.Usage, "specify the source's URL, or one of status, verify, promote and stop."),
+                    : throw new CommandException(ExitCode.Usage,
+                        "specify the source's URL, such as redis://host:6379, or one of status, verify, promote and stop."),
                 Keyspaces = parsed.GetValue(keyspaces) ?? [],
                 Options = ParseOptions(parsed.GetValue(options) ?? []),
                 Secrets = secrets.Read(parsed),
@@ -47,11 +51,23 @@ internal static class FollowCommand
         return follow;
     }
 
+    /// <summary>The parser accepts and ignores them, so <c>grid follow --dry-run promote</c> would promote.</summary>
+    private static void RejectArgumentsOfParent(CommandResult result)
+    {
+        foreach (SymbolResult given in ((CommandResult)result.Parent!).Children)
+        {
+            if (given is OptionResult { Implicit: false } option)
+                result.AddError($"{option.Option.Name} cannot precede '{result.Command.Name}'. A subcommand's options follow its name.");
+            else if (given is ArgumentResult { Tokens.Count: > 0 })
+                result.AddError($"'{result.Command.Name}' cannot be combined with a source.");
+        }
+    }
+
     private static Command CreateVerify()
     {
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         Command verify = new("verify", "Compare the keyspaces with the source while both run. Exits with code 4 if they differ.") { json };
-        return OnLink(verify, async (grain, link, parsed) =>
+        return OnLink(verify, "comparison", async (grain, link, parsed) =>
         {
             FollowComparison result = await grain.VerifyLinkAsync(link);
             if (parsed.GetValue(json))
@@ -75,7 +91,7 @@ internal static class FollowCommand
         SecretOptions secrets = new("reverse", "this cluster");
         Command promote = new("promote", "Wait for the source's last changes, end the link, and make its keyspaces writable.") { force, wait, reverse };
         secrets.AddTo(promote);
-        return OnLink(promote, async (grain, link, parsed) =>
+        return OnLink(promote, "promotion", async (grain, link, parsed) =>
         {
             PromoteRequest request = new()
             {
@@ -84,6 +100,8 @@ internal static class FollowCommand
                 Reverse = parsed.GetValue(reverse),
                 ReverseSecrets = secrets.Read(parsed),
             };
+            if (request is { Reverse: null, ReverseSecrets.Count: > 0 })
+                throw new CommandException(ExitCode.Usage, "the credentials for the reverse link need --reverse URL.");
             return Announce(await grain.PromoteLinkAsync(link, request), $"Promoted link '{link}'.");
         });
     }
@@ -92,11 +110,12 @@ internal static class FollowCommand
     {
         Option<bool> force = new("--force") { Description = "Stop even if the sync is incomplete, and keep the entries that have arrived." };
         Command stop = new("stop", "Remove a link without contacting its source. Its keyspaces keep their entries and become writable.") { force };
-        return OnLink(stop, async (grain, link, parsed) => Announce(await grain.StopLinkAsync(link, parsed.GetValue(force)), $"Stopped link '{link}'."));
+        return OnLink(stop, "removal", async (grain, link, parsed) =>
+            Announce(await grain.StopLinkAsync(link, parsed.GetValue(force)), $"Stopped link '{link}'."));
     }
 
     /// <summary>Completes a command that acts on one link.</summary>
-    private static Command OnLink(Command command, Func<IFollowGrain, string, ParseResult, Task<int>> act)
+    private static Command OnLink(Command command, string action, Func<IFollowGrain, string, ParseResult, Task<int>> act)
     {
         Argument<string?> name = new("NAME") { Description = "The link's name. Default: the only link.", Arity = ArgumentArity.ZeroOrOne };
         ConnectOptions connect = new();
@@ -112,7 +131,14 @@ internal static class FollowCommand
                 [] => throw new CommandException(ExitCode.Failed, "the cluster has no link."),
                 var all => throw new CommandException(ExitCode.Usage, $"name one of the links: {string.Join(", ", all.Select(static one => one.Name))}."),
             };
-            return await act(grain, link, parsed).WaitAsync(cancellation);
+            try
+            {
+                return await act(grain, link, parsed).WaitAsync(cancellation);
+            }
+            catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+            {
+                throw new CommandException(ExitCode.Interrupted, $"interrupted, but the {action} continues on the silo. See 'grid follow status'.");
+            }
         });
         return command;
     }

@@ -13,7 +13,7 @@ internal static class FollowStatusCommand
     {
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         ConnectOptions connect = new();
-        Command command = new("status", "Show each link's state and lag. Exits with code 4 unless all links are streaming.") { json };
+        Command command = new("status", "Show each link's state and lag. Exits with code 4 if there is no link, or one is not streaming.") { json };
         connect.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -26,7 +26,7 @@ internal static class FollowStatusCommand
                 await Console.Out.WriteLineAsync("The cluster has no link.");
             else
                 await Console.Out.WriteLineAsync(string.Join("\n\n", links.Select(link => Describe(link, silo => SiloNames.Of(status, silo)))));
-            return Array.TrueForAll(links, static link => link.State == FollowState.Streaming) ? ExitCode.Done : ExitCode.No;
+            return links.Length > 0 && Array.TrueForAll(links, static link => link.State == FollowState.Streaming) ? ExitCode.Done : ExitCode.No;
         });
         return command;
     }

@@ -4,10 +4,11 @@ using Grid.Client.Security;
 
 namespace Grid.Server.Commands.Following;
 
-/// <summary>The options for the credentials of a link. The command reads the files, and the cluster stores their contents.</summary>
+/// <summary>The options for the credentials of a link. The command reads their files, and the cluster stores the contents.</summary>
 internal sealed class SecretOptions
 {
     private readonly Option<string?> _user;
+    private readonly Option<string?> _credentials;
     private readonly (string Secret, Option<string?> Path)[] _files;
 
     /// <param name="prefix">The first word of the options' names.</param>
@@ -15,6 +16,12 @@ internal sealed class SecretOptions
     public SecretOptions(string prefix, string peer)
     {
         _user = new($"--{prefix}-user") { Description = $"The user at {peer}.", HelpName = "NAME" };
+        _credentials = new($"--{prefix}-credentials")
+        {
+            Description = $"The subdirectory of Security:CredentialsDirectory from which silos read the credentials for {peer}. The cluster " +
+                "then does not store them.",
+            HelpName = "NAME",
+        };
         _files =
         [
             (FollowSecrets.Password, FileOption("password-file", "A file with that user's password.")),
@@ -31,6 +38,7 @@ internal sealed class SecretOptions
         command.Add(_user);
         foreach ((_, Option<string?> path) in _files)
             command.Add(path);
+        command.Add(_credentials);
     }
 
     /// <exception cref="CommandException">A file cannot be read.</exception>
@@ -39,6 +47,8 @@ internal sealed class SecretOptions
         Dictionary<string, string> secrets = [];
         if (parsed.GetValue(_user) is { } user)
             secrets[FollowSecrets.User] = user;
+        if (parsed.GetValue(_credentials) is { } name)
+            secrets[FollowSecrets.Credentials] = name;
         foreach ((string secret, Option<string?> option) in _files)
         {
             try

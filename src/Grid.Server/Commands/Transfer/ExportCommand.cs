@@ -47,20 +47,22 @@ internal static class ExportCommand
             DefaultValueFactory = _ => FieldExpiryEncoding.Redis,
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        Option<bool> allowIncomplete = SyncGuard.CreateOption();
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command export = new("export",
             "Export keyspaces to an RDB file, reading from in-sync replicas where possible. Every transaction is included " +
             "completely or not at all.")
-        { file, compression, keyspace, newListpacks, fieldExpiry, perShard, json };
+        { file, compression, keyspace, newListpacks, fieldExpiry, perShard, allowIncomplete, json };
         connect.AddTo(export);
         export.SetAction(async (parsed, cancellation) =>
         {
             ExportTarget target = ExportTarget.Find(parsed.GetValue(file)!);
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            await FollowCalls.WarnOfIncompleteKeyspacesAsync(cluster, status, cancellation);
             string[] chosen = parsed.GetValue(keyspace) ?? [];
+            SyncGuard syncs = new(() => FollowCalls.GetLinksAsync(cluster, cancellation), chosen, parsed.GetValue(allowIncomplete));
+            await syncs.BeginAsync();
             KeyspacePage known = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
             ExpectKnown(known, chosen);
             ExportSettings settings = new(
@@ -80,7 +82,7 @@ internal static class ExportCommand
                 target.CanRestart ? new CutSettings() : new CutSettings { MaxRuns = 1 },
                 TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
-            ExportReport report = await WriteAsync(cut, settings, target, status.Shards.Count, cancellation);
+            ExportReport report = await WriteAsync(cut, settings, target, syncs, status.Shards.Count, cancellation);
             Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
             Warn(report, settings);
             return ExitCode.Done;
@@ -126,7 +128,7 @@ internal static class ExportCommand
     }
 
     private static async Task<ExportReport> WriteAsync(
-        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, int shards, CancellationToken cancellation)
+        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, SyncGuard syncs, int shards, CancellationToken cancellation)
     {
         try
         {
@@ -147,11 +149,14 @@ internal static class ExportCommand
             throw new CommandException(ExitCode.Failed, $"{target.FullName} cannot be written: {failure.Message}", failure);
         }
 
-        Task<ExportReport> RunAsync(Stream stream, Action<double> progress)
+        async Task<ExportReport> RunAsync(Stream stream, Action<double> progress)
         {
             if (target.CanRestart)
                 stream.SetLength(0);
-            return new RdbExport(cut, shards, settings, TimeProvider.System).RunAsync(stream.WriteAsync, progress, cancellation);
+            RdbExport export = new(cut, shards, settings, TimeProvider.System);
+            ExportReport report = await export.RunAsync(stream.WriteAsync, progress, cancellation);
+            await syncs.ConfirmAsync();
+            return report;
         }
     }
 
