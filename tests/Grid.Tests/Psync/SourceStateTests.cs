@@ -4,6 +4,7 @@ using Grid.Replication.Following;
 using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Psync;
+using Grid.Tests.Following;
 using Xunit;
 
 namespace Grid.Tests.Psync;
@@ -55,6 +56,32 @@ public sealed class SourceStateTests
     [InlineData("redis://host", "0=grid.functions")]
     public void Invalid_settings_are_rejected(string url, string databases) =>
         Assert.Throws<FollowException>(() => new SourceSettings(new FollowLink { Source = url, Options = { ["databases"] = databases } }));
+
+    [Theory]
+    [InlineData("redis://host", "ca", "PEM", "rediss://")]
+    [InlineData("rediss://host", "key", "PEM", "--source-cert")]
+    [InlineData("redis://host", "pasword", "secret", "user, password")]
+    [InlineData("redis://host", "credentials", "../other", "not by a path")]
+    [InlineData("redis://host", "credentials", "..", "not by a path")]
+    [InlineData("redis://host", "credentials", "/other", "not by a path")]
+    public void A_secret_that_cannot_be_used_is_rejected(string url, string name, string value, string advice) => Assert.Contains(
+        advice, Assert.Throws<FollowException>(() => new SourceSettings(new FollowLink { Source = url, Secrets = { [name] = value } })).Message);
+
+    [Fact]
+    public void A_pending_entry_counts_in_a_comparison_unless_it_was_deleted_from_its_stream()
+    {
+        using LinkRig rig = new();
+        DigestAfter("XADD 0s 1 f v", "XADD 0s 2 f v", "XGROUP CREATE 0s g 0", "XREADGROUP GROUP g c STREAMS 0s >");
+        EntryDigest source = DigestAfter("XDEL 0s 1");
+        Assert.Null(source.Describe(DigestAfter("XACK 0s g 1"), comparesTimes: true));
+        Assert.Equal("has another value", source.Describe(DigestAfter("XACK 0s g 2"), comparesTimes: true));
+
+        EntryDigest DigestAfter(params string[] commands)
+        {
+            Array.ForEach(commands, command => rig.Run(command, "other"));
+            return EntryDigest.Of(rig.Run("DUMP 0s", "other"), expiryUnixMs: null, nowMs: 0);
+        }
+    }
 
     [Fact]
     public void The_lag_is_the_age_of_the_latest_applied_sample()

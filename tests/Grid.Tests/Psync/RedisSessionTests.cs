@@ -1,0 +1,99 @@
+using System.Text;
+using Grid.Replication.Following;
+using Grid.Silo.Following;
+using Grid.Silo.Psync;
+using Grid.Tests.Following;
+using Grid.Tests.Formats.Oracles;
+using Xunit;
+
+namespace Grid.Tests.Psync;
+
+/// <summary>What one run of a link does with a source that follows a script.</summary>
+public sealed class RedisSessionTests
+{
+    private static readonly (string, string) Loading = ("INFO", "-LOADING The server is loading\r\n");
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Reads_are_rejected_while_the_source_is_down_only_if_a_shard_has_lost_its_position(bool isLost)
+    {
+        using ScriptedServer source = new(Loading);
+        using LinkRig rig = await StartAsync(source);
+        if (isLost)
+            rig.Shards.RestartFromDisk(shard: 1, kept: 0.01);
+        await rig.ChangeInRunAsync(rig.Target.Link, static link => link);
+        await Assert.ThrowsAsync<IOException>(() => RunAsync(rig));
+        Assert.Equal(isLost, rig.Run("GET 0a").AsSpan().StartsWith("LOADING"u8));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_nodes_of_a_cluster_are_asked_only_while_the_link_has_the_same_url(bool isSameUrl)
+    {
+        using ScriptedServer source = new(Loading), node = new(Loading);
+        using LinkRig rig = await StartAsync(source, $"redis://{(isSameUrl ? source : node).Address} {node.Address}");
+        await Assert.ThrowsAsync<IOException>(() => RunAsync(rig));
+        Assert.Equal(isSameUrl, !node.Commands.IsEmpty);
+    }
+
+    [Fact]
+    public async Task A_change_above_the_limits_of_one_call_starts_a_sync_instead_of_stopping_the_link()
+    {
+        using ScriptedServer source = new(
+            ("INFO", ScriptedServer.Bulk("master_replid:id\r\nmaster_repl_offset:100")),
+            ("PSYNC", "+CONTINUE id\r\n" + ScriptedServer.Words("RENAME", "0large", "1large")));
+        using LinkRig rig = await StartAsync(source);
+        rig.Intercept = static (call, _) => call.AsSpan().IndexOf("RENAME"u8) < 0 ? null : "-LIMIT a call can write at most 63 MiB\r\n"u8.ToArray();
+        await Assert.ThrowsAsync<ResyncException>(() => RunAsync(rig));
+        Assert.False(rig.Target.Link.IsComplete);
+    }
+
+    [Fact]
+    public async Task A_scan_leaves_out_the_keys_that_a_node_holds_outside_its_slots()
+    {
+        using ScriptedServer source = new(
+            ("INFO", ScriptedServer.Bulk("db0:keys=2")), ("SCAN", "*2\r\n" + ScriptedServer.Bulk("0") + ScriptedServer.Words("foo", "bar")));
+        SourceSettings settings = new(new RecordingTarget().Link);
+        using SourceKeys keys = new(await SourceConnection.OpenAsync(settings, source.Address, Token), new Version(7, 0), TimeProvider.System);
+        List<string> found = [];
+        await foreach ((_, byte[][] page) in keys.ScanAsync(settings, new SourcePrimary(source.Address, Slots: "0-8191"), Token))
+            found.AddRange(page.Select(Encoding.ASCII.GetString));
+        Assert.Equal(["bar"], found);
+    }
+
+    [Fact]
+    public async Task Each_run_reads_the_credentials_on_the_silo_again_and_stores_none()
+    {
+        using TemporaryFolder credentials = new();
+        using ScriptedServer source = new(("AUTH", "-WRONGPASS hunter2 is not the password\r\n"));
+        using LinkRig rig = await StartAsync(source);
+        rig.Target.Link.Secrets["credentials"] = "old-redis";
+        Directory.CreateDirectory(credentials.File("old-redis"));
+        await File.WriteAllTextAsync(credentials.File("old-redis/username"), "ann\n", Token);
+        foreach (string password in (string[])["hunter2", "rotated"])
+        {
+            await File.WriteAllTextAsync(credentials.File("old-redis/password"), password, Token);
+            Assert.DoesNotContain("hunter2", (await Assert.ThrowsAsync<IOException>(() => RunAsync(rig, credentials.Root))).Message);
+        }
+
+        Assert.Equal(["AUTH ann hunter2", "AUTH ann rotated"], source.Commands);
+        Assert.Single(rig.Target.Link.Secrets);
+    }
+
+    /// <summary>Returns a complete link whose shards are all at offset 100 of the stream "id".</summary>
+    private static async Task<LinkRig> StartAsync(ScriptedServer source, string sourceState = "")
+    {
+        LinkRig rig = new($"redis://{source.Address}", sourceState);
+        await rig.Target.ReadPositionsAsync(Token);
+        string stream = PrimaryFollower.StreamNameOf(new SourceSettings(rig.Target.Link), new SourcePrimary(source.Address, Slots: ""));
+        await CommandStream.StartAsync(rig.Target, stream, new StreamPosition(100, new StreamContext("id", 0).ToArray()), Token);
+        return rig;
+    }
+
+    private static Task RunAsync(LinkRig rig, string credentialsDirectory = "") =>
+        new PsyncSession(rig.Target, grid: null!, credentialsDirectory, TimeProvider.System).RunAsync(Token);
+}

@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Grid.Silo.Psync;
+
+namespace Grid.Tests.Psync;
+
+/// <summary>A server on loopback that gives a fixed reply to each command that it knows, and <c>OK</c> to all others.</summary>
+internal sealed class ScriptedServer : IDisposable
+{
+    private readonly TcpListener _listener = new(IPAddress.Loopback, port: 0);
+    private readonly Dictionary<string, string> _replies;
+
+    public ScriptedServer(params (string Command, string Reply)[] replies)
+    {
+        _replies = replies.ToDictionary();
+        _listener.Start();
+        Address = new SourceAddress("127.0.0.1", ((IPEndPoint)_listener.LocalEndpoint).Port);
+        _ = AcceptAsync();
+    }
+
+    public SourceAddress Address { get; }
+
+    /// <summary>The commands that it has received, with spaces between their words.</summary>
+    public ConcurrentQueue<string> Commands { get; } = new();
+
+    public static string Bulk(string text) => $"${text.Length}\r\n{text}\r\n";
+
+    public static string Words(params string[] words) => $"*{words.Length}\r\n{string.Concat(words.Select(Bulk))}";
+
+    public void Dispose() => _listener.Dispose();
+
+    private async Task AcceptAsync()
+    {
+        try
+        {
+            while (true)
+                _ = ServeAsync(await _listener.AcceptSocketAsync());
+        }
+        catch (Exception stopped) when (stopped is SocketException or InvalidOperationException)
+        {
+            // The test has ended.
+        }
+    }
+
+    private async Task ServeAsync(Socket socket)
+    {
+        await using NetworkStream stream = new(socket, ownsSocket: true);
+        using StreamReader reader = new(stream);
+        try
+        {
+            while (await reader.ReadLineAsync() is { } header)
+            {
+                string?[] words = new string[int.Parse(header.AsSpan(1), CultureInfo.InvariantCulture)];
+                for (int i = 0; i < 2 * words.Length; i++)
+                    words[i / 2] = await reader.ReadLineAsync();
+                Commands.Enqueue(string.Join(' ', words));
+                if (words is not ["REPLCONF", "ACK", _])
+                    await stream.WriteAsync(Encoding.ASCII.GetBytes(_replies.GetValueOrDefault(words[0]!, "+OK\r\n")));
+            }
+        }
+        catch (IOException)
+        {
+            // The client has reset the connection.
+        }
+    }
+}
