@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Runtime.Messaging;
 using Orleans.Serialization;
 
 namespace Grid.Client.Hosting;
@@ -60,6 +61,8 @@ internal sealed class ClusterQuery(IServiceProvider client)
     {
         if (ClientLogin.RefusalIn(failure) is { } refused)
             return refused;
+        if (IsBackoff(failure))
+            return null;
         if (!HungUp(failure))
         {
             CertificateProblem = null;
@@ -99,6 +102,14 @@ internal sealed class ClusterQuery(IServiceProvider client)
 
         return null;
     }
+
+    /// <summary>Returns whether Orleans made no attempt, because the last one failed too recently. That one has the cause.</summary>
+    public static bool IsBackoff(Exception failure) => failure switch
+    {
+        AggregateException many => many.InnerExceptions.All(IsBackoff),
+        { InnerException: { } inner } => IsBackoff(inner),
+        _ => failure is ConnectionFailedException && failure.Message.Contains("will retry after", StringComparison.Ordinal),
+    };
 
     /// <summary>Returns whether a gateway accepted the connection and closed it during the handshake.</summary>
     private static bool HungUp(Exception failure) => failure switch

@@ -37,9 +37,8 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     /// <summary>Builds the client without connecting.</summary>
     /// <param name="application">The application's service registrations.</param>
     /// <param name="host">The host's services.</param>
-    /// <param name="filter">A filter for all calls, or null.</param>
     /// <exception cref="OptionsValidationException">The connection string is invalid.</exception>
-    public OwnClient(IServiceCollection application, IServiceProvider host, IOutgoingGrainCallFilter? filter = null)
+    public OwnClient(IServiceCollection application, IServiceProvider host)
     {
         IConfiguration configuration = host.GetService<IConfiguration>() ?? new ConfigurationBuilder().Build();
         GridClientOptions options = host.GetRequiredService<IOptions<GridClientOptions>>().Value;
@@ -53,8 +52,6 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
         services.AddSingleton(host.GetRequiredService<ClusterSecurity>());
         foreach (ServiceDescriptor setting in application.Where(IsOrleansSetting))
             services.Add(setting);
-        if (filter is not null)
-            services.AddSingleton(filter);
         ClientMiddleware.AddTo(services);
         GatewayWatch.AddTo(services);
         services.AddSingleton<IClientConnectionRetryFilter>(this);
@@ -111,7 +108,8 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     {
         if (await _query.ExplainAsync(exception, cancellationToken).ConfigureAwait(false) is { } reason)
             throw reason;
-        _failureReason = _query.CertificateProblem ?? Root(exception).Message.TrimEnd('.');
+        if (!ClusterQuery.IsBackoff(exception))
+            _failureReason = _query.CertificateProblem ?? Root(exception).Message.TrimEnd('.');
         if (!_reported)
             LogWaiting(_clusterId, _where, _failureReason);
         _reported = true;

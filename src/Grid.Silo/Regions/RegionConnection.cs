@@ -23,7 +23,7 @@ internal sealed class RegionConnection : IAsyncDisposable
     private readonly OwnClient _client;
     private Task _lost = Task.CompletedTask;
 
-    public RegionConnection(RegionUrl url, ClusterSecurity security, OwnManifestFilter filter, TimeProvider time)
+    public RegionConnection(RegionUrl url, ClusterSecurity security, TimeProvider time)
     {
         _url = url;
         _host = new ServiceCollection()
@@ -35,7 +35,7 @@ internal sealed class RegionConnection : IAsyncDisposable
             .Configure<GridClientOptions>(options => options.ConnectionString = $"{url.Gateway};cluster={url.ClusterId}")
             .BuildServiceProvider();
         _client = new OwnClient(
-            new ServiceCollection().Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = CallTime), _host, filter);
+            new ServiceCollection().Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = CallTime), _host);
     }
 
     public IGrainFactory Grains => _client.Services.GetRequiredService<IGrainFactory>();
@@ -51,7 +51,14 @@ internal sealed class RegionConnection : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            throw new IOException($"No silo of cluster '{_url.ClusterId}' responded at {_url.Gateway}: {_client.FailureReason}.");
+            throw new IOException($"Cannot connect to cluster '{_url.ClusterId}' at {_url.Gateway}: {_client.FailureReason}.");
+        }
+        catch (GridException refusal) when (refusal.Message.Contains($"{GridSecurityOptions.Section}:", StringComparison.Ordinal))
+        {
+            throw new GridException(
+                $"{refusal.Message} A link does not use these settings: give it an address with {RegionUrl.Encrypted}://, and the user and " +
+                "certificate options of 'grid follow'.",
+                refusal);
         }
     }
 

@@ -12,7 +12,6 @@ namespace Grid.Silo.Regions;
 /// <summary>Connects to the cluster that a link names. Thread-safe.</summary>
 internal sealed class RegionConnector(
     IGrainFactory grains,
-    IClusterManifestProvider manifest,
     GridSettings settings,
     IOptions<GridSecurityOptions> ownSecurity,
     TimeProvider time,
@@ -23,7 +22,7 @@ internal sealed class RegionConnector(
     /// <summary>Returns this cluster.</summary>
     public RegionCluster Local() => new(grains, settings, time);
 
-    /// <summary>Connects to a link's source. Failed attempts are repeated five times a second.</summary>
+    /// <summary>Connects to a link's source. Failed attempts are repeated every second.</summary>
     /// <param name="link">The link.</param>
     /// <param name="cancellation">Ends the wait.</param>
     /// <param name="timeout">Replaces the usual timeout.</param>
@@ -31,7 +30,7 @@ internal sealed class RegionConnector(
     public async Task<RegionCluster> ConnectAsync(FollowLink link, CancellationToken cancellation, TimeSpan? timeout = null)
     {
         RegionUrl url = RegionUrl.Parse(link.Source);
-        RegionConnection connection = new(url, SecurityOf(url, link.Secrets), new OwnManifestFilter(manifest), time);
+        RegionConnection connection = new(url, SecurityOf(url, link.Secrets), time);
         try
         {
             await connection.OpenAsync(timeout ?? ConnectTime, cancellation);

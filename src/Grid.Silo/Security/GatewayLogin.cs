@@ -12,7 +12,7 @@ namespace Grid.Silo.Security;
 /// Authenticates gateway connections by password, token or certificate if the cluster has users. <see cref="FrameGuard"/> then validates
 /// every message.
 /// </summary>
-/// <remarks>Thread-safe. Without users, only the first bytes of a connection are inspected.</remarks>
+/// <remarks>Thread-safe. Every Orleans connection is read through a <see cref="GatewayReader"/>.</remarks>
 internal sealed class GatewayLogin(
     Callers callers,
     ClientLimits limits,
@@ -20,6 +20,7 @@ internal sealed class GatewayLogin(
     Credentials credentials,
     TargetRules rules,
     AuditLog audit,
+    ILocalSiloDetails local,
     Serializer<ClientPreamble> handshakes)
 {
     private static readonly TimeSpan LoginTime = TimeSpan.FromSeconds(10);
@@ -53,7 +54,7 @@ internal sealed class GatewayLogin(
         try
         {
             if (callers.TryAdd(context))
-                await next(context).ConfigureAwait(false);
+                await RunOpenAsync(next, context, deadline.Token).ConfigureAwait(false);
             else if (isLogin is not null)
                 await RunGuardedAsync(next, context, deadline.Token).ConfigureAwait(false);
         }
@@ -87,6 +88,16 @@ internal sealed class GatewayLogin(
 
         context.Features.Set(login);
         return await AnswerAsync(context, LoginAnswer.Welcome, "").ConfigureAwait(false);
+    }
+
+    /// <summary>Runs a connection to a cluster without users. The later handlers judge one that does not start like an Orleans client's.</summary>
+    private async Task RunOpenAsync(ConnectionDelegate next, ConnectionContext context, CancellationToken cancellation)
+    {
+        (string? client, int length) = await Handshake.IsNextAsync(context.Transport.Input, cancellation).ConfigureAwait(false)
+            ? ("", 0)
+            : await ClientPreamble.PeekAsync(context.Transport.Input, handshakes, cancellation).ConfigureAwait(false);
+        if (client is not null)
+            await (length == 0 ? next(context) : RunOrleansAsync(next, context, length, guard: null)).ConfigureAwait(false);
     }
 
     private async Task RunGuardedAsync(ConnectionDelegate next, ConnectionContext context, CancellationToken cancellation)
@@ -124,8 +135,14 @@ internal sealed class GatewayLogin(
         }
 
         audit.LoggedIn(login.User.Name, context.RemoteEndPoint, login.Means);
-        FrameGuard guard = new(transport.Input, caller, length, rules, why => audit.Refused(login.User.Name, context.RemoteEndPoint, why));
-        context.Transport = new DuplexPipe(guard, transport.Output);
+        FrameGuard guard = new(caller, rules, why => audit.Refused(login.User.Name, context.RemoteEndPoint, why));
+        await RunOrleansAsync(next, context, length, guard).ConfigureAwait(false);
+    }
+
+    private async Task RunOrleansAsync(ConnectionDelegate next, ConnectionContext context, int handshakeBytes, FrameGuard? guard)
+    {
+        IDuplexPipe transport = context.Transport;
+        context.Transport = new DuplexPipe(new GatewayReader(transport.Input, handshakeBytes, local.GatewayAddress, guard), transport.Output);
         try
         {
             await next(context).ConfigureAwait(false);

@@ -4,11 +4,12 @@ using System.Numerics;
 
 namespace Grid.Silo.Security;
 
-/// <summary>The header fields of an Orleans client message that <see cref="FrameGuard"/> needs: direction, sender and target.</summary>
+/// <summary>The header fields of an Orleans client message that <see cref="GatewayReader"/> needs: direction, sender and target.</summary>
 /// <remarks>
 /// An Orleans 10 message starts with the header length and the body length, 32 bits each. The header holds 32 bits of flags, a 64-bit ID,
-/// and the sender and target, each as a type and a key; later fields are ignored. A type or key consists of its length, a 32-bit hash and
-/// its bytes, or only the length if it is empty. The lowest bits of a length encode its size in bytes.
+/// the sender and target, each as a type and a key, and their two silos; later fields are ignored. A type or key consists of its length, a
+/// 32-bit hash and its bytes, or only the length if it is empty. A silo consists of its length and its bytes. The lowest bits of a length
+/// encode its size in bytes.
 /// </remarks>
 internal readonly ref struct MessageHead
 {
@@ -28,6 +29,9 @@ internal readonly ref struct MessageHead
     /// <summary>The position of the encoded sender key in <see cref="_bytes"/>.</summary>
     private readonly Range _senderKey;
 
+    /// <summary>The fields after the target.</summary>
+    private readonly ReadOnlySpan<byte> _silos;
+
     private MessageHead(ReadOnlySpan<byte> bytes)
     {
         _bytes = bytes;
@@ -39,6 +43,7 @@ internal readonly ref struct MessageHead
         _senderKey = keyStart..(_bytes.Length - bytes.Length);
         TargetType = ReadId(ref bytes);
         TargetKey = ReadId(ref bytes);
+        _silos = bytes;
     }
 
     /// <summary>Whether the message is a response.</summary>
@@ -46,6 +51,9 @@ internal readonly ref struct MessageHead
 
     /// <summary>Whether the message carries a grain directory update.</summary>
     public bool UpdatesDirectory => (_flags & DirectoryUpdateBit) != 0;
+
+    /// <summary>Whether the message is a request for the cluster's grain manifest.</summary>
+    public bool AsksForManifest => TargetType.SequenceEqual("sys.svc.manifest"u8) && !IsAnswer;
 
     /// <summary>The claimed sender.</summary>
     public ReadOnlySpan<byte> SenderType { get; }
@@ -80,25 +88,52 @@ internal readonly ref struct MessageHead
         return encoded;
     }
 
+    /// <summary>Encodes a silo: its hash, its IP address after a length, its port in the format of a length, and its generation.</summary>
+    public static byte[] EncodeSilo(SiloAddress silo)
+    {
+        (byte[] address, int port) = (silo.Endpoint.Address.GetAddressBytes(), silo.Endpoint.Port);
+        int portBytes = (BitOperations.Log2((uint)port) / 7) + 1;
+        byte[] fields =
+        [
+            .. Encode(silo.GetConsistentHashCode()), (byte)((address.Length << 1) | 1), .. address,
+            .. Encode(((port << 1) | 1) << (portBytes - 1))[..portBytes], .. Encode(silo.Generation),
+        ];
+        return [(byte)((fields.Length << 1) | 1), .. fields];
+
+        static byte[] Encode(int number) => [(byte)number, (byte)(number >> 8), (byte)(number >> 16), (byte)(number >> 24)];
+    }
+
     /// <summary>Writes the lengths and the header, without directory updates.</summary>
     /// <param name="output">The destination.</param>
     /// <param name="bodyLength">The length of the body.</param>
     /// <param name="senderKey">A result of <see cref="EncodeKey"/> that replaces the sender's key, or empty to keep the key.</param>
-    public void Write(IBufferWriter<byte> output, int bodyLength, ReadOnlySpan<byte> senderKey)
+    /// <param name="targetSilo">A result of <see cref="EncodeSilo"/> that replaces the target's silo, or empty to keep the silo.</param>
+    /// <exception cref="InvalidDataException">The header is malformed.</exception>
+    public void Write(IBufferWriter<byte> output, int bodyLength, ReadOnlySpan<byte> senderKey, ReadOnlySpan<byte> targetSilo)
     {
-        ReadOnlySpan<byte> before = _bytes[sizeof(uint).._senderKey.Start], after = _bytes[_senderKey.End..];
+        ReadOnlySpan<byte> fromSilo = targetSilo.IsEmpty ? default : SkipSilo(_silos), last = targetSilo.IsEmpty ? default : SkipSilo(fromSilo);
+        ReadOnlySpan<byte> before = _bytes[sizeof(uint).._senderKey.Start], after = _bytes[_senderKey.End..^fromSilo.Length];
         ReadOnlySpan<byte> key = senderKey.IsEmpty ? _bytes[_senderKey] : senderKey;
 
         // Directory updates and the request context are the last two fields. Without their flags, Orleans reads neither.
         uint flags = UpdatesDirectory ? _flags & ~(DirectoryUpdateBit | RequestContextBit) : _flags;
         Span<byte> start = output.GetSpan(LengthsBytes + sizeof(uint));
-        BinaryPrimitives.WriteInt32LittleEndian(start, sizeof(uint) + before.Length + key.Length + after.Length);
+        BinaryPrimitives.WriteInt32LittleEndian(start, sizeof(uint) + before.Length + key.Length + after.Length + targetSilo.Length + last.Length);
         BinaryPrimitives.WriteInt32LittleEndian(start[sizeof(int)..], bodyLength);
         BinaryPrimitives.WriteUInt32LittleEndian(start[LengthsBytes..], flags);
         output.Advance(LengthsBytes + sizeof(uint));
         output.Write(before);
         output.Write(key);
         output.Write(after);
+        output.Write(targetSilo);
+        output.Write(last);
+    }
+
+    private static ReadOnlySpan<byte> SkipSilo(ReadOnlySpan<byte> head)
+    {
+        int length = ReadLength(ref head);
+        Take(ref head, length);
+        return head;
     }
 
     private static ReadOnlySpan<byte> ReadId(scoped ref ReadOnlySpan<byte> head)

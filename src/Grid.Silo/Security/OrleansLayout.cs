@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net;
 using System.Reflection;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
@@ -9,8 +10,8 @@ using Orleans.Serialization;
 namespace Grid.Silo.Security;
 
 /// <summary>
-/// Verifies at startup that the loaded Orleans version has the wire format that <see cref="FrameGuard"/> parses. With another format the
-/// guard could pass forged messages. Orleans writes sample messages, the guard filters them, and Orleans reads them back.
+/// Verifies at startup that the loaded Orleans version has the wire format that <see cref="GatewayReader"/> parses. With another format
+/// the guard could pass forged messages. Orleans writes sample messages, the guard filters them, and Orleans reads them back.
 /// </summary>
 /// <remarks>Orleans' message types are internal, so this class uses reflection. A missing member also fails the check.</remarks>
 internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules) : IConfigurationValidator
@@ -21,6 +22,8 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
 
     private static readonly GrainId ClientId = GrainId.Create(GrainTypePrefix.ClientGrainType, Client);
     private static readonly GrainId GridGrain = GrainId.Create("grid-front", "0");
+    private static readonly GrainId Manifest = GrainId.Create("sys.svc.manifest", "127.0.0.1:1@0");
+    private static readonly SiloAddress Gateway = SiloAddress.New(IPAddress.IPv6Loopback, 30000, 0);
     private static readonly GrainId OtherClient = GrainId.Create(GrainTypePrefix.ClientGrainType, new string('f', 200));
 
     /// <summary>Changes the bytes that Orleans wrote. Tests use it to simulate another format.</summary>
@@ -73,6 +76,11 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
         object? response = Filter(serializer, caller, WithDirectoryUpdate(NewMessage("Response", ClientId, OtherClient)));
         Require(response is not null && Get(response, "CacheInvalidationHeader") is null && Body.Equals(Get(response, "BodyObject")), "a response");
         Require(OtherClient.Equals(Get(response!, "TargetGrain")), "a long key");
+
+        object request = NewMessage("Request", ClientId, Manifest);
+        Set(request, "TargetSilo", SiloAddress.New(IPAddress.Loopback, 1, 0));
+        object? passed = Filter(serializer, caller, request);
+        Require(passed is not null && Gateway.Equals(Get(passed, "TargetSilo")) && Body.Equals(Get(passed, "BodyObject")), "the target's silo");
     }
 
     /// <summary>Returns the message that Orleans reads behind the guard, or null if the guard refuses it.</summary>
@@ -81,10 +89,10 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
         Pipe pipe = new();
         Call(serializer, "Write", pipe.Writer, message);
         bool isRefused = false;
-        FrameGuard guard = new(ReaderOf(Drain(pipe)), caller, 0, rules, _ => isRefused = true);
+        GatewayReader reader = new(ReaderOf(Drain(pipe)), 0, Gateway, new FrameGuard(caller, rules, _ => isRefused = true));
         try
         {
-            object?[] arguments = [guard.TryRead(out ReadResult read) ? read.Buffer : default, null];
+            object?[] arguments = [reader.TryRead(out ReadResult read) ? read.Buffer : default, null];
             Call(serializer, "TryRead", arguments);
             return arguments[1] ?? throw new InvalidDataException("the message length differs");
         }
@@ -94,7 +102,7 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
         }
         finally
         {
-            guard.Complete();
+            reader.Complete();
         }
     }
 

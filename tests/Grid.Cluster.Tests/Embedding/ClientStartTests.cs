@@ -14,10 +14,14 @@ public sealed class ClientStartTests(EmbeddedSilo silo) : IClassFixture<Embedded
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
-    public async Task A_connection_string_is_enough()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_connection_string_is_enough(bool isBalanced)
     {
-        using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(), $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo.Host)};cluster=shop");
+        using Balancer balancer = new(EmbeddedHost.GatewayOf(silo.Host));
+        EndPoint address = isBalanced ? balancer.Address : EmbeddedHost.GatewayOf(silo.Host);
+        using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(), $"ConnectionStrings:grid={address};cluster=shop");
         await client.StartAsync(Token);
         await EmbeddedHost.GridOf(client).GetKeyspace<string, int>("a").SetAsync("key", 1, cancellationToken: Token);
         Assert.Equal(1, (await EmbeddedHost.GridOf(silo.Host).GetKeyspace<string, int>("a").GetAsync("key", cancellationToken: Token)).Value);
@@ -69,6 +73,7 @@ public sealed class ClientStartTests(EmbeddedSilo silo) : IClassFixture<Embedded
         using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(static options => options.ConnectTimeout = TimeSpan.FromMilliseconds(700)), $"ConnectionStrings:grid=localhost:{port}");
         GridUnavailableException silence = await Assert.ThrowsAsync<GridUnavailableException>(() => client.StartAsync(Token));
         Assert.StartsWith($"No silo of cluster 'grid' responded at localhost:{port} within 0.7 s: ", silence.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("will retry", silence.Message, StringComparison.Ordinal);
     }
 
     [Fact]

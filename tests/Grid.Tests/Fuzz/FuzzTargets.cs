@@ -117,8 +117,8 @@ internal static partial class FuzzTargets
 
     private static void ReadMessages(byte[] input) => Expect<InvalidOperationException>(() =>
     {
-        FrameGuard guard = new(Pipe(input), new Caller("user", Client), 3, Rules, static _ => { });
-        guard.AdvanceTo(guard.ReadAsync().AsTask().GetAwaiter().GetResult().Buffer.End);
+        GatewayReader reader = new(Pipe(input), 3, SiloAddress.Zero, new FrameGuard(new Caller("user", Client), Rules, static _ => { }));
+        reader.AdvanceTo(reader.ReadAsync().AsTask().GetAwaiter().GetResult().Buffer.End);
     });
 
     /// <summary>Accepts any exception, because Orleans detects most of the corruption and throws many exception types.</summary>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.IO.Pipelines;
+using System.Net;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
@@ -21,6 +22,7 @@ public sealed class FrameGuardTests
     private const int Request = 1, Answer = 2;
     private const uint DirectoryUpdate = 1 << 7;
     private static readonly byte[] VoterHandshake = [1, 2, 3];
+    private static readonly SiloAddress Gateway = SiloAddress.New(IPAddress.Loopback, 30000, 0);
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -81,23 +83,45 @@ public sealed class FrameGuardTests
         Assert.Equal(expected, await FilterAsync(new Caller("shop", Client), [.. call, .. forwarded, .. response], Assert.Fail));
     }
 
+    /// <summary>Orleans would otherwise dial the address as if it were a silo's.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_request_for_the_manifest_goes_to_this_gateway_whichever_address_the_client_dialed(bool hasUsers)
+    {
+        static byte[] Call(string target, SiloAddress silo) => Message("sys.client", Client, target, Request << 16, silo: silo);
+        SiloAddress dialed = SiloAddress.New(IPAddress.IPv6Loopback, 443, 0);
+        byte[] expected = [.. Call("sys.svc.manifest", Gateway), .. Call("order", dialed)];
+        byte[] sent = [.. Call("sys.svc.manifest", dialed), .. Call("order", dialed)];
+        Assert.Equal(expected, await FilterAsync(hasUsers ? new Caller("shop", Client) : null, sent, Assert.Fail));
+    }
+
+    [Fact]
+    public async Task Without_users_any_message_passes_unchanged()
+    {
+        byte[] forged = Message("grid-shard", "0", "grid-replica", (Answer << 16) | DirectoryUpdate);
+        byte[] hugeHead = [1, 0, 16, 0, 0, 0, 0, 0, .. new byte[(1 << 20) + 1]];
+        byte[] sent = [.. forged, .. hugeHead, .. forged];
+        Assert.Equal(sent, await FilterAsync(caller: null, sent, Assert.Fail));
+    }
+
     /// <summary>Sends the handshake and the messages in small pieces, and returns the messages that Orleans would read.</summary>
-    private static async Task<byte[]> FilterAsync(Caller caller, byte[] messages, Action<string> onBroken)
+    private static async Task<byte[]> FilterAsync(Caller? caller, byte[] messages, Action<string> onBroken)
     {
         Pipe pipe = new();
-        FrameGuard guard = new(pipe.Reader, caller, VoterHandshake.Length, Rules(), onBroken);
+        GatewayReader reader = new(pipe.Reader, VoterHandshake.Length, Gateway, caller is null ? null : new FrameGuard(caller, Rules(), onBroken));
         List<byte> passed = [];
         foreach (byte[] piece in VoterHandshake.Concat(messages).Chunk(7))
         {
             await pipe.Writer.WriteAsync(piece, Ending);
-            if (!guard.TryRead(out ReadResult read))
+            if (!reader.TryRead(out ReadResult read))
                 continue;
             passed.AddRange(read.Buffer.ToArray());
-            guard.AdvanceTo(read.Buffer.End);
+            reader.AdvanceTo(read.Buffer.End);
         }
 
         await pipe.Writer.CompleteAsync();
-        Assert.True((await guard.ReadAsync(Ending)).IsCompleted);
+        Assert.True((await reader.ReadAsync(Ending)).IsCompleted);
         return [.. passed.Skip(VoterHandshake.Length)];
     }
 
@@ -114,7 +138,7 @@ public sealed class FrameGuardTests
 
     private static GrainProperties OfClass(string name) => new(new Dictionary<string, string> { [WellKnownGrainTypeProperties.FullTypeName] = name }.ToImmutableDictionary(StringComparer.Ordinal));
 
-    internal static byte[] Message(string senderType, string senderKey, string target, uint flags, string targetKey = "0")
+    internal static byte[] Message(string senderType, string senderKey, string target, uint flags, string targetKey = "0", SiloAddress? silo = null)
     {
         MemoryStream head = new();
         Span<byte> number = stackalloc byte[12];
@@ -128,6 +152,8 @@ public sealed class FrameGuardTests
                 head.Write([9, 9, 9, 9, .. bytes]);
         }
 
+        // No sending silo, the target's silo, and a time to live.
+        head.Write([1, .. MessageHead.EncodeSilo(silo ?? Gateway), 7, 7, 7, 7]);
         byte[] body = new byte[50];
         byte[] lengths = new byte[8];
         BinaryPrimitives.WriteInt32LittleEndian(lengths, (int)head.Length);

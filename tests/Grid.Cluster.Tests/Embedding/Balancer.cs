@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Grid.Cluster.Tests.Regions;
+namespace Grid.Cluster.Tests.Embedding;
 
 /// <summary>Forwards connections from an address that is no silo's own, as a TCP load balancer does.</summary>
 internal sealed class Balancer : IDisposable
