@@ -8,6 +8,8 @@ namespace Grid.Silo.Following;
 /// <remarks>It only stores decisions. The runner completes them, on whichever silo it then is. Thread-safe.</remarks>
 internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProvider time)
 {
+    private const string ForceHint = " Only if the source is lost, add --force.";
+
     private static readonly TimeSpan MaxSessionCall = TimeSpan.FromHours(6);
     private static readonly TimeSpan MaxCompletion = TimeSpan.FromSeconds(90);
 
@@ -33,8 +35,8 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
         double? lagSeconds = runner.Progress.StatusOf(link, "").LagSeconds;
         (string[] drained, long run) = request.Force || link.Phase == FollowPhase.Promoting
             ? ([], 0)
-            : await CallSessionAsync("be promoted without --force", request.Timeout, (running, token) => DrainAsync(running, request, token))
-                .ConfigureAwait(false);
+            : await CallSessionAsync(
+                "be promoted", request.Timeout, (running, token) => DrainAsync(running, request, token), ForceHint).ConfigureAwait(false);
 
         // A later run may have let the source take writes again.
         FollowLink? decided = await links.InterruptAsync(link, stored => DemandPromotable(stored, request.Force).Phase == FollowPhase.Promoting ? stored
@@ -94,13 +96,14 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
         }
     }
 
-    private async Task<T> CallSessionAsync<T>(string action, TimeSpan timeout, Func<RunningSession, CancellationToken, Task<T>> call)
+    private async Task<T> CallSessionAsync<T>(
+        string action, TimeSpan timeout, Func<RunningSession, CancellationToken, Task<T>> call, string hint = "")
     {
         FollowLink link = Link;
         if (runner.Session is not { } running || !link.IsComplete)
         {
             string reason = runner.Progress.StatusOf(link, "").Error ?? (link.IsComplete ? "It is reconnecting." : "Its sync is incomplete.");
-            throw new GridException($"Link '{link.Name}' cannot {action} now. {reason}");
+            throw new GridException($"Link '{link.Name}' cannot {action} now. {reason}{hint}");
         }
 
         using CancellationTokenSource overdue = new(timeout, time);
@@ -117,7 +120,7 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
             string reason = failure is not OperationCanceledException ? FollowSources.Describe(failure, link)
                 : overdue.IsCancellationRequested ? $"It did not finish within {timeout.TotalSeconds} s."
                 : "The connection to its source was interrupted.";
-            throw new GridException($"Link '{link.Name}' cannot {action}. {reason}");
+            throw new GridException($"Link '{link.Name}' cannot {action}. {reason}{hint}");
         }
         finally
         {

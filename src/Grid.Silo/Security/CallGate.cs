@@ -123,7 +123,11 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
             has |= GridPermissions.View;
         GridPermissions? needed = isKnown ? MethodPermissions.Of(call) : null;
         if (needed is null || (needed & ~has) != 0)
-            throw Denied(user, keyspace is null ? $"call {call.MethodName} of {call.TargetId.Type}" : $"call {call.MethodName} on keyspace '{keyspace}'");
+        {
+            string target = keyspace is null ? $"of {call.TargetId.Type}" : $"on keyspace '{keyspace}'";
+            throw Denied(user, $"call {call.MethodName} {target}", needed is { } missing ? new UserGrant(keyspace ?? "*", missing) : null);
+        }
+
         if (needed is GridPermissions.Administer)
             audit.Administers(user.Name, TextOf(call));
         else if (needed is GridPermissions.Export && !isNextPiece)
@@ -169,10 +173,12 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
 
     private GridAccessDeniedException DeniedNumber(KnownUser user) => Denied(user, $"use the client number of another user, or more than {Caller.MaxNumbers} numbers on a connection");
 
-    private GridAccessDeniedException Denied(KnownUser user, string what)
+    private GridAccessDeniedException Denied(KnownUser user, string what, UserGrant? needed = null)
     {
         audit.Denied(user.Name, what);
-        return new GridAccessDeniedException($"User '{user.Name}' does not have permission to {what}. An administrator can grant it with 'grid user grant'.");
+        string grant = needed is null ? "" : $", which needs '{needed}'";
+        return new GridAccessDeniedException(
+            $"User '{user.Name}' does not have permission to {what}{grant}. An administrator can grant it with 'grid user grant'.");
     }
 
     /// <summary>Formats a call with its loggable arguments: numbers, silo names, and users with their grants.</summary>

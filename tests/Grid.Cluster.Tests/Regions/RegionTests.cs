@@ -37,6 +37,11 @@ public sealed class RegionTests
         Assert.Equal("west", (await east.Grid.GetKeyspace<string, string>("local").GetAsync("home", cancellationToken: Token)).Value);
         Assert.Equal(0, (await west.Links.VerifyLinkAsync("dr")).Different);
 
+        // A wrong reverse address is no reason to accept a loss, and leaves the source writable.
+        PromoteRequest wrong = new() { Reverse = east.Url, Timeout = Until.Limit };
+        GridException refusal = await Assert.ThrowsAsync<GridException>(() => west.Links.PromoteLinkAsync("dr", wrong));
+        Assert.EndsWith("Correct --reverse. Only if the source is lost, add --force.", refusal.Message, StringComparison.Ordinal);
+
         await west.Links.PromoteLinkAsync("dr", new PromoteRequest { Reverse = west.Url, Timeout = Until.Limit });
         Assert.Equal(await transfers, (await west.Bank.GetAsync("count", cancellationToken: Token)).Value);
         Assert.Equal(Enumerable.Range(0, 5000).Except([popped]), await west.Jobs.RangeAsync(cancellationToken: Token));

@@ -173,7 +173,7 @@ public sealed partial class UserTests : IAsyncLifetime
         IGridOperatorGrain grid = grains.GetGrain<IGridOperatorGrain>(0);
         await DeniedAsync(() => grid.GetStatusAsync());
         await DeniedAsync(() => grid.DropReplicaAsync(0, "silo"));
-        await DeniedAsync(() => grid.OpenExportAsync(0));
+        Assert.Contains("needs '*=export'", (await DeniedAsync(() => grid.OpenExportAsync(0))).Message, StringComparison.Ordinal);
         foreach (string silo in Silos())
         {
             await DeniedAsync(() => grains.GetGrain<IBackupGrain>(BackupGrain.NewKey(0, silo)).BeginAsync(new BackupRequest()));
