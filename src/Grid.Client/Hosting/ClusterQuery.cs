@@ -111,12 +111,13 @@ internal sealed class ClusterQuery(IServiceProvider client)
         _ => failure is ConnectionFailedException && failure.Message.Contains("will retry after", StringComparison.Ordinal),
     };
 
-    /// <summary>Returns whether a gateway accepted the connection and closed it during the handshake.</summary>
+    /// <summary>Returns whether a gateway accepted the connection and closed it during the login or the handshake.</summary>
     private static bool HungUp(Exception failure) => failure switch
     {
         AggregateException many => many.InnerExceptions.Any(HungUp),
         { InnerException: { } inner } => HungUp(inner),
-        _ => failure is InvalidOperationException or ConnectionAbortedException or SocketException { SocketErrorCode: SocketError.ConnectionReset } or IOException,
+        _ => failure is InvalidOperationException or ConnectionAbortedException or IOException or InvalidDataException
+            or SocketException { SocketErrorCode: SocketError.ConnectionReset },
     };
 
     /// <summary>Returns a gateway's cluster id, or null if the gateway does not report one.</summary>

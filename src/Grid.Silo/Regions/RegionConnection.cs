@@ -51,15 +51,17 @@ internal sealed class RegionConnection : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            throw new IOException($"Cannot connect to cluster '{_url.ClusterId}' at {_url.Gateway}: {_client.FailureReason}.");
+            throw new IOException(AddAdvice($"Cannot connect to cluster '{_url.ClusterId}' at {_url.Gateway}: {_client.FailureReason}."));
         }
-        catch (GridException refusal) when (refusal.Message.Contains($"{GridSecurityOptions.Section}:", StringComparison.Ordinal))
+        catch (GridException refusal)
         {
-            throw new GridException(
-                $"{refusal.Message} A link does not use these settings: give it an address with {RegionUrl.Encrypted}://, and the user and " +
-                "certificate options of 'grid follow'.",
-                refusal);
+            throw new GridException(AddAdvice(refusal.Message), refusal);
         }
+
+        // The messages of a client name its settings, for which a link has options.
+        static string AddAdvice(string message) => message.Contains($"{GridSecurityOptions.Section}:", StringComparison.Ordinal)
+            ? $"{message} For a link, use a {RegionUrl.Encrypted}:// address and the user and certificate options of 'grid follow' instead."
+            : message;
     }
 
     /// <inheritdoc cref="RegionCluster.WaitAsync{T}"/>

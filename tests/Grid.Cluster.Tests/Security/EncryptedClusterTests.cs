@@ -52,9 +52,10 @@ public sealed class EncryptedClusterTests : IDisposable
             string[] foreigner = [$"Security:Certificate={others.Issue("client")}", $"Security:Authority={_authority.Root}"];
             await Until.AnswersAsync("the issuer of the rejected certificate is reported", async () =>
             {
-                using IHost foreign = Client([first], foreigner, TimeSpan.FromSeconds(1));
-                await Assert.ThrowsAsync<GridUnavailableException>(() => foreign.StartAsync(Token));
-                return _log.Any(static line => line.StartsWith("Rejected a connection with 127.0.0.1: its certificate 'CN=client' was issued by 'CN=others'", StringComparison.Ordinal));
+                using IHost foreign = Client([first], [.. foreigner, "Security:User=shop", "Security:UserPassword=pw"], TimeSpan.FromSeconds(2));
+                GridUnavailableException refusal = await Assert.ThrowsAsync<GridUnavailableException>(() => foreign.StartAsync(Token));
+                return refusal.Message.Contains("rejects this client's certificate", StringComparison.Ordinal)
+                    && _log.Any(static line => line.StartsWith("Rejected a connection with 127.0.0.1: its certificate 'CN=client' was issued by 'CN=others'", StringComparison.Ordinal));
             });
             using IHost wrong = BuildSilo([.. Secure("client", isSilo: false), Join(first)]);
             Assert.Contains("Other silos would refuse this one", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => wrong.StartAsync(Token))).Message, StringComparison.Ordinal);
