@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
@@ -60,6 +61,7 @@ internal sealed partial class Transaction
     /// <summary>Adds the strings of a snapshot. Their keys must be missing, and must occur nowhere else in the call.</summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="changes">A <see cref="KeyChangeKind.Set"/> for each string, with its expiry in wall-clock time.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal void Fill(string keyspace, ReadOnlySpan<byte> changes)
     {
         // Creating a keyspace, events and readers all need entries. Those cost several times as much as storing the string.

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Commands.Transactions;
 using Grid.Formats.Aof;
 using Grid.Formats.Buffers;
@@ -38,6 +39,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     private readonly ReusableBuffer _command = new();
     private readonly PieceBuilder _pieces;
     private long _bytesInFlight;
+    private long _items;
     private string? _keyspace;
     private bool _isSet;
 
@@ -63,6 +65,9 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 
     public long Entries { get; private set; }
 
+    /// <summary>Whether the elements of collections are a small part of the work so far.</summary>
+    public bool HasMostlyStrings => _items <= Entries / 8;
+
     /// <summary>The database that is selected where the commands begin. A replica that passes on its primary's stream sends no SELECT.</summary>
     public int StreamDatabase { get; private set; }
 
@@ -79,6 +84,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
         _keyspace = _settings.KeyspaceOf(database);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void OnString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
     {
         if (key.Length + value.Length > MaxCollectedBytes)
@@ -108,6 +114,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
             return;
         if (_isSet && expiryUnixMs != 0)
             throw Unsupported(_pieces.Key, "has set members with their own expiry");
+        _items++;
         _pieces.Add(item);
     }
 

@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Formats.Following;
 using Grid.Replication.Following;
 using Grid.Silo.Following;
+using Grid.Silo.Snapshots;
 
 namespace Grid.Silo.Psync;
 
@@ -112,6 +113,8 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
             if (!snapshot.Read(ref input) && !snapshot.IsDone)
                 input = await _link!.ReadAsync(cancellation).ConfigureAwait(false);
             await loader.SendAsync(cancellation).ConfigureAwait(false);
+            if (loader.Entries > LoadedEntries && loader.HasMostlyStrings)
+                TieringPause.OfProcess.Extend();
             LoadedEntries = loader.Entries;
         }
 

@@ -27,6 +27,9 @@ internal sealed class PsyncSession(IFollowTarget target, IGrid grid, string cred
         _followers = [.. layout.Primaries.Select(primary => new PrimaryFollower(Target, layout, primary, grid, Time))];
         try
         {
+            // By default, a primary waits for five seconds in case other replicas want the same snapshot.
+            if (records is null)
+                Target.Report(new FollowProgress(FollowState.Connecting) { Detail = "waiting for the source to start its snapshot" });
             await Task.WhenAll(_followers.Select(follower => follower.ConnectAsync(records, cancellation))).ConfigureAwait(false);
             if (!Array.TrueForAll(_followers, static follower => follower.Resumes))
             {

@@ -28,6 +28,10 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
             await layout.ConfirmAsync(connection, cancellation).ConfigureAwait(false);
             SourceInfo info = await SourceInfo.ReadAsync(connection, "all", cancellation).ConfigureAwait(false);
             product = info.Product;
+
+            // A mistyped port can be this cluster's own, whose data the link would delete and then not find.
+            if (info["grid_version"].Length > 0)
+                return new FollowCheck { Problems = [$"{primary.Address} is a Grid's Redis port. To follow another Grid, use a grid:// URL."] };
             if (info.Version < OldestVersion)
                 return new FollowCheck { Description = product, Problems = [$"{product} is too old. Grid follows Redis 6.2 or later, and Valkey."] };
             if (Mode == SourceSettings.PsyncMode)

@@ -31,6 +31,7 @@ internal sealed class SourceConnection : IDisposable
     private int _start;
     private int _end;
     private long _replyBytes;
+    private bool _hasReplied;
 
     private SourceConnection(SourceAddress address, Stream stream) => (Address, _stream) = (address, stream);
 
@@ -38,6 +39,11 @@ internal sealed class SourceConnection : IDisposable
 
     /// <summary>How long the server may stay silent during a read, or accept nothing during a write.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>A server that expects TLS or a client certificate closes the connection without a reply.</summary>
+    private string TlsAdvice => _hasReplied ? ""
+        : _stream is SslStream ? " If it needs a client certificate, add --source-cert and --source-key."
+        : " If it uses TLS, use a rediss:// URL.";
 
     /// <exception cref="FollowException">A certificate of the link is invalid.</exception>
     public static async Task<SourceConnection> OpenAsync(SourceSettings settings, SourceAddress address, CancellationToken cancellation)
@@ -104,7 +110,12 @@ internal sealed class SourceConnection : IDisposable
 
     /// <summary>Returns a reply unless it is an error.</summary>
     public SourceReply Require(object command, SourceReply reply) =>
-        reply.IsError ? throw new IOException($"{Address} refused {command}: {reply.Text}") : reply;
+        !reply.IsError ? reply : throw new IOException($"{Address} refused {command}: {reply.Text.TrimEnd('.')}." + reply.Text.Split(' ')[0] switch
+        {
+            "NOAUTH" => " Add --source-password-file, and --source-user for an ACL user.",
+            "NOPERM" => " Grant it with ACL SETUSER.",
+            _ => "",
+        });
 
     public ValueTask<SourceReply> ReadReplyAsync(CancellationToken cancellation)
     {
@@ -131,12 +142,14 @@ internal sealed class SourceConnection : IDisposable
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(ConnectTimeout);
         Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        bool isHandshake = false;
         try
         {
             await socket.ConnectAsync(address.Host, address.Port, timeout.Token).ConfigureAwait(false);
             NetworkStream plain = new(socket, ownsSocket: true);
             if (tls is null)
                 return plain;
+            isHandshake = true;
             SslStream secure = new(plain);
             await secure.AuthenticateAsClientAsync(tls, timeout.Token).ConfigureAwait(false);
             return secure;
@@ -146,7 +159,10 @@ internal sealed class SourceConnection : IDisposable
             socket.Dispose();
             cancellation.ThrowIfCancellationRequested();
             string reason = failure is OperationCanceledException ? "it did not respond" : failure.Message.TrimEnd('.');
-            throw new IOException($"Failed to connect to {address}: {reason}.", failure);
+            string advice = !isHandshake ? ""
+                : failure is AuthenticationException ? " Check the host name, --source-ca and --source-cert."
+                : " If it does not use TLS, use a redis:// URL.";
+            throw new IOException($"Failed to connect to {address}: {reason}.{advice}", failure);
         }
     }
 
@@ -163,6 +179,8 @@ internal sealed class SourceConnection : IDisposable
                     RevocationMode = X509RevocationMode.NoCheck,
                 };
                 options.CertificateChainPolicy.CustomTrustStore.ImportFromPem(authorities);
+                if (options.CertificateChainPolicy.CustomTrustStore.Count == 0)
+                    throw new CryptographicException("The authority's file has no certificate.");
             }
 
             if (secrets.TryGetValue(FollowSecrets.Certificate, out string? pem))
@@ -253,10 +271,12 @@ internal sealed class SourceConnection : IDisposable
         _end += await ReceiveAsync(_buffer.AsMemory(_end), cancellation).ConfigureAwait(false);
     }
 
-    private async ValueTask<int> ReceiveAsync(Memory<byte> destination, CancellationToken cancellation) =>
-        await GuardAsync(limited => _stream.ReadAsync(destination, limited), cancellation).ConfigureAwait(false) is > 0 and var count
-            ? count
-            : throw new IOException($"{Address} closed the connection.");
+    private async ValueTask<int> ReceiveAsync(Memory<byte> destination, CancellationToken cancellation)
+    {
+        int count = await GuardAsync(limited => _stream.ReadAsync(destination, limited), cancellation).ConfigureAwait(false);
+        _hasReplied |= count > 0;
+        return count > 0 ? count : throw new IOException($"{Address} closed the connection.{TlsAdvice}");
+    }
 
     private async ValueTask<int> GuardAsync(Func<CancellationToken, ValueTask<int>> transfer, CancellationToken cancellation)
     {
@@ -270,7 +290,7 @@ internal sealed class SourceConnection : IDisposable
         {
             cancellation.ThrowIfCancellationRequested();
             string reason = timeout.IsCancellationRequested ? $"It did not respond for {Timeout.TotalSeconds:0} s." : failure.Message;
-            throw new IOException($"The connection to {Address} failed. {reason}", failure);
+            throw new IOException($"The connection to {Address} failed. {reason}{TlsAdvice}", failure);
         }
     }
 

@@ -30,7 +30,8 @@ internal sealed class RegionConnector(
     public async Task<RegionCluster> ConnectAsync(FollowLink link, CancellationToken cancellation, TimeSpan? timeout = null)
     {
         RegionUrl url = RegionUrl.Parse(link.Source);
-        RegionConnection connection = new(url, SecurityOf(url, link.Secrets), time);
+        Dictionary<string, string> secrets = LinkCredentials.Resolve(link.Secrets, ownSecurity.Value.CredentialsDirectory);
+        RegionConnection connection = new(url, SecurityOf(url, secrets), time);
         try
         {
             await connection.OpenAsync(timeout ?? ConnectTime, cancellation);

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Commands.Doctor;
@@ -31,6 +32,10 @@ public sealed class FollowTextTests
         Assert.Equal("a", $"{link}");
         Assert.DoesNotContain("hunter2", Assert.Throws<GridException>(() => FollowSources.RemoveCredentials("redis://h?password=hunter2", [])).Message);
     }
+
+    [Fact]
+    public void Json_has_the_name_of_a_state() =>
+        Assert.Contains("\"Streaming\"", JsonSerializer.Serialize(new FollowStatus { State = FollowState.Streaming }));
 
     [Fact]
     public void The_lag_grows_while_the_link_is_down_and_the_doctor_reports_it()

@@ -84,6 +84,25 @@ public sealed class RedisSessionTests
         Assert.Single(rig.Target.Link.Secrets);
     }
 
+    [Theory]
+    [InlineData("-NOAUTH Authentication required.\r\n", "--source-password-file")]
+    [InlineData("-NOPERM No permissions\r\n", "ACL SETUSER")]
+    [InlineData("HTTP/1.1 400 Bad Request\r\n", "does not speak the Redis protocol")]
+    public async Task A_refusal_names_its_remedy(string reply, string advice)
+    {
+        using ScriptedServer source = new(("INFO", reply));
+        using LinkRig rig = await StartAsync(source);
+        Assert.Contains(advice, (await Assert.ThrowsAsync<IOException>(() => RunAsync(rig))).Message);
+    }
+
+    [Fact]
+    public async Task The_Redis_port_of_a_Grid_is_no_source()
+    {
+        using ScriptedServer source = new(("INFO", ScriptedServer.Bulk("redis_version:7.2.4\r\ngrid_version:0.3.0")));
+        SourceLayout layout = new(new SourceSettings(new RecordingTarget().Link), [new SourcePrimary(source.Address, Slots: "")], [], new Version());
+        Assert.Contains("grid://", Assert.Single((await new SourceCheck(layout, requestedMode: null).RunAsync(Token)).Problems));
+    }
+
     /// <summary>Returns a complete link whose shards are all at offset 100 of the stream "id".</summary>
     private static async Task<LinkRig> StartAsync(ScriptedServer source, string sourceState = "")
     {

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace Grid.Client.Contracts.Operator;
 
@@ -118,6 +119,7 @@ internal sealed record FollowComparison([property: Id(0)] long Compared, [proper
 
 /// <summary>The state of a link.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[JsonConverter(typeof(JsonStringEnumConverter<FollowState>))]
 public enum FollowState
 {
     /// <summary>The link is not connected to its source, and is trying to.</summary>
