@@ -12,7 +12,8 @@ internal static class DatabaseCommands
     /// <summary>Starts the name of each command. The rest is its name in Redis, where a keyspace has a number.</summary>
     public const string Prefix = "GRID.DB.";
 
-    private const int RandomCandidates = 16;
+    /// <summary>The number of keys among which RANDOMKEY picks.</summary>
+    public const int RandomCandidates = 16;
 
     /// <summary>The weight of a swapped key in a call's limit. A larger swap would block its keys until it runs out of time.</summary>
     private const int SwapCost = 8;
@@ -103,8 +104,7 @@ internal static class DatabaseCommands
         (KeyListing listing, int max) = (context.Transaction.Listing, context.Transaction.Limits.MaxKeys);
         if (keyspaces.Sum(listing.Count) > max)
             throw CommandException.Limit($"a flush within a script or transaction can remove at most {max} keys; send it on its own");
-        foreach (string keyspace in keyspaces)
-            listing.List(keyspace, Any).ForEach(static entry => entry.Delete());
+        Array.ForEach(keyspaces, listing.Flush);
         context.Reply.Ok();
     }
 

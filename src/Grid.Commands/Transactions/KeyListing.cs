@@ -14,6 +14,8 @@ internal sealed class KeyListing(Transaction transaction)
     private const int MaxPageEntries = 1 << 16;
     private const int MaxPatternBytes = 64 << 10;
 
+    private readonly HashSet<string> _flushed = [];
+
     /// <summary>The page that was read last. A scan continues in it, so that it needs O(log n) rounds of fetches whatever its count is.</summary>
     private Contents? _last;
 
@@ -24,9 +26,27 @@ internal sealed class KeyListing(Transaction transaction)
         long count = 0;
         for (int index = 0; index < shards.Count; index++)
             count += Load(new KeyPage(shards.First + index, Start: 0, Entries: 0, keyspace, [])).StoredEntries;
-        foreach (Entry entry in transaction.ChangesOf(keyspace))
+        List<Entry> changes = transaction.ChangesOf(keyspace);
+        foreach (Entry entry in changes)
             count += (entry.Exists ? 1 : 0) - (entry.Version != 0 || entry.StoredState == EntryState.Expired ? 1 : 0);
-        return Math.Max(count, 0);
+
+        // A page can be older than an entry, and then doesn't count it.
+        return Math.Max(count, changes.Count(static entry => entry.Exists));
+    }
+
+    /// <summary>Deletes the listed entries of a keyspace, and any newer ones that the call uses before or afterward.</summary>
+    public void Flush(string keyspace)
+    {
+        foreach (Entry entry in List(keyspace, [(byte)'*']).Concat(transaction.RemoteEntriesOf(keyspace)))
+            entry.Delete();
+        _flushed.Add(keyspace);
+    }
+
+    /// <summary>Handles the first use of another shard's entry.</summary>
+    public void OnOpened(Entry entry)
+    {
+        if (_flushed.Contains(entry.Keyspace))
+            entry.Delete();
     }
 
     /// <summary>Returns all entries whose keys match a pattern.</summary>

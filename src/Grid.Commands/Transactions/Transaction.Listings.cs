@@ -22,12 +22,19 @@ internal sealed partial class Transaction
         return [.. Entries.Concat(_remoteEntries).Where(entry => entry.IsChanged && entry.Keyspace == keyspace)];
     }
 
+    /// <summary>Returns the entries of a keyspace that the call has opened on other shards.</summary>
+    internal List<Entry> RemoteEntriesOf(string keyspace) => _remoteEntries.FindAll(entry => entry.Keyspace == keyspace);
+
     /// <summary>Matches a pattern, and counts the work.</summary>
     /// <exception cref="CommandException">The call must end.</exception>
     public bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
     {
         bool isMatch = Glob.IsMatch(pattern, text, RemainingSteps * GlobStepsPerStep, out long steps);
-        Spend(1 + (steps / GlobStepsPerStep));
+
+        // The work is done, so it counts even if it exceeds the limit. A fetch goes on to its next page after the error.
+        _steps += steps / GlobStepsPerStep;
+        Spend(1);
+        NoteWork(steps / GlobStepsPerStep);
         return isMatch;
     }
 

@@ -18,8 +18,6 @@ internal static class CommandCategories
         ["PUBLISH" or "SPUBLISH"] or ["PUBSUB", _] => PubSub,
         [var name] when name.EndsWith("SUBSCRIBE", StringComparison.Ordinal) => PubSub,
         ["MULTI" or "EXEC" or "DISCARD" or "WATCH" or "UNWATCH"] => "transaction",
-        ["KEYS" or "SCAN" or "RANDOMKEY" or "DBSIZE"] => "read",
-        ["FLUSHDB" or "FLUSHALL" or "SWAPDB"] => "write",
         _ when command.Spec is { } spec => spec.CanWrite ? "write" : "read",
         _ => command.Permissions.HasFlag(GridPermissions.Administer) ? "admin" : null,
     };

@@ -13,8 +13,6 @@ namespace Grid.Resp.Commands;
 /// <summary>The commands on a whole database, which visit all of its shards, and those that name another database.</summary>
 internal static class KeyspaceCommands
 {
-    private const int RandomCandidates = 16;
-
     private static readonly KeyScan Everything = new(0, 0, KeyScan.MaxCount, [(byte)'*'], []);
 
     public static RespCommand[] All =>
@@ -129,7 +127,7 @@ internal static class KeyspaceCommands
     {
         int[] shards = [.. session.Server.Data.ShardsOf(session.State.Keyspace)];
         Random.Shared.Shuffle(shards);
-        KeyScan query = Everything with { Count = RandomCandidates };
+        KeyScan query = Everything with { Count = DatabaseCommands.RandomCandidates };
         List<byte[]> keys = [];
         foreach (int shard in shards)
         {

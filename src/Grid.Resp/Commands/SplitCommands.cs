@@ -99,6 +99,7 @@ internal static class SplitCommands
         int[] keys = [.. ShardCommands.FindKeys(spec, request.Arguments)];
         long? limit = spec.Name == "SINTERCARD" ? ParseLimit(request.Arguments.From(keys[^1] + 1)) : null;
         HashSet<string> result = await ReadSetAsync(session, request, keys[0]).ConfigureAwait(false);
+        long bytes = SizeOf(result);
         foreach (int index in keys.Skip(1))
         {
             HashSet<string> members = await ReadSetAsync(session, request, index).ConfigureAwait(false);
@@ -106,7 +107,7 @@ internal static class SplitCommands
                 result.ExceptWith(members);
             else if (spec.Name != "SUNION")
                 result.IntersectWith(members);
-            else if (Unite(result, members) > RespWriter.MaxReplyBytes)
+            else if ((bytes += SizeOf(members.Where(result.Add))) > RespWriter.MaxReplyBytes)
                 throw new ReplyTooLargeException();
         }
 
@@ -121,12 +122,7 @@ internal static class SplitCommands
             reply.Bulk(Encoding.Latin1.GetBytes(member));
     }
 
-    /// <returns>The size of the union.</returns>
-    private static long Unite(HashSet<string> result, HashSet<string> members)
-    {
-        result.UnionWith(members);
-        return result.Sum(static member => (long)member.Length + MemberOverheadBytes);
-    }
+    private static long SizeOf(IEnumerable<string> members) => members.Sum(static member => (long)member.Length + MemberOverheadBytes);
 
     private static long ParseLimit(CommandArguments options)
     {
