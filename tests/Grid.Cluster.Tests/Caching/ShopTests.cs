@@ -12,6 +12,7 @@ namespace Grid.Cluster.Tests.Caching;
 
 /// <summary>Runs the <c>tests/Grid.Shop</c> web application on three servers, one of which is killed and restarted.</summary>
 [Collection(Processes.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class ShopTests
 {
     private const int Servers = 3;

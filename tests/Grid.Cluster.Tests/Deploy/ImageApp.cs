@@ -60,7 +60,7 @@ public sealed class ImageApp : IDisposable
 
     /// <summary>
     /// Copies the libraries that these tests were built with into the source folder, which saves a minute of compiling them again.
-    /// <see cref="Packages.PackagesTests"/> compiles that folder's sources.
+    /// In the extended suite, <see cref="Packages.PackagesTests"/> compiles that folder's sources.
     /// </summary>
     /// <returns>False if the tests are not a release build.</returns>
     private static bool TryReuseLibraries(string source)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
@@ -11,6 +12,8 @@ namespace Grid.Cluster.Tests.Deploy;
 /// <summary>Checks that the manifests are consistent with each other and with the binary.</summary>
 public sealed class ManifestTests
 {
+    private static readonly ConcurrentDictionary<(string Folder, string Components), Task<Kustomized>> Built = new();
+
     /// <summary>All builds: every overlay, and each component on the larger overlay.</summary>
     public static TheoryData<string, string> Builds =>
         [.. Overlays.Select(overlay => (overlay, "")), ("base", ""), ("overlays/production", "autoscaling,pod-monitor"), ("overlays/development", "disk,backup,resp"), ("base", "store,token-keys"), ("overlays/production", "backup,pod-monitor,encryption")];
@@ -246,7 +249,9 @@ public sealed class ManifestTests
         Assert.All(allowing, policy => AssertSelects(policy.Spec.PodSelector, built.Pod.Metadata.Labels));
     }
 
-    private static Task<Kustomized> BuildAsync(string folder, string components) => Kustomized.BuildAsync(folder, components.Split(',', StringSplitOptions.RemoveEmptyEntries));
+    /// <summary>Builds each variant once, because the tests only read it.</summary>
+    private static Task<Kustomized> BuildAsync(string folder, string components) =>
+        Built.GetOrAdd((folder, components), _ => Kustomized.BuildAsync(folder, components.Split(',', StringSplitOptions.RemoveEmptyEntries)));
 
     private static V1Probe[] Probes(Kustomized built) => [built.Container.StartupProbe, built.Container.ReadinessProbe, built.Container.LivenessProbe];
 

@@ -23,6 +23,7 @@ public sealed class ElasticJourneyTests
     /// Uses one cluster that grows, shrinks, moves its metadata from Redis to the silos, and is then restarted silo by silo without Redis.
     /// </summary>
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task A_cluster_grows_shrinks_and_moves_its_records_out_of_Redis_under_load_without_a_failed_operation()
     {
         Assert.True(RedisServer.IsInstalled, "This test needs redis-server: apt-get install redis-server lz4");

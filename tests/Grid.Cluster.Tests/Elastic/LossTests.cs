@@ -13,6 +13,7 @@ namespace Grid.Cluster.Tests.Elastic;
 /// loss.
 /// </summary>
 [Collection(Processes.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class LossTests
 {
     private const int Survivor = 2;

@@ -7,6 +7,7 @@ namespace Grid.Cluster.Tests.Elastic;
 
 /// <summary>Stops several silos with one signal each, as a StatefulSet with parallel pod management does.</summary>
 [Collection(Processes.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class ScaleInTests
 {
     private static readonly int[] Removed = [0, 1, 2];

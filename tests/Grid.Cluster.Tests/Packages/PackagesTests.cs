@@ -114,6 +114,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task An_application_of_the_projects_is_published_and_runs_and_changes_nothing_of_them()
     {
         string source = await ImageApp.SourceAsync();

@@ -55,7 +55,7 @@ public sealed class UserProcessTests
     /// <summary>Runs a command as a script would, with the password in a variable or piped from another program.</summary>
     private static async Task<CommandOutcome> RunAsync(string folder, string password, string arguments, int exitCode, string input = "")
     {
-        Dictionary<string, string> variables = new() { ["TOOL"] = GridBinary.Path };
+        Dictionary<string, string> variables = new(GridBinary.Runtime) { ["TOOL"] = GridBinary.Path };
         if (password.Length > 0)
             (variables["GRID__Security__User"], variables["GRID__Security__UserPassword"]) = ("anna", password);
         await using ChildProcess command = ChildProcess.Start("sh", ["-c", $"{input} \"$TOOL\" {arguments}"], folder, variables);

@@ -65,7 +65,7 @@ public sealed class FirstHourTests
 
     private static async Task<CommandOutcome> ShellAsync(string folder, string command)
     {
-        await using ChildProcess shell = ChildProcess.Start("bash", ["-c", command], folder);
+        await using ChildProcess shell = ChildProcess.Start("bash", ["-c", command], folder, GridBinary.Runtime);
         int code = await shell.ExitAsync(WaitLimit);
         return new CommandOutcome(code, shell.Output, shell.Errors);
     }

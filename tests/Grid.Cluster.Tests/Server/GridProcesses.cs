@@ -175,7 +175,10 @@ internal sealed class GridProcesses : IAsyncDisposable
 
             if (isOver)
                 Assert.Fail($"After {limit.TotalSeconds} s it is still not so that {what}:\n{silence}\n{(status is null ? "no status" : Describe(status))}\n{string.Join("\n", _silos.Select(silo => Tail(silo.Output + silo.Errors)))}");
-            await Task.Delay(50, TestContext.Current.CancellationToken);
+
+            // A status costs every silo CPU time, so a long wait polls less often.
+            double waitedMs = System.Diagnostics.Stopwatch.GetElapsedTime(start).TotalMilliseconds;
+            await Task.Delay((int)Math.Clamp(waitedMs / 5, 50, 250), TestContext.Current.CancellationToken);
         }
     }
 

@@ -6,6 +6,6 @@ internal static class Suite
     /// <summary>The name of the trait.</summary>
     public const string Name = "Suite";
 
-    /// <summary>Long tests of the benchmark tools, and of scenarios that the Kubernetes tests also cover.</summary>
+    /// <summary>The tests of the benchmark tools, and long scenarios whose mechanisms have shorter tests too.</summary>
     public const string Extended = "Extended";
 }
