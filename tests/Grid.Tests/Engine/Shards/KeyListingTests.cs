@@ -74,7 +74,7 @@ public sealed class KeyListingTests : IDisposable
             if (shard == 1 && _rig.Rounds == 1)
                 _rig.Shards[1].Run("SET", "1k", "41");
         };
-        Assert.Equal((":1\r\n", "$1\r\n1\r\n"), (_rig.Run("EVAL", script, "0"), _rig.Run("GET", "1k")));
+        Assert.Equal((":1\r\n", "$1\r\n1\r\n"), (_rig.Run("EVAL", script, "0"), _rig.Shards[1].Run("GET", "1k")));
     }
 
     [Fact]
