@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 
 namespace Grid.Formats.Lz4;
 
@@ -55,6 +56,28 @@ internal struct Lz4Checksum()
         return checksum.Value;
     }
 
+    /// <summary>Returns the checksums of four blocks. If their lengths are similar, this is several times faster than <see cref="Of"/>.</summary>
+    /// <remarks>Each round of a checksum waits for the previous one, so only the rounds of different blocks can overlap.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static Vector128<uint> OfFour(ReadOnlySpan<byte> a, ReadOnlySpan<byte> b, ReadOnlySpan<byte> c, ReadOnlySpan<byte> d)
+    {
+        int shared = Math.Min(Math.Min(a.Length, b.Length), Math.Min(c.Length, d.Length)) & -StripeBytes;
+        if (!Vector128.IsHardwareAccelerated || !BitConverter.IsLittleEndian)
+            shared = 0;
+        Lz4Checksum start = new();
+        Vector128<uint> lanesA = Vector128.Create(start._lane0, start._lane1, start._lane2, start._lane3);
+        Vector128<uint> lanesB = lanesA, lanesC = lanesA, lanesD = lanesA;
+        for (nuint at = 0; at < (nuint)shared; at += StripeBytes)
+        {
+            lanesA = Round(lanesA, a, at);
+            lanesB = Round(lanesB, b, at);
+            lanesC = Round(lanesC, c, at);
+            lanesD = Round(lanesD, d, at);
+        }
+
+        return Vector128.Create(Finish(lanesA, a, shared), Finish(lanesB, b, shared), Finish(lanesC, c, shared), Finish(lanesD, d, shared));
+    }
+
     /// <summary>Adds the next part of the content.</summary>
     public void Append(ReadOnlySpan<byte> content)
     {
@@ -73,6 +96,22 @@ internal struct Lz4Checksum()
         int whole = content.Length & -StripeBytes;
         AppendStripes(content[..whole]);
         content[whole..].CopyTo(_tail);
+    }
+
+    /// <summary>Returns the checksum of a block, given the lanes after its first <paramref name="done"/> bytes.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static uint Finish(Vector128<uint> lanes, ReadOnlySpan<byte> block, int done)
+    {
+        Lz4Checksum checksum = new() { _lane0 = lanes[0], _lane1 = lanes[1], _lane2 = lanes[2], _lane3 = lanes[3], _length = done };
+        checksum.Append(block[done..]);
+        return checksum.Value;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<uint> Round(Vector128<uint> lanes, ReadOnlySpan<byte> block, nuint offset)
+    {
+        lanes += Vector128.LoadUnsafe(ref MemoryMarshal.GetReference(block), offset).AsUInt32() * Vector128.Create(Prime2);
+        return ((lanes << 13) | (lanes >> 19)) * Vector128.Create(Prime1);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

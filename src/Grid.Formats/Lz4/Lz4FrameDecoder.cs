@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.Intrinsics;
 using Grid.Formats.Buffers;
 using Grid.Formats.Vcs;
 
@@ -20,6 +21,7 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
     private Lz4Checksum _content = new();
     private ulong _produced;
     private uint _block;
+    private int _blocksVerifiedAhead;
     private State _state;
 
     private enum State
@@ -159,6 +161,41 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
         return false;
     }
 
+    /// <summary>Takes the next block and its checksum, if the block is complete and has at least <paramref name="minBytes"/>.</summary>
+    private static bool TryPeekBlock(scoped ref ReadOnlySpan<byte> following, int minBytes, out ReadOnlySpan<byte> body, out uint checksum)
+    {
+        long length = BinaryPrimitives.TryReadUInt32LittleEndian(following, out uint block) ? block & ~Lz4FrameHeader.StoredBit : 0;
+        bool isThere = length >= minBytes && length + (2 * sizeof(uint)) <= following.Length;
+        body = isThere ? following.Slice(sizeof(uint), (int)length) : default;
+        checksum = isThere ? BinaryPrimitives.ReadUInt32LittleEndian(following[(sizeof(uint) + body.Length)..]) : 0;
+        following = isThere ? following[(body.Length + (2 * sizeof(uint)))..] : following;
+        return isThere;
+    }
+
+    /// <summary>Verifies a block's checksum, together with those of the next three blocks if they have arrived and are about as long.</summary>
+    private bool IsIntact(ReadOnlySpan<byte> body, uint checksum, ReadOnlySpan<byte> following)
+    {
+        if (_blocksVerifiedAhead > 0)
+        {
+            _blocksVerifiedAhead--;
+            return true;
+        }
+
+        int minBytes = body.Length / 2;
+        if (minBytes >= MinLookAheadBytes
+            && TryPeekBlock(ref following, minBytes, out ReadOnlySpan<byte> second, out uint ofSecond)
+            && TryPeekBlock(ref following, minBytes, out ReadOnlySpan<byte> third, out uint ofThird)
+            && TryPeekBlock(ref following, minBytes, out ReadOnlySpan<byte> fourth, out uint ofFourth)
+            && Lz4Checksum.OfFour(body, second, third, fourth) == Vector128.Create(checksum, ofSecond, ofThird, ofFourth))
+        {
+            _blocksVerifiedAhead = 3;
+            return true;
+        }
+
+        // A mismatch in a later block is reported when that block is reached.
+        return Lz4Checksum.Of(body) == checksum;
+    }
+
     private ReadOnlySpan<byte> DecodeBlock(ReadOnlySpan<byte> piece, scoped ReadOnlySpan<byte> following)
     {
         ReadOnlySpan<byte> body = piece;
@@ -166,7 +203,7 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
         {
             body = piece[..^sizeof(uint)];
             uint checksum = BinaryPrimitives.ReadUInt32LittleEndian(piece[^sizeof(uint)..]);
-            if (verifyChecksums && Lz4Checksum.Of(body) != checksum)
+            if (verifyChecksums && !IsIntact(body, checksum, following))
                 throw fail(VcsError.Corrupt, "an LZ4 block's checksum does not match");
         }
 

@@ -42,7 +42,7 @@ internal sealed class Lz4Window(bool linked) : IDisposable
     public ReadOnlySpan<byte> Store(ReadOnlySpan<byte> block)
     {
         MakeRoom(block.Length);
-        block.CopyTo(_buffer.AsSpan(_end));
+        BulkCopy.Copy(block, _buffer.AsSpan(_end));
         return Commit(block.Length);
     }
 

@@ -120,8 +120,9 @@ public sealed class SnapshotPayloadEncoder : IDisposable
     {
         for (int length; raw.Length > 0; raw = raw[length..])
         {
-            int free = _sink.FreeBytes - VcsFrameWriter.BlockOverheadBytes;
-            length = Math.Min(raw.Length, free is > 0 and < Lz4FrameHeader.OwnBlockBytes ? free : Lz4FrameHeader.OwnBlockBytes);
+            if (_sink.FreeBytes <= VcsFrameWriter.GroupOverheadBytes)
+                _sink.EndChunk();
+            length = Math.Min(raw.Length, Math.Min(_sink.FreeBytes - VcsFrameWriter.GroupOverheadBytes, VcsFrameWriter.MaxGroupBytes));
             frame.Write(raw[..length]);
         }
     }

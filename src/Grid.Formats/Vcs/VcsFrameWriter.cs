@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.Intrinsics;
+using Grid.Formats.Buffers;
 using Grid.Formats.Lz4;
 using Grid.Formats.Zstd;
 
@@ -22,8 +24,13 @@ namespace Grid.Formats.Vcs;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VcsFrameWriter : IDisposable
 {
-    /// <summary>The size of an LZ4 block's length and checksum.</summary>
-    internal const int BlockOverheadBytes = 2 * sizeof(uint);
+    /// <summary>The most content in a group, which is four stored blocks whose checksums are computed together.</summary>
+    internal const int MaxGroupBytes = 4 * Lz4FrameHeader.OwnBlockBytes;
+
+    /// <summary>The size of the lengths and checksums of a group.</summary>
+    internal const int GroupOverheadBytes = 4 * BlockOverheadBytes;
+
+    private const int BlockOverheadBytes = 2 * sizeof(uint);
 
     private static readonly int BlockCapacity =
         sizeof(uint) + Lz4BlockCompressor.OutputBytesMax(Lz4FrameHeader.OwnBlockBytes) + sizeof(uint);
@@ -211,7 +218,7 @@ public sealed class VcsFrameWriter : IDisposable
         int raw = _encoder!.BytesReady;
         Span<byte> target = _sink.GetSpan(Math.Min(BlockCapacity, 2 * sizeof(uint) + Lz4BlockCompressor.OutputBytesMax(raw)));
         (int length, bool stored) = _encoder.Encode(target[sizeof(uint)..], Effort);
-        EndBlock(target, length, stored);
+        EndBlock(target, length, stored, ChecksumOf(target.Slice(sizeof(uint), length)));
     }
 
     /// <summary>Copies content directly into uncompressed blocks. It bypasses the encoder, so later blocks cannot refer to earlier ones.</summary>
@@ -225,20 +232,42 @@ public sealed class VcsFrameWriter : IDisposable
         RawBytes += content.Length;
         for (int length; content.Length > 0; content = content[length..])
         {
-            length = Math.Min(content.Length, Lz4FrameHeader.OwnBlockBytes);
-            Span<byte> target = _sink.GetSpan(length + BlockOverheadBytes);
-            content[..length].CopyTo(target[sizeof(uint)..]);
-            EndBlock(target, length, stored: true);
+            length = Math.Min(content.Length, MaxGroupBytes);
+            if (length > Lz4FrameHeader.OwnBlockBytes)
+                EmitGroup(content[..length]);
+            else
+                EmitStored(content, ChecksumOf(content));
         }
     }
 
-    private void EndBlock(Span<byte> target, int length, bool stored)
+    private void EmitGroup(ReadOnlySpan<byte> content)
+    {
+        int quarter = (content.Length + 3) / 4;
+        ReadOnlySpan<byte> first = content[..quarter], second = content.Slice(quarter, quarter);
+        ReadOnlySpan<byte> third = content.Slice(2 * quarter, quarter), fourth = content[(3 * quarter)..];
+        Vector128<uint> checksums = _settings.BlockChecksum ? Lz4Checksum.OfFour(first, second, third, fourth) : default;
+        EmitStored(first, checksums[0]);
+        EmitStored(second, checksums[1]);
+        EmitStored(third, checksums[2]);
+        EmitStored(fourth, checksums[3]);
+    }
+
+    private void EmitStored(ReadOnlySpan<byte> block, uint checksum)
+    {
+        Span<byte> target = _sink.GetSpan(block.Length + BlockOverheadBytes);
+        BulkCopy.Copy(block, target[sizeof(uint)..]);
+        EndBlock(target, block.Length, stored: true, checksum);
+    }
+
+    private uint ChecksumOf(ReadOnlySpan<byte> block) => _settings.BlockChecksum ? Lz4Checksum.Of(block) : 0;
+
+    private void EndBlock(Span<byte> target, int length, bool stored, uint checksum)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(target, (uint)length | (stored ? Lz4FrameHeader.StoredBit : 0));
         int end = sizeof(uint) + length;
         if (_settings.BlockChecksum)
         {
-            BinaryPrimitives.WriteUInt32LittleEndian(target[end..], Lz4Checksum.Of(target.Slice(sizeof(uint), length)));
+            BinaryPrimitives.WriteUInt32LittleEndian(target[end..], checksum);
             end += sizeof(uint);
         }
 

@@ -56,7 +56,7 @@ internal ref struct FrameReader(ReadOnlySequence<byte> input, int maxPayloadByte
 
         Dispose();
         _copy = PooledBuffer.RentReceived(length);
-        input.Slice(Consumed + Frame.HeaderBytes, length).CopyTo(_copy.WritableSpan);
+        BulkCopy.Copy(input.Slice(Consumed + Frame.HeaderBytes, length), _copy.WritableSpan);
         frame = new Frame(kind, id, _copy.Span) { Assembled = _copy };
         Consumed += Frame.HeaderBytes + length;
         _segment = input.Slice(Consumed).FirstSpan;

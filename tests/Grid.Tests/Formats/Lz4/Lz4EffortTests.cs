@@ -1,4 +1,5 @@
 using System.Buffers;
+using Grid.Formats;
 using Grid.Formats.Lz4;
 using Grid.Formats.Vcs;
 using Grid.Tests.Formats.Vcs;
@@ -71,6 +72,38 @@ public sealed class Lz4EffortTests
         writer.Finish();
 
         Assert.Equal(content, VcsTesting.Read(sink.WrittenSpan.ToArray()).Output);
+    }
+
+    /// <summary>The writer and the decoder compute the checksums of four stored blocks together.</summary>
+    [Fact]
+    public void A_flipped_bit_is_found_in_each_block_of_a_long_stored_run()
+    {
+        byte[] content = Samples.RandomBytes((9 * BlockBytes) + 3, seed: 1);
+        ArrayBufferWriter<byte> sink = new();
+        using VcsFrameWriter writer = new(sink, VcsStreamKind.Snapshot, new Lz4FrameSettings(BlockChecksum: true, ContentChecksum: false));
+        writer.Effort = Lz4Effort.None;
+        writer.Write(content);
+        writer.Finish();
+        byte[] frame = sink.WrittenSpan.ToArray();
+        Assert.Equal(content, VcsTesting.Read(frame).Output);
+
+        int end = frame.Length - sizeof(uint);
+        foreach ((int length, _) in Enumerable.Reverse(VcsTesting.Blocks(frame)))
+        {
+            byte[] corrupt = [.. frame];
+            corrupt[end - (length / 2)] ^= 1;
+            Assert.Contains("checksum", Assert.ThrowsAny<PayloadException>(() => ReadAll(corrupt)).Message, StringComparison.Ordinal);
+            end -= length + (2 * sizeof(uint));
+        }
+
+        static void ReadAll(ReadOnlySpan<byte> input)
+        {
+            using VcsFrameReader reader = new(VcsStreamKind.Snapshot);
+            while (reader.Read(ref input, out _) == VcsReadStatus.Produced)
+            {
+                // Only the verification matters.
+            }
+        }
     }
 
     [Theory]
