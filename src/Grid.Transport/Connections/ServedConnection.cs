@@ -122,10 +122,15 @@ internal abstract class ServedConnection
         return hasCapacity;
     }
 
+    /// <summary>
+    /// A reading thread also takes over a write that is still queued. Otherwise, one late reply would make all others wait for a busy
+    /// thread pool.
+    /// </summary>
     private void Schedule(bool flush)
     {
-        if (flush && !FlushScope.TryDefer(_writer))
-            _work.Queue(_writer);
+        bool isDeferred = (flush || _writer.IsQueued) && FlushScope.TryDefer(_writer);
+        if (flush && !isDeferred)
+            _writer.Queue();
     }
 
     /// <summary>Continues after the work that is already queued.</summary>

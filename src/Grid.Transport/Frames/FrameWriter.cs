@@ -5,7 +5,8 @@ namespace Grid.Transport.Frames;
 
 /// <summary>The output buffer of a connection. Frames appended while a write is pending or in progress leave in the next write.</summary>
 /// <remarks>
-/// Thread-safe and non-blocking. When an append returns true, the caller must call <see cref="Flush"/> or queue this work item.
+/// Thread-safe and non-blocking. When an append returns true, the caller must call <see cref="Flush"/> or <see cref="Queue"/>, or queue
+/// this work item.
 /// </remarks>
 /// <param name="output">The connection.</param>
 /// <param name="work">Runs the write of frames that were appended during another write.</param>
@@ -28,7 +29,12 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     private long _waitingBytes;
     private int _bufferBytes = MinBufferBytes;
     private bool _isFlushDue;
+    private bool _isWriting;
+    private volatile bool _isQueued;
     private bool _hasFailed;
+
+    /// <summary>Gets whether the next write waits in the work queue, in which case any thread may <see cref="Flush"/> sooner.</summary>
+    public bool IsQueued => _isQueued;
 
     /// <summary>Gets the number of bytes that wait for a write to start.</summary>
     public long WaitingBytes => Volatile.Read(ref _waitingBytes);
@@ -67,8 +73,15 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
         }
     }
 
-    /// <summary>Starts writing the waiting frames on the calling thread.</summary>
+    /// <summary>Starts writing the waiting frames on the calling thread, unless a write is in progress.</summary>
     public void Flush() => _ = WriteAsync();
+
+    /// <summary>Leaves the next write to the work queue.</summary>
+    public void Queue()
+    {
+        _isQueued = true;
+        work.Queue(this);
+    }
 
     /// <summary>Returns a task that completes when all frames are written or the connection has failed.</summary>
     public Task WhenDrainedAsync()
@@ -101,6 +114,10 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     {
         lock (_lock)
         {
+            _isQueued = false;
+            if (_isWriting || _waiting.Count == 0)
+                return;
+            _isWriting = true;
             (_waiting, _writing) = (_writing, _waiting);
             _bufferBytes = (int)Math.Clamp(_waitingBytes, MinBufferBytes, MaxBufferBytes);
             _waitingBytes = 0;
@@ -138,6 +155,7 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
                 Release(_waiting);
             }
 
+            _isWriting = false;
             hasMore = _isFlushDue = _waiting.Count > 0;
             if (!hasMore)
                 (drained, _drained) = (_drained, null);
@@ -146,7 +164,7 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
         if (fault is not null)
             onFault(fault);
         if (hasMore)
-            work.Queue(this);
+            Queue();
         drained?.SetResult();
     }
 

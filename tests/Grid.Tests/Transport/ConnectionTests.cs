@@ -61,6 +61,27 @@ public sealed class ConnectionTests
     }
 
     [Fact]
+    public void Replies_do_not_wait_for_the_thread_pool_to_write_a_late_one()
+    {
+        _ = _silo.RunAsync();
+        Task<PooledBuffer> late = Send([1]);
+        _work.RunAll();
+        _silo.Answer(_received[0], Frame.Copy([1]));
+        Assert.False(late.IsCompleted);
+
+        _handler = static (silo, id, request) => silo.Answer(id, Frame.Copy(request));
+        ReplyTask prompt = new();
+        Assert.True(_connection.TrySend(0, Frame.Copy([2]), prompt, inline: true));
+        Assert.True(late.IsCompletedSuccessfully && prompt.Task.IsCompletedSuccessfully);
+
+        // The queued write finds nothing left, and the connection still works.
+        _work.RunAll();
+        Task<PooledBuffer> next = Send([3]);
+        _work.RunAll();
+        Assert.Equal([3], ResultOf(next));
+    }
+
+    [Fact]
     public void The_connection_reads_on_while_application_code_blocks()
     {
         _ = _silo.RunAsync();
