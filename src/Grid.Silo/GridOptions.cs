@@ -143,7 +143,7 @@ public sealed partial class GridOptions
 
     /// <summary>The size of a snapshot chunk, in bytes.</summary>
     [Setting(Least = 128 << 10, Most = 4 << 20)]
-    public int SnapshotChunkBytes { get; set; } = 256 << 10;
+    public int SnapshotChunkBytes { get; set; } = 512 << 10;
 
     /// <summary>
     /// The memory limit for this silo's data: bytes, a size such as <c>8GiB</c>, or a percentage such as <c>80%</c> of the memory available

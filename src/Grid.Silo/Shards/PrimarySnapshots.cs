@@ -4,6 +4,7 @@ using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
 using Grid.Replication.Delta;
 using Grid.Replication.Primary;
+using Grid.Silo.Pairs;
 using Grid.Silo.Snapshots;
 
 namespace Grid.Silo.Shards;
@@ -59,7 +60,9 @@ internal sealed class PrimarySnapshots(
         {
             Shard = shard,
             Epoch = primary.Epoch,
-            ChunkBytes = settings.Current.SnapshotChunkBytes,
+
+            // A received chunk includes the shard number, and the buffer pool rounds up to a power of two.
+            ChunkBytes = settings.Current.SnapshotChunkBytes - PairFrames.ShardBytes,
             StallTime = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs),
             RateLimiter = syncs.RateLimiter,
             Effort = settings.Current.CompressionEffort,
