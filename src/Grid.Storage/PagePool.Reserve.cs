@@ -51,10 +51,16 @@ public sealed partial class PagePool
         return true;
     }
 
-    /// <summary>Takes a slab from the reserve, unless it would be the first of its page size, which is rarely filled.</summary>
+    /// <summary>Takes a slab from the reserve.</summary>
+    /// <remarks>
+    /// The first slab of a page size is rarely filled, so it is taken only for the sizes of index segments and of most records, and only
+    /// if its memory is committed already.
+    /// </remarks>
     private byte[]? TakeReserved(int size)
     {
-        if (_slabsOfSize[size] == 0 || !(_committed.TryPop(out byte[]? data) || _reserved.TryPop(out data)))
+        if (_slabsOfSize[size] == 0 && (_committed.Count == 0 || size + SmallestPageLog2 is not (SmallestPageLog2 or LargestPageLog2)))
+            return null;
+        if (!_committed.TryPop(out byte[]? data) && !_reserved.TryPop(out data))
             return null;
         _reserveUsedAt = time.GetTimestamp();
         return data;

@@ -12,8 +12,8 @@ namespace Grid.Silo.Pairs;
 /// Manages direct connections to other silos, separate from those of Orleans. A call on them costs one write and one read, which is far
 /// less than an Orleans call. Without a connection, callers use the silo's service.
 /// </summary>
-/// <remarks>Thread-safe. Keeps one outbound connection to each live silo that accepts them, and another once a snapshot is sent to
-/// that silo. Also tracks the inbound connections.</remarks>
+/// <remarks>Thread-safe. Keeps one outbound connection to each live or joining silo that accepts them, and another for snapshots
+/// once it is needed. Also tracks the inbound connections.</remarks>
 internal sealed class PairConnections(
     SiloConnector connector, SiloMembership membership, TimeProvider time, ILogger<PairConnections> logger) : SiloLoop, ISiloConnections
 {
@@ -64,7 +64,7 @@ internal sealed class PairConnections(
     {
         if (_kept.TryGetValue(route, out ConnectionSlot? kept))
             return kept;
-        if (!membership.Current.Reachable.Contains(route.Silo))
+        if (!IsExpectedToRespond(route.Silo))
             return null;
         lock (_polling)
         {
@@ -115,9 +115,12 @@ internal sealed class PairConnections(
 
     private void MaintainConnection(string silo, ConnectionSlot kept) => kept.EnsureConnected(cancellation => connector.ConnectAsync(silo, cancellation));
 
+    private bool IsExpectedToRespond(string silo) =>
+        membership.Current is var view && (view.Reachable.Contains(silo) || view.Joining.Contains(silo));
+
     private void ForgetGone()
     {
-        foreach (Route gone in _kept.Keys.Where(route => !membership.Current.Reachable.Contains(route.Silo)))
+        foreach (Route gone in _kept.Keys.Where(route => !IsExpectedToRespond(route.Silo)))
             Forget(gone);
     }
 

@@ -18,6 +18,7 @@ internal sealed partial class JoinPreparation(
     IGridSiloServiceClient silos,
     PagePool pages,
     SyncWarmup warmup,
+    CallRehearsal calls,
     BackgroundThreads threads,
     GridSettings settings,
     TimeProvider time,
@@ -42,6 +43,8 @@ internal sealed partial class JoinPreparation(
 
     public static void AddTo(IServiceCollection services)
     {
+        services.AddSingleton<SerializerRehearsal>();
+        services.AddSingleton<CallRehearsal>();
         services.AddLoop<SyncWarmup>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinPreparation>();
     }
@@ -98,7 +101,11 @@ internal sealed partial class JoinPreparation(
             if (bytes < SyncWarmup.MinDataBytes)
                 return;
             string largest = facts.MaxBy(static silo => silo.PageBytes).Silo;
-            await Task.WhenAll(PrepareMemoryAsync(bytes), warmup.RehearseLocallyAsync(), RehearseCallsAsync(largest)).ConfigureAwait(false);
+            await Task.WhenAll(PrepareLocallyAsync(bytes), RehearseCallsAsync(largest)).ConfigureAwait(false);
+
+            // The next collection promotes everything that the startup has allocated, and would pause the writes that wait for this silo.
+            if (!membership.Current.Joined.Contains(membership.Local))
+                GC.Collect(1);
         }
         catch (Exception failure)
         {
@@ -109,14 +116,17 @@ internal sealed partial class JoinPreparation(
     private async Task RehearseCallsAsync(string silo)
     {
         await _storeStarted.Task.ConfigureAwait(false);
-        await warmup.RehearseCallsAsync(silo).ConfigureAwait(false);
+        await calls.RunAsync(silo).ConfigureAwait(false);
     }
 
-    private async Task PrepareMemoryAsync(long bytes)
+    private async Task PrepareLocallyAsync(long bytes)
     {
         await threads.RunAsync(() => pages.Reserve(Math.Min(bytes + SpareBytes, MaxReservedBytes))).ConfigureAwait(false);
+
+        // The rehearsal starts the first slabs for the index and the records, which the sync then fills.
+        await Task.WhenAll(threads.RunAsync(() => pages.CommitReserved()), threads.RunAsync(() => pages.CommitReserved())).ConfigureAwait(false);
         int workers = Math.Min(Environment.ProcessorCount, MaxThreads);
-        await Task.WhenAll(Enumerable.Range(0, workers).Select(_ => CommitAsync())).ConfigureAwait(false);
+        await Task.WhenAll([warmup.RehearseLocallyAsync(), .. Enumerable.Range(0, workers).Select(_ => CommitAsync())]).ConfigureAwait(false);
     }
 
     /// <summary>Queues each slab separately, so that other work on the threads doesn't wait for all of them.</summary>

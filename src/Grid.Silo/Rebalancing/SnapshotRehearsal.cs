@@ -9,10 +9,11 @@ using Grid.Replication.Records;
 using Grid.Replication.Replica;
 using Grid.Silo.Snapshots;
 using Grid.Storage;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Rebalancing;
 
-/// <summary>Produces and loads a small snapshot in memory, so that the code is compiled before a real one needs it.</summary>
+/// <summary>Produces, sends and loads a small snapshot in memory, so that the code is compiled before a real one needs it.</summary>
 internal static class SnapshotRehearsal
 {
     /// <summary>Enough to fill several chunks and index segments, and pages of every size.</summary>
@@ -21,9 +22,14 @@ internal static class SnapshotRehearsal
     private const int ValueBytes = 100;
     private const int ChunkBytes = 128 << 10;
 
-    /// <summary>Runs the rehearsal without waiting for anything, and returns its pages to the pool.</summary>
+    /// <summary>The number of chunks that the default number of concurrent snapshots holds.</summary>
+    private const int BuffersInFlight = 12;
+
+    private static readonly TimeSpan StallTime = TimeSpan.FromHours(1);
+
+    /// <summary>Runs the rehearsal and returns its pages to the pool.</summary>
     /// <returns>The number of entries loaded.</returns>
-    public static async Task<long> RunAsync(PagePool pages)
+    public static async Task<long> RunAsync(PagePool pages, TimeProvider time)
     {
         using ShardCopy source = new(0, new CopyName("", Guid.Empty), pages), target = new(0, source.Name, pages);
         Fill(source.Store.GetOrCreate(0, "rehearsal"));
@@ -34,16 +40,44 @@ internal static class SnapshotRehearsal
             CodecReason.EveryMemberDecodes);
         using SnapshotProducer producer = new(plan, source.Shard, ChunkBytes, static step => Task.FromResult(step()));
         using SnapshotLoad load = new(target, announcement, new ReplicaOptions());
-        SnapshotItems items = new(announcement.SnapshotId, epoch: 1);
+        CohortSender cohort = SenderTo(load, time);
         await foreach (PooledBuffer chunk in producer.ProduceAsync(CancellationToken.None))
-        {
-            LinkItem.Read(items.Piece(chunk).Span, out ReadOnlySpan<byte> payload);
-            load.Feed(payload);
-            chunk.Release();
-        }
-
+            await cohort.SendAsync(chunk, CancellationToken.None);
+        await cohort.EndAsync(producer.Entries, CancellationToken.None);
         load.Complete(producer.Entries);
         return load.Entries;
+    }
+
+    /// <summary>
+    /// Puts the buffers of a sync into the pool. They are on the large object heap, so allocating them causes a full garbage collection.
+    /// </summary>
+    public static void PoolBuffers()
+    {
+        // The sizes of a receive segment, of a slice or an LZ4 window, and of a default chunk.
+        int[] sizes = [128 << 10, 256 << 10, 512 << 10];
+        PooledBuffer[] buffers = [.. sizes.SelectMany(static size => Enumerable.Repeat(size, BuffersInFlight)).Select(PooledBuffer.Rent)];
+        foreach (PooledBuffer buffer in buffers)
+        {
+            buffer.GetSpan().Clear();
+            buffer.Release();
+        }
+    }
+
+    /// <summary>Returns a sender whose only member makes it wait for each piece, as a real one does.</summary>
+    private static CohortSender SenderTo(SnapshotLoad load, TimeProvider time)
+    {
+        SyncMember member = new(default, item => Deliver(item, load), static async _ => await Task.Yield(), static () => ChunkBytes);
+        SyncRateLimiter unlimited = new(new GridSettings(Options.Create(new GridOptions())), time);
+        SnapshotItems items = new(load.SnapshotId, epoch: 1);
+        return new CohortSender([member], items, unlimited, StallTime, static (_, _) => Task.CompletedTask, time);
+    }
+
+    private static Task Deliver(PooledBuffer item, SnapshotLoad load)
+    {
+        if (LinkItem.Read(item.Span, out ReadOnlySpan<byte> payload).Kind == LinkItemKind.SnapshotChunk)
+            load.Feed(payload);
+        item.Release();
+        return Task.CompletedTask;
     }
 
     private static void Fill(Keyspace keyspace)

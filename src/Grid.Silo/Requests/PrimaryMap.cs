@@ -51,16 +51,20 @@ internal sealed partial class PrimaryMap(
         return new FrontInfo(membership.Local, active, map);
     }
 
+    /// <summary>Polls the other silos now.</summary>
+    public async Task RefreshAsync()
+    {
+        await Task.WhenAll(membership.Current.Active.Where(silo => silo != membership.Local).Select(AskAsync));
+        Update();
+    }
+
     protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync);
 
     private async Task KeepAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
         do
-        {
-            await Task.WhenAll(membership.Current.Active.Where(silo => silo != membership.Local).Select(AskAsync));
-            Update();
-        }
+            await RefreshAsync();
         while (await timer.WaitForNextTickAsync(stopping));
     }
 

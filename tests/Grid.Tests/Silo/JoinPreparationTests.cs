@@ -2,6 +2,10 @@ using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Rebalancing;
 using Grid.Storage;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using Orleans.Hosting;
+using Orleans.Serialization;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -30,7 +34,19 @@ public sealed class JoinPreparationTests
     public async Task The_rehearsal_loads_a_snapshot_and_returns_all_its_memory()
     {
         PagePool pool = new();
-        Assert.Equal(SnapshotRehearsal.Entries, await SnapshotRehearsal.RunAsync(pool));
+        Assert.Equal(SnapshotRehearsal.Entries, await SnapshotRehearsal.RunAsync(pool, new FakeTimeProvider()));
         Assert.Equal((0, 0), (pool.RentedBytes, pool.Memory.UsedBytes));
+    }
+
+    [Fact]
+    public void The_serializer_rehearsal_finds_the_calls_of_every_interface_that_it_names()
+    {
+        using ServiceProvider services = new ServiceCollection()
+            .AddSerializer(static serializer => serializer.AddAssembly(typeof(ISiloBuilder).Assembly).AddAssembly(typeof(GridOptions).Assembly))
+            .BuildServiceProvider();
+
+        IReadOnlySet<string> found = ActivatorUtilities.CreateInstance<SerializerRehearsal>(services).Run();
+
+        Assert.Empty(SerializerRehearsal.Interfaces.Except(found));
     }
 }

@@ -29,6 +29,21 @@ public sealed unsafe class PageReserveTests
         Assert.False(pool.CommitReserved());
     }
 
+    [Theory]
+    [InlineData(PagePool.SmallestPageLog2, 1)]
+    [InlineData(PagePool.SmallestPageLog2 + 1, 2)]
+    [InlineData(PagePool.LargestPageLog2, 1)]
+    public void A_committed_slab_can_be_the_first_of_the_smallest_or_largest_size(int pageLog2, int slabs)
+    {
+        PagePool pool = new(Kept, _time);
+        pool.Reserve(Slab);
+        Assert.True(pool.CommitReserved());
+
+        pool.Rent(pageLog2);
+
+        Assert.Equal(slabs * Slab, pool.SlabBytesHeld);
+    }
+
     [Fact]
     public void A_slab_is_not_rented_while_it_is_committed_because_that_would_overwrite_its_pages()
     {
