@@ -56,7 +56,7 @@ internal struct Lz4Checksum()
         return checksum.Value;
     }
 
-    /// <summary>Returns the checksums of four blocks. If their lengths are similar, this is several times faster than <see cref="Of"/>.</summary>
+    /// <summary>Returns the checksums of four blocks. With similar lengths, this is much faster than <see cref="Of"/>.</summary>
     /// <remarks>Each round of a checksum waits for the previous one, so only the rounds of different blocks can overlap.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static Vector128<uint> OfFour(ReadOnlySpan<byte> a, ReadOnlySpan<byte> b, ReadOnlySpan<byte> c, ReadOnlySpan<byte> d)

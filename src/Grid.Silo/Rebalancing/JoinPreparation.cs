@@ -124,9 +124,9 @@ internal sealed partial class JoinPreparation(
         await threads.RunAsync(() => pages.Reserve(Math.Min(bytes + SpareBytes, MaxReservedBytes))).ConfigureAwait(false);
 
         // The rehearsal starts the first slabs for the index and the records, which the sync then fills.
-        await Task.WhenAll(threads.RunAsync(() => pages.CommitReserved()), threads.RunAsync(() => pages.CommitReserved())).ConfigureAwait(false);
-        int workers = Math.Min(Environment.ProcessorCount, MaxThreads);
-        await Task.WhenAll([warmup.RehearseLocallyAsync(), .. Enumerable.Range(0, workers).Select(_ => CommitAsync())]).ConfigureAwait(false);
+        await Task.WhenAll(Enumerable.Range(0, 2).Select(_ => threads.RunAsync(() => pages.CommitReserved()))).ConfigureAwait(false);
+        IEnumerable<Task> workers = Enumerable.Range(0, Math.Min(Environment.ProcessorCount, MaxThreads)).Select(_ => CommitAsync());
+        await Task.WhenAll([warmup.RehearseLocallyAsync(), .. workers]).ConfigureAwait(false);
     }
 
     /// <summary>Queues each slab separately, so that other work on the threads doesn't wait for all of them.</summary>
