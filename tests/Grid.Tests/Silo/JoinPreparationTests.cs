@@ -4,7 +4,6 @@ using Grid.Silo.Rebalancing;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
-using Orleans.Hosting;
 using Orleans.Serialization;
 using Xunit;
 
