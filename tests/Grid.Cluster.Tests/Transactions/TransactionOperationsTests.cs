@@ -66,7 +66,16 @@ public sealed class TransactionOperationsTests
             3, static options => (options.ShardCount, options.Replicas, options.MinInSync) = (Shards, 0, 0), probeMs: GridCluster.QuickProbeMs);
         await cluster.UntilHealthyAsync(copies: 1);
         IServiceProvider silo = cluster.ServicesOf(cluster.Silos[0]);
-        int[] shards = [.. cluster.Silos.Skip(1).Select(other => Enumerable.Range(0, Shards).First(shard => cluster.PrimaryOf(shard) == other))];
+
+        // Placement may leave a silo without a shard.
+        int[] shards = [1, 2];
+        foreach (int shard in shards)
+        {
+            string target = cluster.Silos[shard].SiloAddress.ToParsableString();
+            await Until.AnswersAsync("the shard has moved", async () => (await OperatorOf(silo).MoveShardAsync(shard, target)).Done);
+        }
+
+        await Until.TrueAsync("the moved shards have one copy each", () => shards.All(shard => cluster.CopiesOf(shard).Count() == 1));
         IKeyspace<string, long> balances = silo.GetRequiredService<IGrid>().GetKeyspace<string, long>("balances");
         (string from, string to) = (KeyOn(cluster, shards[0]), KeyOn(cluster, shards[1]));
         await TransferAsync(balances, from, to);
