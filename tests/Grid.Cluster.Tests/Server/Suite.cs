@@ -6,6 +6,6 @@ internal static class Suite
     /// <summary>The name of the trait.</summary>
     public const string Name = "Suite";
 
-    /// <summary>The tests of the benchmark tools, and long scenarios whose mechanisms have shorter tests too.</summary>
+    /// <summary>The tests of the benchmark tools, and the longest multi-process scenarios.</summary>
     public const string Extended = "Extended";
 }
