@@ -238,6 +238,33 @@ public sealed class SharedLimitTests
         Assert.Equal(40, Enumerable.Range(0, 50).Count(i => cluster.Do(0, Op.Set($"{i}")).Status == OperationStatus.Ok));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(1, true)]
+    [InlineData(3, true)]
+    public void A_shard_evicts_for_others_before_its_first_tick_with_new_settings_or_in_a_new_term(int silos, bool isNewTerm)
+    {
+        KeyspaceBounds bounds = new() { EntriesMax = 100, Eviction = EvictionPolicy.LeastRecentlyUsed };
+        LimitCluster cluster = Start(silos, isNewTerm ? bounds : new KeyspaceBounds());
+        for (int i = 0; i < 100; i++)
+            cluster.Set(1, $"{i}");
+        cluster.Settle();
+        if (isNewTerm)
+        {
+            cluster.Shards[1] = cluster.StartPrimary(1, cluster.Silos[^1], cluster.Shards[1].Options, cluster.Shards[1].Copy, epoch: 2);
+        }
+        else
+        {
+            PrimaryOptions limited = cluster.Shards[0].Options with { Keyspaces = new Dictionary<string, KeyspaceBounds> { ["ks"] = bounds } };
+            Array.ForEach(cluster.Shards, shard => shard.Core.Reconfigure(limited, shard.Now));
+        }
+
+        cluster.Set(0, "new");
+        cluster.Settle();
+        Assert.Equal((1, 100), (cluster.Shards[0].Copy.Store.Find("ks")!.Entries, cluster.UsageOf("ks").Entries));
+    }
+
     [Fact]
     public void The_shards_of_an_older_silo_keep_their_equal_shares()
     {

@@ -145,10 +145,10 @@ internal sealed class Evictor(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
 
     private void Nominate(PrimaryKeyspace keyspace, Instant now)
     {
-        bool isFound = keyspace.Data.TryFindVictim(keyspace.Bounds!.Eviction, except: 0, null, now.UnixMs, out _, out _, out VictimRank rank);
+        VictimRank? nominee = keyspace.FindNominee(now.UnixMs);
         keyspace.NominatedAt = (now.MonotonicMs, term.LogEnd);
-        keyspace.MayHaveNominee = isFound || keyspace.Data.Entries == 0;
-        Publish(keyspace, isFound ? rank : null);
+        keyspace.MayHaveNominee = nominee is not null || keyspace.Data.Entries == 0;
+        Publish(keyspace, nominee);
     }
 
     /// <summary>Publishes the keyspace's usage, and decays its use counts at the pace of the writes to all of its shards.</summary>

@@ -3,6 +3,7 @@ using System.Text;
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
 using Grid.Storage;
+using Grid.Storage.Eviction;
 
 namespace Grid.Replication.Primary.Execution;
 
@@ -109,10 +110,10 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
         if (keyspace.Published is null)
             Tracked.Add(keyspace);
 
-        // A nominee's rank means nothing under another policy.
-        keyspace.Published = keyspace.UsageWith(keyspace.Published?.Policy == keyspace.Bounds!.Eviction ? keyspace.Published.Value.Nominee : null);
+        // Usage without a nominee would make other shards reject the writes that this one can make room for.
+        keyspace.Published = keyspace.UsageWith(keyspace.FindNominee(UseClock.ToMs(term.Copy.Store.Memory.UseClock.Now)));
         (keyspace.MayHaveNominee, keyspace.NominatedAt) = (true, (long.MinValue / 2, 0));
-        term.Ledger.Track(term.Account, keyspace.Published.Value, keyspace.Limit, keyspace.Bounds.IsSingleShard);
+        term.Ledger.Track(term.Account, keyspace.Published.Value, keyspace.Limit, keyspace.Bounds!.IsSingleShard);
     }
 
     private void Untrack(PrimaryKeyspace keyspace)
