@@ -87,7 +87,8 @@ public interface IGrid
 
     /// <summary>
     /// Stores the settings of a keyspace in the cluster. They replace any earlier settings and override the silos' configuration. They
-    /// reach all silos within seconds and survive a full restart. The call is idempotent, so every process can make it at startup.
+    /// apply to every write that follows the call, except on a silo that could not be reached, which loads them within seconds. They
+    /// survive a full restart. The call is idempotent, so every process can make it at startup.
     /// </summary>
     /// <param name="name">The keyspace name.</param>
     /// <param name="settings">

@@ -8,6 +8,17 @@ namespace Grid.Silo.Primaries;
 /// <content>Executes batches and the messages of other shards, inline or from the inbox.</content>
 internal sealed partial class ShardHost
 {
+    /// <summary>Returns the settings that the next turn of the inbox must apply, or is null if they have not changed.</summary>
+    private Func<PrimaryOptions>? _changedOptions;
+
+    /// <summary>Applies new settings, ahead of every batch that is submitted after this method returns.</summary>
+    /// <param name="current">Returns the latest settings, so that the order of concurrent calls does not matter.</param>
+    public void Reconfigure(Func<PrimaryOptions> current)
+    {
+        Volatile.Write(ref _changedOptions, current);
+        _inbox.ScheduleTurn();
+    }
+
     /// <summary>Delivers a message from another shard's primary.</summary>
     public void Receive(ReadOnlySpan<byte> message) => Receive(message, [Range.All]);
 
@@ -83,6 +94,8 @@ internal sealed partial class ShardHost
     private void ExecuteWork(Instant now)
     {
         _inbox.Take(_work, MaxWorkPerTurn);
+        if (Interlocked.Exchange(ref _changedOptions, null) is { } current)
+            Primary.Reconfigure(current(), now);
         foreach (ShardWork work in _work)
         {
             if (work.Request is not null)

@@ -66,6 +66,19 @@ internal sealed class ShardInbox(Action scheduleTurn)
             work.Token?.Refuse(work.Request!, BatchStatus.Overloaded, "The shard's request queue is full; try again.");
     }
 
+    /// <summary>Schedules a turn even if no work is queued, so that later work queues for it and does not run inline.</summary>
+    public void ScheduleTurn()
+    {
+        lock (_lock)
+        {
+            if (_isClosed || _isScheduled)
+                return;
+            _isScheduled = true;
+        }
+
+        scheduleTurn();
+    }
+
     /// <summary>Moves up to <paramref name="maxCount"/> items into an empty list, and schedules another turn if items remain.</summary>
     public void Take(List<ShardWork> taken, int maxCount)
     {

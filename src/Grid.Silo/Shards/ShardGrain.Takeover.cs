@@ -36,7 +36,7 @@ internal sealed partial class ShardGrain
             _hosted = hosted;
             _host = new ShardHost(
                 copy,
-                output => new ShardPrimary(copy, token, stored.Record, settings.Current.ToPrimaryOptions(), SiloEntropy.Instance, output),
+                output => new ShardPrimary(copy, token, stored.Record, CurrentOptions(), SiloEntropy.Instance, output),
                 this,
                 commands.Host,
                 new ShardScheduling(() => time.Now, new GrainTurns(_turns), WorkerThreads.Instance));

@@ -159,8 +159,16 @@ internal sealed partial class ShardGrain(
         return ReplyHeader.Refusal(status, 0, problem).HandOver();
     }
 
-    private void OnSettingsChanged(GridOptions changed) => Post(() =>
-        Run(static (primary, options, now) => primary.Reconfigure(options, now), changed.ToPrimaryOptions()));
+    private void OnSettingsChanged(GridOptions changed)
+    {
+        // Without a host, the current turn may be creating one with the previous settings.
+        if (Volatile.Read(ref _host) is { } host)
+            host.Reconfigure(CurrentOptions);
+        else
+            Post(() => _host?.Reconfigure(CurrentOptions));
+    }
+
+    private PrimaryOptions CurrentOptions() => settings.Current.ToPrimaryOptions();
 
     private void OnTick()
     {

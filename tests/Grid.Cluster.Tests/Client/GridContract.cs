@@ -149,11 +149,8 @@ public abstract class GridContract(IGrid grid)
         Assert.Equal(stored, await grid.GetKeyspaceSettingsAsync("limited", Token));
         await Assert.ThrowsAsync<GridConflictException>(() => grid.ConfigureKeyspaceAsync("limited", initial with { EntriesMax = 1 }, Token).AsTask());
         await Assert.ThrowsAsync<GridException>(() => grid.ConfigureKeyspaceAsync("grid-locks", new() { TimeToLive = Hour }, Token).AsTask());
-        await Until.AnswersAsync("new entries get the keyspace's time to live", async () =>
-        {
-            await Strings("limited").SetAsync("k", "v", cancellationToken: Token);
-            return (await Strings("limited").GetEntryAsync("k", cancellationToken: Token)).ExpiresAt is not null;
-        });
+        await Strings("limited").SetAsync("k", "v", cancellationToken: Token);
+        Assert.NotNull((await Strings("limited").GetEntryAsync("k", cancellationToken: Token)).ExpiresAt);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using Grid.Client.Local;
 using Grid.Formats.Operations;
+using Grid.Replication.Primary;
 using Grid.Silo.Primaries;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Transport;
@@ -23,6 +24,21 @@ public sealed class ShardHostTests
         rig.Turns.RunAll();
         Assert.Equal("2", read.Done.Only.Value);
         Assert.Equal("2", rig.Submit(Op.Get("a")).Done.Only.Value);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(100)]
+    public void New_settings_apply_to_every_batch_that_is_submitted_after_them(int queued)
+    {
+        using HostRig rig = new();
+        rig.Submit(Op.Set("first"));
+        QueueBatches(rig, queued);
+        rig.Host.Reconfigure(static () => new() { Replicas = 0, Keyspaces = new Dictionary<string, KeyspaceBounds> { ["ks"] = new() { EntriesMax = 1 } } });
+        HostCall call = rig.Submit(Op.Set("second"));
+        rig.Turns.RunAll();
+        Assert.Equal(OperationStatus.Overloaded, call.Done.Only.Status);
     }
 
     [Theory]
