@@ -61,7 +61,7 @@ internal sealed class ClusterQuery(IServiceProvider client)
     {
         if (ClientLogin.RefusalIn(failure) is { } refused)
             return refused;
-        if (IsBackoff(failure))
+        if (LacksCause(failure))
             return null;
         if (!HungUp(failure))
         {
@@ -103,12 +103,12 @@ internal sealed class ClusterQuery(IServiceProvider client)
         return null;
     }
 
-    /// <summary>Returns whether Orleans made no attempt, because the last one failed too recently. That one has the cause.</summary>
-    public static bool IsBackoff(Exception failure) => failure switch
+    /// <summary>Returns whether Orleans reports no cause, because the attempt timed out or was skipped after a recent failure.</summary>
+    public static bool LacksCause(Exception failure) => failure switch
     {
-        AggregateException many => many.InnerExceptions.All(IsBackoff),
-        { InnerException: { } inner } => IsBackoff(inner),
-        _ => failure is ConnectionFailedException && failure.Message.Contains("will retry after", StringComparison.Ordinal),
+        AggregateException many => many.InnerExceptions.All(LacksCause),
+        { InnerException: { } inner } => LacksCause(inner),
+        _ => failure is ConnectionFailedException,
     };
 
     /// <summary>Returns whether a gateway accepted the connection and closed it during the login or the handshake.</summary>

@@ -72,8 +72,11 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     /// <summary>The client's services, including the Orleans grain factory and serializer.</summary>
     public IServiceProvider Services => _services;
 
-    /// <summary>The reason why the last connection attempt failed, as a clause.</summary>
+    /// <summary>The last known cause of a failed connection attempt, as a clause.</summary>
     public string FailureReason => _failureReason;
+
+    /// <summary>Whether the <see cref="FailureReason"/> is a certificate.</summary>
+    public bool HasCertificateProblem => _query.CertificateProblem is not null;
 
     /// <summary>Connects, retrying as needed. Fails on a permanent error, such as a gateway of another cluster.</summary>
     public Task ConnectAsync()
@@ -108,7 +111,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     {
         if (await _query.ExplainAsync(exception, cancellationToken).ConfigureAwait(false) is { } reason)
             throw reason;
-        if (!ClusterQuery.IsBackoff(exception))
+        if (!ClusterQuery.LacksCause(exception))
             _failureReason = _query.CertificateProblem ?? Root(exception).Message.TrimEnd('.');
         if (!_reported)
             LogWaiting(_clusterId, _where, _failureReason);

@@ -15,6 +15,10 @@ namespace Grid.Silo.Regions;
 /// </summary>
 internal sealed class RegionConnection : IAsyncDisposable
 {
+    /// <summary>The messages of a client name its settings, for which a link has options.</summary>
+    private const string SecurityAdvice =
+        $" A link takes its security settings from the user and certificate options of 'grid follow', and uses TLS with {RegionUrl.Encrypted}://.";
+
     private static readonly TimeSpan CallTime = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(4);
 
@@ -51,17 +55,13 @@ internal sealed class RegionConnection : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            throw new IOException(AddAdvice($"Cannot connect to cluster '{_url.ClusterId}' at {_url.Gateway}: {_client.FailureReason}."));
+            string advice = _client.HasCertificateProblem ? SecurityAdvice : "";
+            throw new IOException($"Cannot connect to cluster '{_url.ClusterId}' at {_url.Gateway}: {_client.FailureReason}.{advice}");
         }
-        catch (GridException refusal)
+        catch (GridException refusal) when (refusal is GridAccessDeniedException or GridUnavailableException { IsPermanent: true })
         {
-            throw new GridException(AddAdvice(refusal.Message), refusal);
+            throw new GridException(refusal.Message + SecurityAdvice, refusal);
         }
-
-        // The messages of a client name its settings, for which a link has options.
-        static string AddAdvice(string message) => message.Contains($"{GridSecurityOptions.Section}:", StringComparison.Ordinal)
-            ? $"{message} For a link, use a {RegionUrl.Encrypted}:// address and the user and certificate options of 'grid follow' instead."
-            : message;
     }
 
     /// <inheritdoc cref="RegionCluster.WaitAsync{T}"/>
