@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 
 namespace Grid.Silo.Cuts;
 
@@ -30,17 +31,18 @@ internal sealed class CutException(string message, Exception? cause = null) : Ex
 
 /// <summary>Reaches the cluster through the operator grain.</summary>
 /// <param name="grid">The grain.</param>
-/// <param name="formatLevel">The cluster's last known format level.</param>
-internal sealed class OperatorCutSource(IGridOperatorGrain grid, int formatLevel) : ICutSource
+/// <param name="formatLevel">The cluster's format level, if the caller has just read it.</param>
+internal sealed class OperatorCutSource(IGridOperatorGrain grid, int? formatLevel = null) : ICutSource
 {
-    private bool _hasTransactions = formatLevel >= Formats.Operations.FormatLevels.Extended;
+    /// <summary>The level for the next marks, or null if it may have risen since it was read.</summary>
+    private int? _level = formatLevel;
 
     public async Task<IReadOnlyList<ShardMark>?> GetMarksAsync(CancellationToken cancellation)
     {
         // Below that level, a silo may be too old to know the call.
-        _hasTransactions = _hasTransactions
-            || (await grid.GetStatusAsync().WaitAsync(cancellation)).FormatLevel >= Formats.Operations.FormatLevels.Extended;
-        return _hasTransactions ? await grid.GetMarksAsync().WaitAsync(cancellation) : null;
+        int level = _level ?? (await grid.GetStatusAsync().WaitAsync(cancellation)).FormatLevel;
+        _level = level >= FormatLevels.Extended ? level : null;
+        return level >= FormatLevels.Extended ? await grid.GetMarksAsync().WaitAsync(cancellation) : null;
     }
 
     public Task SetPausedAsync(bool isPaused) => grid.PauseTransactionsAsync(isPaused);

@@ -141,7 +141,7 @@ public sealed class TransactionOperationsTests
     private static async Task AssertExportAsync(IServiceProvider silo)
     {
         ConsistentCut<ExportRead> cut = new(
-            new OperatorCutSource(OperatorOf(silo), formatLevel: 0),
+            new OperatorCutSource(OperatorOf(silo)),
             Shards,
             async (shard, _) => new ExportRead(await OperatorOf(silo).OpenExportAsync(shard)),
             new CutSettings { Attempts = 60 },

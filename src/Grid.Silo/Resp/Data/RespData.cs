@@ -121,7 +121,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         (IGridOperatorGrain grid, GridOptions options) = (_grains.GetGrain<IGridOperatorGrain>(0), _settings.Current);
         int shards = contents.HasKeys ? _dispatcher.ShardCount : 0;
         ConsistentCut<ExportRead> cut = new(
-            contents.HasKeys ? new OperatorCutSource(grid, formatLevel: 0) : null,
+            contents.HasKeys ? new OperatorCutSource(grid) : null,
             shards,
             async (shard, token) => new ExportRead(await grid.OpenExportAsync(shard).WaitAsync(token).ConfigureAwait(false)),
             new CutSettings { MaxRuns = 1 },
