@@ -135,6 +135,23 @@ public sealed class NearCacheTests : IAsyncDisposable
         Assert.Equal("new", await CacheAsync("k"));
     }
 
+    /// <summary>The poll neither fails nor returns, as when the silo dies without closing its connections.</summary>
+    [Fact]
+    public async Task A_silent_primary_does_not_extend_the_staleness()
+    {
+        await CacheAsync("k");
+        TaskCompletionSource end = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _primary.PollsHeldUntil = end.Task;
+        _primary.Do(Op.Set("k", "new"));
+        _time.Skip(Staleness / 2);
+        Assert.Null(await GetAsync("k"));
+        _time.Skip(Staleness / 2);
+        Assert.Equal("new", await GetAsync("k"));
+        _primary.Do(Op.Set("k", "newer"));
+        Assert.Equal("newer", await GetAsync("k"));
+        end.SetResult();
+    }
+
     [Fact]
     public async Task A_stricter_read_renews_the_proof_of_an_idle_shard()
     {
@@ -282,6 +299,8 @@ public sealed class NearCacheTests : IAsyncDisposable
 
         public bool LosesPolls { get; set; }
 
+        public Task PollsHeldUntil { get; set; } = Task.CompletedTask;
+
         public Decline Declines { get; set; }
 
         public long RoutingVersion { get; set; } = KeyspaceRouting.InitialVersion;
@@ -319,6 +338,8 @@ public sealed class NearCacheTests : IAsyncDisposable
             lock (_rig)
                 _rig.Core.Execute(ticket, request, _rig.Now);
             byte[] reply = await ticket.Bytes.Task;
+            if (isPoll)
+                await PollsHeldUntil;
             if (isPoll && LosesPolls)
                 throw new TimeoutException("The reply is lost.");
             PooledBuffer received = PooledBuffer.RentReceived(reply.Length);
