@@ -20,8 +20,11 @@ internal sealed partial class Transaction
     /// <summary>The time on the clock of <see cref="PriorityMs"/> and of stored expiries.</summary>
     public long ClockMs => _clockMs;
 
-    /// <summary>The keyspaces of the entries that the call has opened on any shard.</summary>
-    public IEnumerable<string> Keyspaces => Entries.Concat(_remoteEntries).Select(static entry => entry.Keyspace).Distinct();
+    /// <summary>The entries that the call has opened on any shard.</summary>
+    public IEnumerable<Entry> AllEntries => Entries.Concat(_remoteEntries);
+
+    /// <summary>The keyspaces of <see cref="AllEntries"/>.</summary>
+    public IEnumerable<string> Keyspaces => AllEntries.Select(static entry => entry.Keyspace).Distinct();
 
     /// <summary>Lets a read-only call write until <see cref="EndTrial"/>.</summary>
     /// <exception cref="CommandException">The call is not read-only, so the trial would drop its other writes.</exception>

@@ -55,7 +55,6 @@ internal static class ConnectionCommands
     {
         int database = ParseDatabase(session.Server, arguments, 1);
         (session.State.Database, session.State.Keyspace) = (database, session.Server.Databases[database]);
-        session.Server.Tracking.OnSelected(session.State);
         reply.Ok();
     }
 

@@ -33,6 +33,7 @@ internal sealed class ScriptCommands
         Define("GRID.FCALL_RO", canWrite: false, isFunction: true),
         new("GRID.LIBRARY", 2, KeyAccess.None, (context, arguments) => _engine.Value.Describe(context, arguments[1])) { Keys = (0, 0, 1) },
         SharedScripts.Command,
+        ScriptReads.Command,
     ];
 
     /// <summary>Compiles a script without running it.</summary>

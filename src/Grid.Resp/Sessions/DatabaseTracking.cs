@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Grid.Client.Contracts.Operator;
 
 namespace Grid.Resp.Sessions;
@@ -5,12 +6,15 @@ namespace Grid.Resp.Sessions;
 /// <summary>Invalidates the caches of this silo's clients from the change feed of one database, while any of them uses it.</summary>
 /// <remarks>
 /// Thread-safe. A key is added before its read starts, so every later change is reported. A client whose reads may have preceded the feed,
-/// or for which the feed has a gap, gets an invalidation of all keys.
+/// or for which the feed has a gap, gets an invalidation of all keys. A script's keys are known only afterward, so they are invalidated at
+/// once if they may have changed while it ran.
 /// </remarks>
 internal sealed class DatabaseTracking(string keyspace, RespServer server)
 {
     /// <summary>A client that has left keeps its connection's objects alive while it is among the readers of a key.</summary>
     private const int DeparturesPerSweep = 1024;
+
+    private const int ChangeSlots = 4096;
 
     private readonly Lock _lock = new();
     private readonly HashSet<Tracker> _trackers = [];
@@ -19,6 +23,12 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
     private readonly TrackedKeys _keys = new();
     private (CancellationTokenSource Stop, Task Started)? _watch;
     private long _departures;
+
+    /// <summary>The <see cref="KeyTracking.Scripts"/> when the feed last started or had a gap.</summary>
+    private long _scriptsAtGap;
+
+    /// <summary>The same at the last change of any key with a slot's hash.</summary>
+    private long[] ScriptsAtChange => field ??= new long[ChangeSlots];
 
     /// <summary>Adds a client, unless it is known.</summary>
     /// <param name="tracker">The client.</param>
@@ -31,7 +41,7 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
             if (_watch is null)
             {
                 CancellationTokenSource stop = new();
-                Task<IAsyncEnumerable<byte[]?>> started = server.Tracking.Source(keyspace);
+                Task<IAsyncEnumerable<byte[]?>> started = OpenAsync();
                 _watch = (stop, started);
                 _ = Task.Run(() => WatchAsync(started, stop));
             }
@@ -76,6 +86,22 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
             _ = Task.Run(() => evicted.ForEach(entry => Invalidate(entry.Readers, entry.Key)));
     }
 
+    /// <summary>Records a read of the script with a number, whose reply has yet to be queued.</summary>
+    public void OnScriptRead(Tracker tracker, ReadOnlySpan<byte> key, long script)
+    {
+        _ = JoinAsync(tracker, waits: false);
+        OnRead(tracker, key);
+        bool mayHaveChanged;
+        lock (_lock)
+            mayHaveChanged = Math.Max(_scriptsAtGap, ScriptsAtChange[SlotOf(key)]) >= script;
+
+        // The connection may have closed before the tracker joined.
+        if (tracker.Session.State.Tracker != tracker)
+            Leave(tracker);
+        else if (mayHaveChanged)
+            OnWrite(tracker, key);
+    }
+
     /// <summary>Invalidates a key that a client writes itself, so that it doesn't have to wait for the feed to read its own write.</summary>
     public void OnWrite(Tracker tracker, ReadOnlySpan<byte> key)
     {
@@ -90,6 +116,16 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
     {
         foreach (Tracker tracker in trackers.Where(static tracker => tracker.Session.State.Tracker == tracker))
             tracker.Invalidate(key);
+    }
+
+    private static int SlotOf(ReadOnlySpan<byte> key) => (int)(XxHash3.HashToUInt64(key) % ChangeSlots);
+
+    private async Task<IAsyncEnumerable<byte[]?>> OpenAsync()
+    {
+        IAsyncEnumerable<byte[]?> changes = await server.Tracking.Source(keyspace).ConfigureAwait(false);
+        lock (_lock)
+            _scriptsAtGap = server.Tracking.Scripts;
+        return changes;
     }
 
     private async Task WatchAsync(Task<IAsyncEnumerable<byte[]?>> started, CancellationTokenSource stop)
@@ -127,7 +163,11 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
     {
         Tracker[] trackers;
         lock (_lock)
+        {
+            (key is null ? ref _scriptsAtGap : ref ScriptsAtChange[SlotOf(key)]) = server.Tracking.Scripts;
             trackers = [.. key is null ? _keys.Clear() : _keys.Remove(key), .. _broadcasts.Where(tracker => key is null || Covers(tracker, key))];
+        }
+
         Invalidate(trackers, key);
     }
 

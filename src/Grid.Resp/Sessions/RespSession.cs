@@ -279,7 +279,9 @@ internal sealed class RespSession : IDisposable
     private void Start(ShardCall call, in Operation operation)
     {
         _order.Add(call);
-        if (call.Line is null)
+        if (call.HasTrackedScript)
+            TrackedScriptCall.Send(call, operation);
+        else if (call.Line is null)
             Server.Data.Send(call, operation);
         else
             Server.ScriptGroups.Send(call, operation);

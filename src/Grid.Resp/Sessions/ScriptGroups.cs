@@ -21,7 +21,7 @@ internal sealed record ScriptLine(string Keyspace, UInt128 Hash, ulong Principal
     public static ScriptLine? Of(ShardCall call, CommandArguments arguments, ReadOnlySpan<int> keys)
     {
         RespServer server = call.Session.Server;
-        if (!call.IsBarrier || !arguments.Is(0, "EVAL"u8) || server.FormatLevel < FormatLevels.Extended)
+        if (!call.IsBarrier || call.HasTrackedScript || !arguments.Is(0, "EVAL"u8) || server.FormatLevel < FormatLevels.Extended)
             return null;
         bool spansShards = false;
         for (int i = 1; i < keys.Length && !spansShards; i++)

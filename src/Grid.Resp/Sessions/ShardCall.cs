@@ -31,6 +31,9 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>Whether it is a script or a transaction, which may touch any key and follows all earlier writes.</summary>
     public bool IsBarrier { get; init; }
 
+    /// <summary>Whether it must run as a <see cref="TrackedScriptCall"/>.</summary>
+    public bool HasTrackedScript { get => field && IsBarrier; } = session.State.Tracker is { CachesScript: true };
+
     /// <summary>The format level that the cluster must have before it is sent, or 0 if it needs no more than any command.</summary>
     public int FormatLevel { get; init; }
 

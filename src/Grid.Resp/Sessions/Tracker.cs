@@ -43,6 +43,9 @@ internal sealed class Tracker(RespSession session, TrackingOptions options, Func
     /// <summary>The argument of CLIENT CACHING, which applies to the next command or transaction.</summary>
     public bool? Caching { get; set; }
 
+    /// <summary>Whether the last command that has started has a script whose keys must be tracked.</summary>
+    public bool CachesScript { get; set; }
+
     public bool IsRedirectBroken => _isRedirectBroken;
 
     /// <summary>Sends an invalidation to a connection, if its protocol and subscriptions allow it.</summary>

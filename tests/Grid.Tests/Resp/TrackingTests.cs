@@ -1,23 +1,27 @@
 using System.Text;
 using System.Threading.Channels;
+using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Xunit;
 
 namespace Grid.Tests.Resp;
 
-/// <summary>CLIENT TRACKING on a change feed that the test writes. The database db1 has a feed that starts only when the test says so.</summary>
+/// <summary>CLIENT TRACKING on change feeds that the test writes, for the databases 0 and 2.</summary>
 public sealed class TrackingTests : IDisposable
 {
     private const string All = ">2 $10 invalidate _";
+    private const string ReadOfOtherDatabase = "EVAL \"redis.call('SELECT', 2) return redis.call('GET', KEYS[1])\" 1 a";
 
     private readonly RespRig _rig = new();
     private readonly Channel<byte[]?> _changes = Channel.CreateUnbounded<byte[]?>();
-    private readonly TaskCompletionSource<IAsyncEnumerable<byte[]?>> _lateFeed = new();
+    private readonly Channel<byte[]?> _otherChanges = Channel.CreateUnbounded<byte[]?>();
     private readonly RespRig.Client _client;
 
     public TrackingTests()
     {
-        _rig.Server.Tracking.Source = keyspace => keyspace == "db1" ? _lateFeed.Task : Task.FromResult(_changes.Reader.ReadAllAsync());
+        _rig.Format.Adopt(FormatLevels.Extended);
+        _rig.Server.Tracking.Source = keyspace => Task.FromResult(
+            (keyspace == "default" ? _changes : keyspace == "db2" ? _otherChanges : Channel.CreateUnbounded<byte[]?>()).Reader.ReadAllAsync());
         _client = _rig.Connect();
         _client.Call("HELLO 3");
     }
@@ -34,6 +38,9 @@ public sealed class TrackingTests : IDisposable
     [InlineData("ON", "MULTI;GET a;EXEC;MULTI;GET b;DISCARD", "a")]
     [InlineData("ON", "MULTI;GET a;SET a 1;EXEC", "a")]
     [InlineData("ON", "EVAL \"return 1\" 1 c", "c")]
+    [InlineData("ON", "EVAL \"return redis.call('MGET', 'a', 'b')\" 0", "a b")]
+    [InlineData("ON", "MULTI;EVAL_RO \"return redis.call('GET', 'b')\" 1 a;EXEC", "a b")]
+    [InlineData("ON OPTIN", "EVAL \"return redis.call('GET', 'b')\" 0", "")]
     [InlineData("ON OPTIN", "GET a;CLIENT CACHING YES;GET b;GET c", "b")]
     [InlineData("ON OPTIN", "CLIENT CACHING YES;MULTI;GET a;GET b;EXEC;GET c", "a b")]
     [InlineData("ON OPTOUT", "GET a;CLIENT CACHING NO;GET b;GET c", "a c")]
@@ -83,13 +90,64 @@ public sealed class TrackingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("CLIENT TRACKING ON;SELECT 1;GET a")]
-    [InlineData("CLIENT TRACKING ON BCAST;SELECT 1")]
+    [InlineData("SELECT 1;GET a")]
+    [InlineData("EVAL \"redis.call('SELECT', 1) return redis.call('GET', 'a')\" 0")]
     public async Task A_cache_that_precedes_the_feed_of_its_database_is_invalidated(string commands)
     {
+        TaskCompletionSource<IAsyncEnumerable<byte[]?>> lateFeed = new();
+        _client.Call("CLIENT TRACKING ON");
+        _rig.Server.Tracking.Source = _ => lateFeed.Task;
         _client.Call(commands.Split(';'));
-        _lateFeed.SetResult(Channel.CreateUnbounded<byte[]?>().Reader.ReadAllAsync(TestContext.Current.CancellationToken));
+        lateFeed.SetResult(Channel.CreateUnbounded<byte[]?>().Reader.ReadAllAsync(TestContext.Current.CancellationToken));
         await ReadAsync(_client, All);
+    }
+
+    [Theory]
+    [InlineData("ON", ReadOfOtherDatabase)]
+    [InlineData("ON", $"MULTI;{ReadOfOtherDatabase};EXEC")]
+    [InlineData("ON", "MULTI;SELECT 2;GET a;SELECT 0;EXEC")]
+    [InlineData("ON BCAST", "PING")]
+    public async Task A_change_in_another_database_is_reported(string options, string commands)
+    {
+        ConnectLast(database: 2);
+        Assert.DoesNotContain("invalidate", _client.Call([$"CLIENT TRACKING {options}", .. commands.Split(';')]), StringComparison.Ordinal);
+        _otherChanges.Writer.TryWrite("a"u8.ToArray());
+        await ReadAsync(_client, Invalidation("a"));
+    }
+
+    [Fact]
+    public async Task A_key_that_may_have_changed_while_its_script_ran_is_invalidated_after_the_reply()
+    {
+        RespRig.Client last = ConnectLast();
+        _client.Call("CLIENT TRACKING ON");
+        _client.Send("EVAL \"return #redis.call('MGET', 'a', 'b')\" 0");
+        Change("a", "z");
+        await ReadAsync(last, Invalidation("z"));
+        Assert.Equal($":2 {Invalidation("a")}", _client.Call());
+    }
+
+    [Theory]
+    [InlineData(ReadOfOtherDatabase, "_ >2 $10 invalidate *1 $1 a")]
+    [InlineData("EVAL \"for i = 1, 9 do redis.call('GET', string.rep(i, 32768)) end\" 0", $"_ {All}")]
+    [InlineData("EVAL \"return redis.error_reply('NO way')\" 0", "-NO way")]
+    public void A_scripts_keys_are_invalidated_at_once_if_their_feed_is_new_or_they_are_too_many(string script, string expected) =>
+        Assert.Equal($"+OK {expected}", _client.Call("CLIENT TRACKING ON", script));
+
+    [Fact]
+    public void A_broadcast_invalidates_a_script_that_reads_a_database_that_it_leaves_out()
+    {
+        _rig.SetUsers("ada default=read,scan db2=read");
+        Assert.Equal($"+OK +OK _ {All}", _client.Call("AUTH ada ada", "CLIENT TRACKING ON BCAST", ReadOfOtherDatabase));
+    }
+
+    [Theory]
+    [InlineData("MOVE a 2", ">2 $10 invalidate *1 $1 a :0")]
+    [InlineData("COPY b a DB 2", ">2 $10 invalidate *1 $1 a :0")]
+    [InlineData("SWAPDB 0 2", $"{All} +OK")]
+    public void A_clients_own_write_to_another_database_is_invalidated_before_its_reply(string write, string expected)
+    {
+        _client.Call("CLIENT TRACKING ON", "SELECT 2", "GET a", "SELECT 0");
+        Assert.Equal(expected, _client.Call(write));
     }
 
     [Fact]
@@ -156,10 +214,10 @@ public sealed class TrackingTests : IDisposable
     }
 
     /// <summary>Connects a client that tracks only the key z, whose invalidation shows that the earlier changes have been handled.</summary>
-    private RespRig.Client ConnectLast()
+    private RespRig.Client ConnectLast(int database = 0)
     {
         RespRig.Client last = _rig.Connect();
-        last.Call("HELLO 3", "CLIENT TRACKING ON", "GET z");
+        last.Call("HELLO 3", $"SELECT {database}", "CLIENT TRACKING ON", "GET z");
         return last;
     }
 
