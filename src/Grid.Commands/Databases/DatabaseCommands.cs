@@ -18,7 +18,7 @@ internal static class DatabaseCommands
     /// <summary>The weight of a swapped key in a call's limit. A larger swap would block its keys until it runs out of time.</summary>
     private const int SwapCost = 8;
 
-    private static readonly byte[] Any = [(byte)'*'];
+    private static readonly byte[] Any = KeyScan.AnyKey;
 
     public static CommandSpec[] All =>
     [
@@ -53,45 +53,26 @@ internal static class DatabaseCommands
     {
         KeyScan scan = KeyScan.Parse(arguments);
         EntryType? type = scan.Type.Length == 0 ? null : TypeNames.Parse(scan.Type);
-        (KeyListing listing, int shards) = (context.Transaction.Listing, context.Transaction.ShardsOf(context.Keyspace).Count);
-        (int shard, ulong position) = (scan.Shard, scan.Position);
-        List<Entry> found = scan.IsStart ? listing.Created(context.Keyspace, scan.Pattern) : [];
-        for (int created = found.Count; shard < shards && found.Count - created < scan.Count; shard++)
-        {
-            ulong start = position;
-            do
-                position = listing.Read(context.Keyspace, shard, position, scan.Pattern, scan.Count, found);
-            while (!KeyScan.CanStop(start, position));
-            if (position != 0)
-                break;
-        }
-
+        KeyListing listing = context.Transaction.Listing;
+        KeyWalk<Entry> walk = listing.Walk(context.Keyspace);
+        foreach (int shard in walk.Scan(scan))
+            walk.Position = listing.Read(context.Keyspace, shard, walk.Position, scan.Pattern, scan.Count, walk.Found);
+        List<Entry> created = scan.IsStart ? listing.Created(context.Keyspace, scan.Pattern) : [];
         context.Reply.Array(2);
-        context.Reply.Bulk(KeyScan.CursorOf(shard, shards, position));
-        Write(context.Reply, [.. found.Distinct().Where(entry => type is null || entry.Type?.Visible() == type)]);
+        context.Reply.Bulk(walk.Cursor);
+        Write(context.Reply, [.. created.Union(walk.Found).Where(entry => type is null || entry.Type?.Visible() == type)]);
     }
 
-    /// <summary>Picks one of the keys that follow a random position, in the first shard that has any.</summary>
     private static void Pick(CommandContext context, CommandArguments arguments)
     {
         (KeyListing listing, int shards) = (context.Transaction.Listing, context.Transaction.ShardsOf(context.Keyspace).Count);
 
         // Every evaluation must make the same number of random choices.
-        (long first, long choice) = (context.NextRandom(shards), context.NextRandom(int.MaxValue));
-        ulong start = (ulong)context.NextRandom(long.MaxValue) << 1;
-        List<Entry> found = [];
-        for (int visited = 0; visited < shards && found.Count == 0; visited++)
-        {
-            int shard = (int)((first + visited) % shards);
-            listing.Read(context.Keyspace, shard, start, Any, RandomCandidates, found);
-            for (ulong position = 0; found.Count == 0;)
-            {
-                if ((position = listing.Read(context.Keyspace, shard, position, Any, RandomCandidates, found)) == 0)
-                    break;
-            }
-        }
-
-        found = found.Count > 0 ? found : listing.Written(context.Keyspace, Any);
+        (int first, long choice) = ((int)context.NextRandom(shards), context.NextRandom(int.MaxValue));
+        KeyWalk<Entry> walk = new(shards);
+        foreach (int shard in walk.Sample(first, start: (ulong)context.NextRandom(long.MaxValue) << 1))
+            walk.Position = listing.Read(context.Keyspace, shard, walk.Position, Any, RandomCandidates, walk.Found);
+        List<Entry> found = walk.Found.Count > 0 ? walk.Found : listing.Written(context.Keyspace, Any);
         if (found.Count == 0)
             context.Reply.Null();
         else
@@ -104,7 +85,8 @@ internal static class DatabaseCommands
         (KeyListing listing, int max) = (context.Transaction.Listing, context.Transaction.Limits.MaxKeys);
         if (keyspaces.Sum(listing.Count) > max)
             throw CommandException.Limit($"a flush within a script or transaction can remove at most {max} keys; send it on its own");
-        Array.ForEach(keyspaces, listing.Flush);
+        foreach (Entry entry in keyspaces.SelectMany(keyspace => listing.List(keyspace, Any)))
+            entry.Delete();
         context.Reply.Ok();
     }
 

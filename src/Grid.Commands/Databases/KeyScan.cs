@@ -22,6 +22,9 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
 
     private const int DefaultCount = 10;
 
+    /// <summary>The pattern that all keys match.</summary>
+    public static byte[] AnyKey { get; } = [(byte)'*'];
+
     /// <summary>The slot of Redis Cluster that the keys must have, or null for any.</summary>
     public long? Slot { get; init; }
 
@@ -33,7 +36,7 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
     {
         if (!Utf8Parser.TryParse(arguments[1], out ulong cursor, out int read) || read != arguments[1].Length)
             throw new CommandException("ERR invalid cursor");
-        KeyScan scan = new((int)(cursor >> PositionBits), cursor << DroppedBits, DefaultCount, [(byte)'*'], []);
+        KeyScan scan = new((int)(cursor >> PositionBits), cursor << DroppedBits, DefaultCount, AnyKey, []);
         for (int i = 2; i < arguments.Count; i += 2)
         {
             scan = i + 1 == arguments.Count ? throw CommandException.Syntax()

@@ -61,7 +61,7 @@ internal static class KeyFetches
 
     private static void WritePage(Transaction transaction, in Reader request, PooledBuffer reply)
     {
-        ulong version = KeyPage.VersionOf(transaction);
+        ulong version = transaction.PageVersion;
         bool hasValue = !(version == request.KnownVersion && request.Flags.HasFlag(FetchFlags.HasValue)) && reply.Length < FullReplyBytes;
         reply.WriteByte((byte)(hasValue ? FetchedState.StringWithValue : FetchedState.String));
         reply.WriteUInt64(version);

@@ -1,3 +1,4 @@
+using Grid.Commands.Databases;
 using Grid.Formats.Binary;
 using Grid.Storage;
 
@@ -5,8 +6,8 @@ namespace Grid.Commands.Transactions;
 
 /// <summary>Finds the keys of a keyspace on any shard, for one evaluation of a call.</summary>
 /// <remarks>
-/// A <see cref="KeyPage"/> only suggests keys. Each is then opened, so its existence is validated like any other read, and the call's own
-/// deletes count. Nothing keeps another call from creating a key that is not in the pages.
+/// Each key of a <see cref="KeyPage"/> is opened, so that its expiry and the call's own deletes count. The validation of the page proves
+/// that no other key has been created.
 /// </remarks>
 internal sealed class KeyListing(Transaction transaction)
 {
@@ -14,10 +15,11 @@ internal sealed class KeyListing(Transaction transaction)
     private const int MaxPageEntries = 1 << 16;
     private const int MaxPatternBytes = 64 << 10;
 
-    private readonly HashSet<string> _flushed = [];
-
     /// <summary>The page that was read last. A scan continues in it, so that it needs O(log n) rounds of fetches whatever its count is.</summary>
     private Contents? _last;
+
+    /// <inheritdoc cref="Transaction.OwnPages"/>
+    public List<KeyPage> OwnPages { get; } = [];
 
     /// <summary>Returns the number of stored entries after the call's changes, including expired ones that have not been removed.</summary>
     public long Count(string keyspace)
@@ -25,46 +27,25 @@ internal sealed class KeyListing(Transaction transaction)
         ShardRange shards = transaction.ShardsOf(keyspace);
         long count = 0;
         for (int index = 0; index < shards.Count; index++)
-            count += Load(new KeyPage(shards.First + index, Start: 0, Entries: 0, keyspace, [])).StoredEntries;
-        List<Entry> changes = transaction.ChangesOf(keyspace);
-        foreach (Entry entry in changes)
+            count += Load(new KeyPage(shards.First + index, Start: 0, Entries: 0, keyspace, KeyScan.AnyKey)).StoredEntries;
+        foreach (Entry entry in transaction.ChangesOf(keyspace))
             count += (entry.Exists ? 1 : 0) - (entry.Version != 0 || entry.StoredState == EntryState.Expired ? 1 : 0);
-
-        // A page can be older than an entry, and then doesn't count it.
-        return Math.Max(count, changes.Count(static entry => entry.Exists));
-    }
-
-    /// <summary>Deletes the listed entries of a keyspace, and any newer ones that the call uses before or afterward.</summary>
-    public void Flush(string keyspace)
-    {
-        foreach (Entry entry in List(keyspace, [(byte)'*']).Concat(transaction.RemoteEntriesOf(keyspace)))
-            entry.Delete();
-        _flushed.Add(keyspace);
-    }
-
-    /// <summary>Handles the first use of another shard's entry.</summary>
-    public void OnOpened(Entry entry)
-    {
-        if (_flushed.Contains(entry.Keyspace))
-            entry.Delete();
+        return count;
     }
 
     /// <summary>Returns all entries whose keys match a pattern.</summary>
     public List<Entry> List(string keyspace, byte[] pattern)
     {
-        List<Entry> found = Written(keyspace, pattern);
-        for (int index = 0, shards = transaction.ShardsOf(keyspace).Count; index < shards; index++)
-        {
-            ulong position = 0;
-            do
-                position = Read(keyspace, index, position, pattern, MaxPageEntries, found);
-            while (position != 0);
-        }
-
-        return [.. found.Distinct()];
+        KeyWalk<Entry> walk = Walk(keyspace);
+        foreach (int index in walk.All())
+            walk.Position = Read(keyspace, index, walk.Position, pattern, MaxPageEntries, walk.Found);
+        return [.. Written(keyspace, pattern).Union(walk.Found)];
     }
 
-    /// <summary>Returns the matching entries that the call has written. A page can lack even a stored one, if that is newer.</summary>
+    /// <summary>Starts a walk over the shards of a keyspace.</summary>
+    public KeyWalk<Entry> Walk(string keyspace) => new(transaction.ShardsOf(keyspace).Count);
+
+    /// <summary>Returns the matching entries that the call has written.</summary>
     public List<Entry> Written(string keyspace, byte[] pattern) =>
         transaction.ChangesOf(keyspace).FindAll(entry => entry.Exists && transaction.IsMatch(pattern, entry.Key));
 

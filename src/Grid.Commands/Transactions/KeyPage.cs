@@ -13,8 +13,8 @@ namespace Grid.Commands.Transactions;
 /// [keyspace] [pattern]</c>, and its value is <c>[is valid u8] [the keyspace's entries] [next start u64] [key]...</c>.
 /// </para>
 /// <para>
-/// A page is not locked, and its version is that of the term. Its validation therefore proves only that it came from the shard's primary
-/// and that the changes before it are committed.
+/// A page has the <see cref="Transaction.PageVersion"/> of its call. Its validation proves that no key that matches the pattern has been
+/// written since the fetch, and that the changes before it are committed.
 /// </para>
 /// </remarks>
 /// <param name="Shard">The shard.</param>
@@ -35,13 +35,11 @@ internal sealed record KeyPage(int Shard, ulong Start, int Entries, string Keysp
     /// <summary>Returns whether a key of a fetch or a part is that of a page.</summary>
     public static bool IsPage(string keyspace, ReadOnlySpan<byte> key) => keyspace == StagingKeyspace.Name && key.StartsWith(Prefix);
 
-    public static ulong VersionOf(Transaction transaction) => EntryVersion.Pack(transaction.Epoch, EntryVersion.OffsetMax);
-
-    /// <summary>Returns whether a page is from this term, and makes the answer wait for the commit of the whole log.</summary>
+    /// <summary>Returns whether a page is current, and makes the answer wait for the commit of the whole log.</summary>
     public static bool Validate(Transaction transaction, ulong version)
     {
         transaction.Scan(StagingKeyspace.Name, out _);
-        return version == VersionOf(transaction);
+        return version == transaction.PageVersion;
     }
 
     /// <exception cref="MalformedException">The key is corrupt.</exception>

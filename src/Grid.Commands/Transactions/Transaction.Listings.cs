@@ -15,15 +15,18 @@ internal sealed partial class Transaction
     /// <summary>The listing of the running evaluation.</summary>
     public KeyListing Listing => _listing ??= new KeyListing(this);
 
+    /// <summary>The pages of this shard that the running evaluation has read, or null if it has listed nothing.</summary>
+    public List<KeyPage>? OwnPages => _listing?.OwnPages;
+
+    /// <summary>The version of this shard's pages for the request of another shard. The owner sets it for each request.</summary>
+    public ulong PageVersion { get; set; }
+
     /// <summary>Returns the entries of a keyspace that the call has changed on any shard.</summary>
     internal List<Entry> ChangesOf(string keyspace)
     {
         Spend(Entries.Count + _remoteEntries.Count);
         return [.. Entries.Concat(_remoteEntries).Where(entry => entry.IsChanged && entry.Keyspace == keyspace)];
     }
-
-    /// <summary>Returns the entries of a keyspace that the call has opened on other shards.</summary>
-    internal List<Entry> RemoteEntriesOf(string keyspace) => _remoteEntries.FindAll(entry => entry.Keyspace == keyspace);
 
     /// <summary>Matches a pattern, and counts the work.</summary>
     /// <exception cref="CommandException">The call must end.</exception>
@@ -46,7 +49,11 @@ internal sealed partial class Transaction
     internal ReadOnlySpan<byte> ReadPage(KeyPage page)
     {
         if (page.Shard == ShardsOf(page.Keyspace).Own)
+        {
+            Listing.OwnPages.Add(page);
             return page.Read(this);
+        }
+
         byte[] key = page.ToKey();
         OpenRemote(FindRemote(page.Shard, StagingKeyspace.Name, key, KeyHash.Compute(key))).TryGetString(out ReadOnlySpan<byte> value);
         return value;

@@ -114,7 +114,6 @@ internal sealed partial class Transaction
         Entry entry = TakeEntry();
         entry.Open(remote);
         _remoteEntries.Add(entry);
-        _listing?.OnOpened(entry);
         return entry;
     }
 

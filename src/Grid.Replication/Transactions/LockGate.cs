@@ -34,11 +34,14 @@ internal sealed class LockGate(LockTable locks, SilentShards silent)
         else
         {
             ulong hash = KeyHash.Compute(operation.Key);
-            if (!locks.IsClaimed(name, hash))
+            bool writes = operation.Kind is not (OperationKind.Get or OperationKind.Peek);
+            bool isListed = writes && locks.IsListed(name, operation.Key);
+            if (!isListed && !locks.IsClaimed(name, hash))
                 return true;
-            bool changes = operation.Kind is not (OperationKind.Get or OperationKind.Peek)
-                || keyspace?.Data.Lookup(operation.Key, hash, run.Now.UnixMs, out _) == EntryState.Expired;
+            bool changes = writes || keyspace?.Data.Lookup(operation.Key, hash, run.Now.UnixMs, out _) == EntryState.Expired;
             locks.Claim(WaiterOf(ref run), name, operation.Key, hash, changes, run.Now);
+            if (isListed)
+                locks.ClaimBehindListings(run.Waiter!, name, operation.Key);
         }
 
         return run.Waiter!.IsGranted || Wait(ref run);
@@ -76,6 +79,8 @@ internal sealed class LockGate(LockTable locks, SilentShards silent)
         foreach (Entry entry in transaction.Entries)
         {
             if (!locks.IsFree(entry.Keyspace, entry.Hash, LockTable.IsChangedBy(entry)))
+                return false;
+            if (entry.IsChanged && locks.IsListed(entry.Keyspace, entry.Key))
                 return false;
         }
 

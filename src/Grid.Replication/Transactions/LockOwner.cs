@@ -1,4 +1,5 @@
 using Grid.Formats.Transactions;
+using Grid.Storage;
 
 namespace Grid.Replication.Transactions;
 
@@ -26,6 +27,12 @@ internal class LockOwner(TransactionId id, long startedMs, long sinceMs)
     /// <summary>Whether <see cref="LockTable.ClaimForScan"/> has run.</summary>
     public bool HasScanClaims { get; set; }
 
+    /// <summary>Whether the owner has claimed one of the <see cref="ListedPatterns"/> in order to list it.</summary>
+    public bool HasListed { get; set; }
+
+    /// <summary>The version of the pages of keys that the owner has fetched, or 0 if it has lost the lock of a pattern since.</summary>
+    public ulong PageVersion { get; set; }
+
     /// <summary>The growth that is reserved while the owner is pinned, or null.</summary>
     public ReservedGrowth? ReservedGrowth { get; set; }
 
@@ -46,6 +53,9 @@ internal readonly record struct LockKey(string Keyspace, ulong Hash)
     /// <summary>Returns the lock that a clear takes.</summary>
     public static LockKey Whole(string keyspace) => new(keyspace, 0);
 
+    /// <summary>Returns the lock that a listing takes. It differs from that of a key with the same bytes.</summary>
+    public static LockKey OfPattern(string keyspace, byte[] pattern) => new(keyspace, ~KeyHash.Compute(pattern));
+
     public override int GetHashCode() => (int)Hash;
 }
 
@@ -62,6 +72,9 @@ internal sealed class KeyClaim(LockOwner owner, LockKey key)
 
     /// <summary>Whether the owner is pinned and changes the key.</summary>
     public bool IsWritten { get; set; }
+
+    /// <summary>Whether the lock is one of the <see cref="ListedPatterns"/>, and the owner lists it.</summary>
+    public bool IsListing { get; set; }
 
     /// <summary>The claim of the next younger owner on the same key.</summary>
     public KeyClaim? NextOfKey { get; set; }

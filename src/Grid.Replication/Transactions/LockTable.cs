@@ -22,6 +22,7 @@ internal sealed class LockTable(int shard, long epoch)
     private readonly HashSet<LockOwner> _pinned = [];
     private readonly Queue<LockOwner> _granted = new();
     private readonly List<KeyClaim> _clears = [];
+    private readonly ListedPatterns _listed = new();
     private long _sequence;
     private long _lastStartedMs;
 
@@ -40,6 +41,12 @@ internal sealed class LockTable(int shard, long epoch)
         (new TransactionId(shard, EntryVersion.Pack(epoch, ++_sequence)), _lastStartedMs = Math.Max(_lastStartedMs, now.UnixMs));
 
     public bool IsClaimed(string keyspace, ulong hash) => IsInUse && _queues.ContainsKey(new LockKey(keyspace, hash));
+
+    /// <summary>Returns whether a write of a key must <see cref="ClaimBehindListings"/>.</summary>
+    public bool IsListed(string keyspace, ReadOnlySpan<byte> key) => !_listed.IsEmpty && _listed.Match(keyspace, key) is not null;
+
+    /// <summary>Returns whether another owner waits for one of an owner's keys.</summary>
+    public bool IsAwaited(LockOwner owner) => FindClaim(owner, static claim => claim.NextOfKey is { IsGranted: false }) is not null;
 
     /// <summary>Returns whether an operation without claims may use a key now.</summary>
     public bool IsFree(string keyspace, ulong hash, bool isExclusive)
@@ -103,12 +110,37 @@ internal sealed class LockTable(int shard, long epoch)
     /// <summary>Queues an owner for a key that it does not wait for, so that younger writers wait behind it.</summary>
     public void ClaimToRead(LockOwner owner, string keyspace, ulong hash) => Claim(owner, new LockKey(keyspace, hash), isExclusive: false);
 
-    /// <summary>Claims the keys that a call has opened: exclusively those that it changes, or all of them.</summary>
+    /// <summary>Claims a call's patterns, and the keys that it has opened: exclusively those that it changes, or all of them.</summary>
     public void Claim(LockOwner owner, Transaction transaction, bool isExclusive, Instant now)
     {
         foreach (Entry entry in transaction.Entries)
+        {
             Claim(owner, entry.Keyspace, entry.Key, entry.Hash, isExclusive || IsChangedBy(entry), now);
+            if (!_listed.IsEmpty && entry.IsChanged)
+                ClaimBehindListings(owner, entry.Keyspace, entry.Key);
+        }
+
+        for (int i = 0; i < transaction.OwnPages?.Count; i++)
+            ClaimForListing(owner, transaction.OwnPages[i]);
     }
+
+    /// <summary>Makes the writer of a key wait for the older or pinned listings that the key matches, and restarts the others.</summary>
+    public void ClaimBehindListings(LockOwner owner, string keyspace, ReadOnlySpan<byte> key)
+    {
+        foreach (LockKey pattern in _listed.Match(keyspace, key) ?? [])
+            Claim(owner, pattern, isExclusive: false);
+    }
+
+    /// <summary>Claims the pattern of a page. The writers that are pinned now haven't claimed it, so the owner also waits for them.</summary>
+    public void ClaimForListing(LockOwner owner, KeyPage page)
+    {
+        if (TryClaimPattern(owner, page))
+            ClaimBehindPinned(owner, claim => claim.IsWritten && claim.Key.Keyspace == page.Keyspace, isExclusive: false);
+    }
+
+    /// <summary>Returns the version for the pages that an owner fetches now. It lasts as long as the owner holds all of its patterns.</summary>
+    public ulong IssuePageVersion(LockOwner owner) =>
+        owner is { HasListed: true, PageVersion: 0 } ? owner.PageVersion = EntryVersion.Pack(epoch, ++_sequence) : owner.PageVersion;
 
     /// <summary>Makes an owner wait for the writers that are pinned now, which may have committed. It doesn't wait for later ones.</summary>
     public void ClaimForScan(LockOwner owner)
@@ -124,6 +156,8 @@ internal sealed class LockTable(int shard, long epoch)
     {
         if (Claim(owner, LockKey.Whole(keyspace), isExclusive: true) is { } whole)
             _clears.Add(whole);
+        foreach (LockKey pattern in _listed.Of(keyspace))
+            Claim(owner, pattern, isExclusive: false);
         ClaimBehindPinned(owner, claim => claim.Key.Keyspace == keyspace, isExclusive: true);
     }
 
@@ -146,6 +180,9 @@ internal sealed class LockTable(int shard, long epoch)
         if (isWritten)
             MarkWritten(owner, new LockKey(keyspace, hash));
     }
+
+    /// <summary>Locks the pattern of a page for a transaction that was prepared in an earlier term.</summary>
+    public void Restore(LockOwner owner, KeyPage page) => TryClaimPattern(owner, page);
 
     /// <summary>Turns an owner's locks back into intents.</summary>
     public void Unpin(LockOwner owner)
@@ -200,6 +237,8 @@ internal sealed class LockTable(int shard, long epoch)
 
     private static void Revoke(KeyClaim claim)
     {
+        if (claim.IsListing)
+            claim.Owner.PageVersion = 0;
         claim.Owner.WaitingClaims += claim.IsGranted ? 1 : 0;
         claim.IsGranted = false;
     }
@@ -226,6 +265,16 @@ internal sealed class LockTable(int shard, long epoch)
             if (FindClaim(pinned, matches) is { } claim)
                 Claim(owner, claim.Key, isExclusive);
         }
+    }
+
+    /// <returns>False if the owner had already claimed the pattern.</returns>
+    private bool TryClaimPattern(LockOwner owner, KeyPage page)
+    {
+        if (Claim(owner, LockKey.OfPattern(page.Keyspace, page.Pattern), isExclusive: true) is not { } claim)
+            return false;
+        claim.IsListing = owner.HasListed = true;
+        _listed.Add(claim.Key, page.Pattern);
+        return true;
     }
 
     /// <returns>The claim, or null if the owner already had a sufficient one.</returns>
@@ -281,6 +330,8 @@ internal sealed class LockTable(int shard, long epoch)
     {
         if (_clears.Count > 0)
             _clears.Remove(claim);
+        if (claim.IsListing)
+            _listed.Remove(claim.Key);
         _queues.Remove(claim.Key, out KeyClaim? first);
         if (first == claim)
             first = claim.NextOfKey;

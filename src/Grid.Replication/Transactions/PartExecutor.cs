@@ -23,6 +23,7 @@ internal sealed class PartExecutor(
         Transaction transaction = commands.BeginPart(now);
         try
         {
+            transaction.PageVersion = term.Locks.IssuePageVersion(owner);
             if (!request.IsEmpty)
                 KeyFetches.Serve(transaction, request, _answer.Buffer);
             Answer(owner, TransactionMessageKind.Fetched, _answer.Buffer.Span);
@@ -149,6 +150,7 @@ internal sealed class PartExecutor(
 
     private bool TryLoad(Participation owner, in BatchRun run, Transaction transaction, ReadOnlySpan<byte> part, PartCheck check)
     {
+        transaction.PageVersion = owner.PageVersion;
         PartConflict conflict;
         try
         {
@@ -180,7 +182,7 @@ internal sealed class PartExecutor(
 
     private bool Conflict(Participation owner, Entry? entry, Instant now)
     {
-        if (entry is not null)
+        if (entry is not null && !KeyPage.IsPage(entry.Keyspace, entry.Key))
             term.Locks.Conflicts.Add(entry.Keyspace, entry.Key, now.MonotonicMs);
         Answer(owner, TransactionMessageKind.Conflict);
         return false;

@@ -34,7 +34,12 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
         };
         _transactions.Add(prepare.Id, transaction);
         foreach ((string keyspace, byte[] key, bool isWritten) in prepare.Keys)
+        {
             Locks.Restore(transaction, keyspace, KeyHash.Compute(key), isWritten);
+            if (KeyPage.IsPage(keyspace, key))
+                Locks.Restore(transaction, KeyPage.Parse(key));
+        }
+
         Vote(transaction, now);
     }
 
@@ -48,7 +53,7 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
             foreach (PartKey key in KeyFetches.KeysOf(request.Body))
             {
                 if (KeyPage.IsPage(key.Keyspace, key.Key))
-                    Locks.ClaimForScan(transaction);
+                    Locks.ClaimForListing(transaction, KeyPage.Parse(key.Key));
                 else
                     Locks.Claim(transaction, key.Keyspace, key.Key, KeyHash.Compute(key.Key), isExclusive, now);
             }
@@ -117,12 +122,16 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
         {
             if (transaction.IsPinned && transaction.Timer.TryFire(now))
                 RepeatVote(transaction, now);
-            else if (!transaction.IsPinned && now.MonotonicMs - transaction.RequestedAtMs >= IntentMs)
+            else if (!transaction.IsPinned && now.MonotonicMs - transaction.RequestedAtMs >= IntentMs && !MayLinger(transaction, now))
                 Remove(transaction);
             else if (transaction.Fetch is not null)
                 RejectIfHeldUp(transaction, now);
         }
     }
+
+    /// <summary>A listing restarts without its intents, and a large one needs them for longer. It keeps them while they delay nobody.</summary>
+    private bool MayLinger(Participation transaction, Instant now) =>
+        transaction.PageVersion != 0 && now.MonotonicMs - transaction.RequestedAtMs < LockTable.MaxWaitMs && !Locks.IsAwaited(transaction);
 
     private void RepeatVote(Participation transaction, Instant now)
     {

@@ -13,7 +13,7 @@ namespace Grid.Resp.Commands;
 /// <summary>The commands on a whole database, which visit all of its shards, and those that name another database.</summary>
 internal static class KeyspaceCommands
 {
-    private static readonly KeyScan Everything = new(0, 0, KeyScan.MaxCount, [(byte)'*'], []);
+    private static readonly KeyScan Everything = new(0, 0, KeyScan.MaxCount, KeyScan.AnyKey, []);
 
     public static RespCommand[] All =>
     [
@@ -83,86 +83,60 @@ internal static class KeyspaceCommands
 
     private static async Task ScanAsync(RespSession session, KeyScan scan, int[] shards, RespWriter reply)
     {
-        (int shard, ulong position) = (scan.Shard, scan.Position);
-        List<byte[]> keys = [];
-        for (; shard < shards.Length && keys.Count < scan.Count; shard++)
-        {
-            ulong start = position;
-            do
-                position = await ReadPageAsync(session, shards[shard], position, scan, keys).ConfigureAwait(false);
-            while (!KeyScan.CanStop(start, position));
-            if (position != 0)
-                break;
-        }
-
-        keys.RemoveAll(key => scan.Slot is { } slot && Topology.SlotOf(key) != slot);
+        KeyWalk<byte[]> walk = new(shards.Length);
+        foreach (int index in walk.Scan(scan))
+            await ReadPageAsync(session, shards[index], scan, walk).ConfigureAwait(false);
+        walk.Found.RemoveAll(key => scan.Slot is { } slot && Topology.SlotOf(key) != slot);
         reply.Array(2);
-        reply.Bulk(KeyScan.CursorOf(shard, shards.Length, position));
-        reply.Array(keys.Count);
-        keys.ForEach(key => reply.Bulk(key));
+        reply.Bulk(walk.Cursor);
+        reply.Array(walk.Found.Count);
+        walk.Found.ForEach(key => reply.Bulk(key));
     }
 
     private static async Task ListAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         KeyScan query = Everything with { Pattern = request.Arguments[1].ToArray() };
+        int[] shards = session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [];
         (int start, long count) = (reply.BeginAggregate(), 0);
-        foreach (int shard in session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [])
+        KeyWalk<byte[]> walk = new(shards.Length);
+        foreach (int index in walk.All())
         {
-            ulong position = 0;
-            do
-            {
-                List<byte[]> keys = [];
-                position = await ReadPageAsync(session, shard, position, query, keys).ConfigureAwait(false);
-                keys.ForEach(key => reply.Bulk(key));
-                count += keys.Count;
-            }
-            while (position != 0);
+            await ReadPageAsync(session, shards[index], query, walk).ConfigureAwait(false);
+            walk.Found.ForEach(key => reply.Bulk(key));
+            count += walk.Found.Count;
+            walk.Found.Clear();
         }
 
         reply.EndArray(start, count);
     }
 
-    /// <summary>Picks one of the keys that follow a random position, in the first shard that has any.</summary>
     private static async Task PickAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         int[] shards = [.. session.Server.Data.ShardsOf(session.State.Keyspace)];
         Random.Shared.Shuffle(shards);
         KeyScan query = Everything with { Count = DatabaseCommands.RandomCandidates };
-        List<byte[]> keys = [];
-        foreach (int shard in shards)
-        {
-            await ReadPageAsync(session, shard, (ulong)Random.Shared.NextInt64() << 1, query, keys).ConfigureAwait(false);
-            for (ulong position = 0; keys.Count == 0;)
-            {
-                if ((position = await ReadPageAsync(session, shard, position, query, keys).ConfigureAwait(false)) == 0)
-                    break;
-            }
-
-            if (keys.Count > 0)
-            {
-                reply.Bulk(keys[Random.Shared.Next(keys.Count)]);
-                return;
-            }
-        }
-
-        reply.Null();
+        KeyWalk<byte[]> walk = new(shards.Length);
+        foreach (int index in walk.Sample(first: 0, start: (ulong)Random.Shared.NextInt64() << 1))
+            await ReadPageAsync(session, shards[index], query, walk).ConfigureAwait(false);
+        if (walk.Found.Count == 0)
+            reply.Null();
+        else
+            reply.Bulk(walk.Found[Random.Shared.Next(walk.Found.Count)]);
     }
 
-    /// <summary>Adds one page of a shard's keys to a list.</summary>
-    /// <returns>The next position, or 0 at the end of the shard.</returns>
-    private static async Task<ulong> ReadPageAsync(RespSession session, int shard, ulong position, KeyScan query, List<byte[]> keys)
+    /// <summary>Reads the next page of a walk.</summary>
+    private static async Task ReadPageAsync(RespSession session, int shard, KeyScan query, KeyWalk<byte[]> walk)
     {
         byte[] cursor = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(cursor, position);
+        BinaryPrimitives.WriteUInt64LittleEndian(cursor, walk.Position);
         RespRequest request = RespRequest.Build(command => command.Add("GRID.KEYS").Add(cursor).Add(query.Count).Add(query.Pattern).Add(query.Type));
         ShardCall call = new(session, session.State.Keyspace, shard, ShardCommands.NoKey, isWrite: false) { IsForShard = true };
         byte[] page = await ShardCommands.CallAsync(session, call, ShardCommands.NoKey, request).ConfigureAwait(false);
         RespReader reader = new(RespErrors.ThrowIfError(page));
         reader.Read();
-        position = BinaryPrimitives.ReadUInt64LittleEndian(reader.Read().Text);
+        walk.Position = BinaryPrimitives.ReadUInt64LittleEndian(reader.Read().Text);
         for (long left = reader.Read().Number; left > 0; left--)
-            keys.Add(reader.Read().Text.ToArray());
-        return position;
+            walk.Found.Add(reader.Read().Text.ToArray());
     }
 
     private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply)

@@ -19,7 +19,7 @@ internal sealed class CommandRig : IShardRules, IDisposable
     {
         Pool = pool ?? new PagePool();
         Store = new ShardStore(Pool);
-        _context = new CommandContext(new Transaction(Store, this));
+        _context = new CommandContext(new Transaction(Store, this) { PageVersion = 1 });
     }
 
     public PagePool Pool { get; }

@@ -20,6 +20,7 @@ public sealed class RespCrossShardTests : IDisposable
     [InlineData("SET c 1;MSETNX a 1 b 1 c 2;EXISTS a b", "+OK :0 :0")]
     [InlineData("RPUSH a x;LMOVE a b LEFT LEFT;LMPOP 2 a b LEFT", ":1 $1 x *2 $1 b *1 $1 x")]
     [InlineData("RPUSH a 1 2;MSET b1 9 b2 8 c1 x c2 y;SORT a BY b* GET c* STORE d;LRANGE d 0 -1", ":2 +OK :2 *2 $1 y $1 x")]
+    [InlineData("SADD a x y;SADD b y z;SUNION c a b;SINTER a b;SDIFF a b", ":2 :2 *3 $1 x $1 y $1 z *1 $1 y *1 $1 x")]
     [InlineData("SET a 1;COPY a b DB 2;SELECT 2;GET b", "+OK :1 +OK $1 1")]
     [InlineData("XADD b 1 f v;XREAD STREAMS a b 0 0", "$3 1-0 *1 *2 $1 b *1 *2 $3 1-0 *2 $1 f $1 v")]
     [InlineData("WATCH b c;MULTI;SET a x;INCR a;INCR b;EXEC", "+OK +OK +QUEUED +QUEUED +QUEUED *3 +OK -ERR value is not an integer or out of range :1")]
@@ -84,6 +85,41 @@ public sealed class RespCrossShardTests : IDisposable
         _rig.RunAll();
         Assert.InRange(_rig.LastSent.Command.Length, value.Length / 2, ShardCommands.MaxAtomicBytes);
     }
+
+    /// <summary>Each set has 24 MiB, and a reply can have 64 MiB. The first two are equal.</summary>
+    [Theory]
+    [InlineData("SUNION a b c", "*2 ")]
+    [InlineData("SUNION a b c d", "-LIMIT")]
+    public void A_split_union_counts_each_member_once_toward_the_limit(string command, string expected)
+    {
+        RespRig.Client client = _rig.Connect();
+        client.Send(command);
+        _rig.Run("SUNION a");
+        while (_rig.InFlight is [var read])
+            _rig.Run(read, $"*1\r\n${24 << 20}\r\n{new string(read[^1] == 'b' ? 'a' : read[^1], 24 << 20)}\r\n");
+        Assert.StartsWith(expected, client.Read(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("MULTI;SET b 1;KEYS *", "*2 +OK *1 $1 b")]
+    [InlineData("MULTI;GET b;FLUSHDB;DBSIZE", "*3 $-1 +OK :0")]
+    [InlineData("WATCH b;MULTI;RANDOMKEY", "*1 $-1")]
+    public void A_command_on_a_whole_database_is_part_of_the_transaction_that_it_ends(string commands, string expected)
+    {
+        RespRig.Client client = _rig.Connect();
+        client.Call(commands.Split(';'));
+        client.Send("EXEC");
+
+        // The first call raises the format level.
+        _rig.Format.Adopt(FormatLevels.Extended);
+        _rig.Run("EXEC");
+        _rig.Run("EXEC");
+        Assert.Equal(expected, client.Read());
+    }
+
+    [Fact]
+    public void A_command_on_a_whole_database_runs_after_its_transaction_while_older_silos_prevent_that() =>
+        Assert.EndsWith("*2 +OK *1 $1 b", _rig.Connect().Call("MULTI", "SET b 1", "KEYS *", "EXEC"), StringComparison.Ordinal);
 
     [Fact]
     public void A_transaction_goes_to_a_shard_that_it_writes()

@@ -54,28 +54,8 @@ public sealed class KeyListingTests : IDisposable
     [InlineData("return redis.call('KEYS', '*')", "*1\r\n$2\r\n1k\r\n")]
     [InlineData("return redis.call('RANDOMKEY')", "$2\r\n1k\r\n")]
     [InlineData("redis.call('INCR', '2n') return redis.call('DBSIZE')", ":2\r\n")]
-    public void A_call_lists_its_own_key_even_if_another_client_creates_it_meanwhile(string script, string expected)
-    {
-        _rig.OnFetched = shard =>
-        {
-            if (shard == 1 && _rig.Rounds == 1)
-                _rig.Shards[1].Run("SET", "1k", "other");
-        };
+    public void A_call_lists_its_own_key(string script, string expected) =>
         Assert.Equal(expected, _rig.Run("EVAL", $"redis.call('SET', '1k', 'own') {script}", "0"));
-    }
-
-    [Theory]
-    [InlineData("redis.call('FLUSHDB') return redis.call('INCR', '1k')")]
-    [InlineData("redis.call('GET', '1k') redis.call('FLUSHDB') return redis.call('INCR', '1k')")]
-    public void After_its_flush_a_call_does_not_see_a_key_that_another_client_creates_meanwhile(string script)
-    {
-        _rig.OnFetched = shard =>
-        {
-            if (shard == 1 && _rig.Rounds == 1)
-                _rig.Shards[1].Run("SET", "1k", "41");
-        };
-        Assert.Equal((":1\r\n", "$1\r\n1\r\n"), (_rig.Run("EVAL", script, "0"), _rig.Shards[1].Run("GET", "1k")));
-    }
 
     [Fact]
     public void A_match_that_exceeds_the_limit_leaves_no_steps_for_the_next_page()

@@ -1,4 +1,7 @@
+using Grid.Commands;
+using Grid.Commands.Transactions;
 using Grid.Formats.Operations;
+using Grid.Replication.Transactions;
 using Grid.Tests.Engine;
 using Grid.Tests.Replication.Rigs;
 using static Grid.Formats.Transactions.TransactionMessageKind;
@@ -39,15 +42,94 @@ public sealed class ListingTests
         Assert.Equal("[1new]", TextOf(listing));
     }
 
-    [Fact]
-    public void A_key_that_is_deleted_after_its_page_was_read_is_left_out()
+    [Theory]
+    [InlineData("", "1anew")]
+    [InlineData("SET 1anew 1", "1anew")]
+    [InlineData("MSET 2z 1 1anew 1", "1anew")]
+    [InlineData("MSET 1anew 1 2z 1", "1anew")]
+    [InlineData("SET 0anew 1", "0anew")]
+    public void A_younger_writer_of_a_matching_key_waits_for_the_listing(string write, string key)
     {
-        _shards.Do(Command("MSET", "1a", "1", "2b", "1"));
-        Ticket listing = _shards.Begin(At("0home", "GRID.DB.KEYS", "*"));
-        _shards.DeliverExcept(Fetched);
-        Assert.False(_shards.Begin(Command("DEL", "1a")).IsWaiting);
+        _shards.Do(Op.Set("1aold", "1"));
+        Ticket listing = _shards.Begin(At("0home", "GRID.DB.KEYS", "?a*"));
+        _shards.DeliverExcept(Validate);
+        Ticket writer = _shards.Begin(write == "" ? Op.Set(key, "1") : Command(write.Split(' ')));
+        Assert.False(_shards.Begin(Op.Set("1b", "1")).IsWaiting);
+        _shards.DeliverExcept(Validate);
+        Assert.True(writer.IsWaiting);
         _shards.Deliver();
-        Assert.Equal("[2b]", TextOf(listing));
+        Assert.Equal(("[1aold]", "1"), (TextOf(listing), _shards.Get(key)));
+        _shards.AssertNothingRemains();
+    }
+
+    [Theory]
+    [InlineData("GRID.DB.KEYS *", "[1to]")]
+    [InlineData("GRID.DB.SCAN 0", "[0 [1to]]")]
+    [InlineData("GRID.DB.RANDOMKEY", "1to")]
+    [InlineData("GRID.DB.DBSIZE", "1")]
+    public void A_key_that_an_older_call_renames_from_an_unread_shard_to_a_read_one_is_found(string command, string expected)
+    {
+        _shards.Do(Op.Set("2from", "1"));
+        Ticket rename = _shards.Begin(Command("RENAME", "2from", "1to"));
+        _shards.Wait(50, static _ => true);
+        Ticket listing = _shards.Begin(At("0home", command.Split(' ')));
+        _shards.Deliver();
+        _shards.Wait(1000);
+        Assert.Equal(("OK", expected), (TextOf(rename), TextOf(listing)));
+        _shards.AssertNothingRemains();
+    }
+
+    [Theory]
+    [InlineData("0x", "1y")]
+    [InlineData("1x", "2y")]
+    [InlineData("2x", "0y")]
+    public void Of_two_calls_that_each_list_and_create_one_sees_the_key_of_the_other(string first, string second)
+    {
+        for (int seed = 0; seed < 50; seed++)
+        {
+            (ShardGroup shards, Random random) = (new(), new(seed));
+            Ticket one = shards.Begin(Batch($"SET {first} 1", "GRID.DB.DBSIZE") with { Key = "0home" });
+            Ticket other = shards.Begin(Batch($"SET {second} 1", "GRID.DB.DBSIZE") with { Key = "1home" });
+            while (shards.InFlight.Count > 0)
+                shards.DeliverAt(random.Next(shards.InFlight.Count));
+            shards.Wait(500);
+            Assert.Equal(["[OK 1]", "[OK 2]"], new[] { TextOf(one), TextOf(other) }.Order());
+        }
+    }
+
+    [Fact]
+    public void A_prepared_pattern_stays_locked_in_the_next_term()
+    {
+        Ticket listing = _shards.Begin(Batch("SET 0a 1", "SET 1b 1", "GRID.DB.KEYS 1*"));
+        _shards.DeliverExcept(Validate);
+        _shards.Restart(1);
+        Ticket writer = _shards.Begin(Op.Set("1new", "1"));
+        Assert.True(writer.IsWaiting);
+        _shards.Wait(500);
+        Assert.Equal(("[OK OK [1b]]", false), (TextOf(listing), writer.IsWaiting));
+        _shards.AssertNothingRemains();
+    }
+
+    [Theory]
+    [InlineData(false, "[]", 0)]
+    [InlineData(true, "[1new]", 1)]
+    public void A_slow_listing_loses_its_pattern_only_to_a_waiting_writer(bool writes, string expected, int retries)
+    {
+        Ticket listing = _shards.Begin(At("0home", "GRID.DB.KEYS", "*"));
+        _shards.DeliverExcept(Validate);
+        Ticket write = _shards.Begin(writes ? Op.Set("1new", "1") : Op.Get("1new"));
+        _shards.Wait(Participant.IntentMs + 100, static envelope => envelope.Kind == Validate);
+        Assert.False(write.IsWaiting);
+        _shards.Wait(1500);
+        Assert.Equal((expected, retries), (TextOf(listing), _shards.Sent.Count(static envelope => envelope.Kind == Conflict)));
+    }
+
+    [Fact]
+    public void A_participant_that_has_run_no_command_uses_the_configured_limits()
+    {
+        _shards[1].Core.CommandHost = CommandHost.Default with { Limits = static () => CallLimits.Default with { MaxSteps = 100 } };
+        _shards.Do(Op.Set("1" + new string('a', 1000), "1"));
+        Assert.StartsWith("-LIMIT matching the pattern", _shards.Do(At("0home", "GRID.DB.KEYS", "*aaaaaaaaaab")).Value, StringComparison.Ordinal);
     }
 
     [Fact]
