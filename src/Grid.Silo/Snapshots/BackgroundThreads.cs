@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 
 namespace Grid.Silo.Snapshots;
 
@@ -16,7 +16,9 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     [ThreadStatic]
     private static BackgroundThreads? _owner;
 
-    private readonly BlockingCollection<Task> _queue = [];
+    /// <summary>Idle threads wait on the queue's monitor. A semaphore would spin first, and take CPU time from a sync.</summary>
+    private readonly Queue<Task> _queue = new();
+    private bool _isDisposed;
 
     /// <summary>Starts one thread per CPU, up to a limit.</summary>
     public BackgroundThreads()
@@ -37,18 +39,26 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     public void Dispose()
     {
         lock (_queue)
-            _queue.CompleteAdding();
+        {
+            _isDisposed = true;
+            Monitor.PulseAll(_queue);
+        }
     }
 
-    protected override IEnumerable<Task> GetScheduledTasks() => _queue;
+    protected override IEnumerable<Task> GetScheduledTasks()
+    {
+        lock (_queue)
+            return [.. _queue];
+    }
 
     protected override void QueueTask(Task task)
     {
         lock (_queue)
         {
-            if (!_queue.IsAddingCompleted)
+            if (!_isDisposed)
             {
-                _queue.Add(task);
+                _queue.Enqueue(task);
+                Monitor.Pulse(_queue);
                 return;
             }
         }
@@ -63,7 +73,17 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     {
         _owner = this;
         Niceness.OfThisThread(BackgroundNiceness);
-        foreach (Task task in _queue.GetConsumingEnumerable())
+        while (TryTake(out Task? task))
             TryExecuteTask(task);
+    }
+
+    private bool TryTake([NotNullWhen(true)] out Task? task)
+    {
+        lock (_queue)
+        {
+            while (!_queue.TryDequeue(out task) && !_isDisposed)
+                Monitor.Wait(_queue);
+            return task is not null;
+        }
     }
 }
