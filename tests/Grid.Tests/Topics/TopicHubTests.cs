@@ -12,6 +12,7 @@ public sealed class TopicHubTests : IDisposable
 {
     private readonly FakeTopicCluster _cluster = new();
     private readonly RecordingSubscriber _subscriber = new();
+    private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TopicHub _a;
     private readonly TopicHub _b;
 
@@ -119,7 +120,10 @@ public sealed class TopicHubTests : IDisposable
         TaskCompletionSource release = Hold("b");
         byte[] payload = new byte[8 << 20];
 
-        Task<int>[] published = [.. Enumerable.Range(0, 20).Select(_ => _a.PublishAsync(Bytes("big"), payload).AsTask())];
+        // The queue must not shrink while it overflows, or one more message and a second gap would follow the first gap.
+        Task<int> first = _a.PublishAsync(Bytes("big"), payload).AsTask();
+        await _held.Task.WaitAsync(TestContext.Current.CancellationToken);
+        Task<int>[] published = [first, .. Enumerable.Range(0, 19).Select(_ => _a.PublishAsync(Bytes("big"), payload).AsTask())];
         Assert.False(published[^1].IsCompleted);
         release.SetResult();
         await Task.WhenAll(published);
@@ -151,14 +155,18 @@ public sealed class TopicHubTests : IDisposable
 
     private static Task<int> PublishAsync(TopicHub hub, string channel, string message) => hub.PublishAsync(Bytes(channel), Bytes(message)).AsTask();
 
-    /// <summary>Holds the calls to a silo until the result is completed.</summary>
+    /// <summary>Holds the calls to a silo until the result is completed. The first such call completes <see cref="_held"/>.</summary>
     private TaskCompletionSource Hold(string silo)
     {
         TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _cluster.Intercept = async (target, _, deliver) =>
         {
             if (target == silo)
+            {
+                _held.TrySetResult();
                 await release.Task;
+            }
+
             deliver();
         };
         return release;
