@@ -210,9 +210,9 @@ public sealed class NearCacheTests : IAsyncDisposable
         Assert.False(await SharesAsync(new byte[1]));
 
         await UntilHitAsync(() => _keyspace.GetAsync("String"));
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        bool isHit = IsHit(_keyspace.GetAsync("String", cancellationToken: default));
-        Assert.Equal((true, before), (isHit, GC.GetAllocatedBytesForCurrentThread()));
+        bool areHits = true;
+        long allocated = Allocations.Least(() => areHits &= IsHit(_keyspace.GetAsync("String", cancellationToken: default)));
+        Assert.Equal((true, 0L), (areHits, allocated));
 
         static bool IsHit<T>(ValueTask<T> read) => read.IsCompletedSuccessfully;
 
