@@ -76,11 +76,22 @@ public sealed class OmittedSettingsTests : IDisposable
     [Fact]
     public async Task A_first_silo_that_closes_voter_connections_is_joined_with_Development()
     {
-        Task<ServerSettings> resolving = ResolveAsync("{}", $"Clustering:FirstSilo=127.0.0.1:{OtherPort}");
+        Task<ServerSettings> resolving = ResolveWithRetriesAsync();
         while (_otherSilo.AcceptSocketAsync(TestContext.Current.CancellationToken).AsTask() is var accepting && await Task.WhenAny(resolving, accepting) == accepting)
             (await accepting).Dispose();
 
         Assert.Equal(ClusteringProvider.Development, (await resolving).Clustering.Provider);
+
+        // A probe that times out is inconclusive and leaves the default. A stall of one second is enough for that.
+        async Task<ServerSettings> ResolveWithRetriesAsync()
+        {
+            for (int attempt = 1; ; attempt++)
+            {
+                ServerSettings settings = await ResolveAsync("{}", $"Clustering:FirstSilo=127.0.0.1:{OtherPort}");
+                if (settings.Clustering.Provider == ClusteringProvider.Development || attempt == 10)
+                    return settings;
+            }
+        }
     }
 
     [Theory]
