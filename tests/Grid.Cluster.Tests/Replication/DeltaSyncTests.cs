@@ -44,8 +44,10 @@ public sealed class DeltaSyncTests
         Assert.NotEqual(0, cluster.Counters.Syncs("delta", "completed"));
         Assert.InRange(cluster.Counters["grid.sync.delta.io"] - bytes, 1, Entries * 1000 / 10);
         Assert.Equal("delta", (await cluster.StatusAsync()).Shards[0].Window?.Transport);
-        EventPage events = await cluster.Client.GetGrain<IGridOperatorGrain>(0).GetEventsAsync(new EventQuery());
-        Assert.Contains(events.Events, static happened => happened.Text.Contains("11 entries written and 1 deleted of 1,001 compared", StringComparison.Ordinal));
+        EventPage? events = null;
+        await Until.AnswersAsync("all silos report their events", async () =>
+            (events = await cluster.Client.GetGrain<IGridOperatorGrain>(0).GetEventsAsync(new EventQuery())).Silent.Count == 0);
+        Assert.Contains(events!.Events, static happened => happened.Text.Contains("11 entries written and 1 deleted of 1,001 compared", StringComparison.Ordinal));
 
         await WhileCutOffAsync(() => SetAsync(Entries));
 
