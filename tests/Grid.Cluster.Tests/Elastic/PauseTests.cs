@@ -31,7 +31,10 @@ public sealed class PauseTests
         await cluster.UntilAsync("all silos vote and all copies are in sync", Timeout, status =>
             IsHealthy(status) && status.Records?.Keepers.Count == 3);
         await WriteAllAsync(cluster, "before");
-        ClusterStatus before = await cluster.UntilAsync("all copies are in sync", Timeout, IsHealthy);
+
+        // A primary may have asked both other silos for its one replica, and one of them then drops its copy.
+        ClusterStatus before = await cluster.UntilAsync("all copies are in sync, and none is surplus", Timeout, static status =>
+            IsHealthy(status) && status.Shards.All(static shard => shard.Copies.Count == 2));
 
         // Placement depends on the random addresses. The client uses the first silo, so one of the others is paused.
         int paused = before.Shards.Any(shard => shard.Primary == AddressOf(1, before)) ? 1 : 2;
@@ -52,8 +55,19 @@ public sealed class PauseTests
 
         // A full sync gives a copy a new ID.
         Assert.Equal(CopiesOn(address, before), CopiesOn(address, after));
-        EventPage events = await cluster.Operator.GetEventsAsync(new EventQuery { Kinds = [EventKind.SiloSuspended, EventKind.SiloResumed] });
-        Assert.Equal([EventKind.SiloSuspended, EventKind.SiloResumed], events.Events.Where(e => e.About == address).Select(e => e.Kind).TakeLast(2));
+
+        // The query omits a silo that responds slowly, and only the paused silo has the event of its resumption.
+        EventQuery query = new() { Kinds = [EventKind.SiloSuspended, EventKind.SiloResumed] };
+        EventKind[] kinds = [];
+        await Until.AnswersAsync(
+            "the silo is reported as suspended and then as resumed",
+            async () =>
+            {
+                EventPage events = await cluster.Operator.GetEventsAsync(query);
+                kinds = [.. events.Events.Where(e => e.About == address).Select(static e => e.Kind)];
+                return kinds is [.., EventKind.SiloSuspended, EventKind.SiloResumed];
+            },
+            () => string.Join(", ", kinds));
 
         // The copies that caught up are good enough to take over.
         cluster.Silo(3 - paused).Kill();
