@@ -126,7 +126,7 @@ public sealed class AdminPageTests
         await browser.UntilAsync("all is drawn", $"return document.querySelectorAll('.silo').length === 3 && document.querySelectorAll('.silo .shard').length === {2 * Shards}");
         await browser.UntilAsync("operations have a curve", "return (document.querySelector('.chart path.line')?.getAttribute('d') ?? '').length > 20");
         await browser.UntilAsync("all is well", "return document.querySelector('#health').innerText.includes('All shards served')");
-        Assert.Contains("bench", await browser.TextAsync("#keyspaces"));
+        await browser.UntilAsync("the keyspace is listed", "return document.querySelector('#keyspaces')?.innerText.includes('bench')");
         await browser.UntilAsync("the metadata voters are shown", "return document.querySelector('#records')?.innerText.startsWith('Metadata: stored on silo-0, silo-1 and silo-2, quorum 2; in memory.')");
         await browser.UntilAsync("both zones are drawn", "return document.querySelectorAll('.zone:not(.plain)').length === 2");
         Assert.Equal("rgb(246, 247, 249)", await BackgroundAsync(browser, "light"));

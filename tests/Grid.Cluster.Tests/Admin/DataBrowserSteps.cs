@@ -37,6 +37,9 @@ internal sealed class DataBrowserSteps(IGrid grid, Browser browser)
     {
         await _strings.SetAsync(Markup, $$"""{"__proto__":"\ud800","{{Markup}}":"{{Markup}}"}""", cancellationToken: Token);
         await _strings.Bytes.GetHash<string, string>(new byte[] { 0xFF, 0 }).SetAsync(Markup, Markup, cancellationToken: Token);
+
+        // The next poll inserts the keyspace's figures above the browser, which would move the target of a click.
+        await browser.UntilAsync("the keyspace's figures are shown", "return document.querySelector('.tiles') !== null");
         await ClickAsync("#data-search");
         await UntilAsync("#data-results thead", "__proto__");
         foreach (string key in (string[])[Markup, "0xff00"])
