@@ -38,8 +38,8 @@ public sealed class LinkTests
         await AssertRejectedAsync("LOADING", async () => await data.GetAsync("old", new() { ReadMode = ReadMode.Local }, Token));
         await Assert.ThrowsAsync<GridException>(() => links.PromoteLinkAsync(FollowRequest.DefaultName, new PromoteRequest { Force = true }));
 
-        // The source's error quotes the password.
-        FollowStatus status = await UntilAsync(links, static link => link.Error is not null);
+        // The source's error quotes the password. A runner that takes two seconds to report its status causes another error.
+        FollowStatus status = await UntilAsync(links, static link => link.Error?.Contains("not accepted", StringComparison.Ordinal) == true);
         Assert.Equal(("counting://source", "*** was not accepted."), (status.Source, status.Error));
         source.IsUp = true;
         status = await UntilAsync(links, static link => link.State == FollowState.Streaming);
