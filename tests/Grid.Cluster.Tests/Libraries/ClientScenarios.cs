@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.RateLimiting;
 using Medallion.Threading.Redis;
 using RedisRateLimiting;
@@ -110,6 +111,7 @@ internal static class ClientScenarios
                 partition, new() { ConnectionMultiplexerFactory = connect, TokenLimit = 2, TokensPerPeriod = 1, ReplenishmentPeriod = window }),
             new RedisConcurrencyRateLimiter<string>(partition, new() { ConnectionMultiplexerFactory = connect, PermitLimit = 2 }),
         ];
+        long began = Stopwatch.GetTimestamp();
         foreach (RateLimiter limiter in limiters)
             Assert.True((await limiter.AcquireAsync()).IsAcquired, limiter.GetType().Name);
 
@@ -118,7 +120,11 @@ internal static class ClientScenarios
         foreach (RateLimiter limiter in limiters)
         {
             Assert.True((await limiter.AcquireAsync()).IsAcquired, limiter.GetType().Name);
-            Assert.False((await limiter.AcquireAsync()).IsAcquired, limiter.GetType().Name);
+            bool exceedsLimit = (await limiter.AcquireAsync()).IsAcquired;
+
+            // The concurrency limiter drops a permit after a fixed 60 s, counted in whole seconds. A slow machine can take that long.
+            bool mayHaveExpired = limiter is RedisConcurrencyRateLimiter<string> && Stopwatch.GetElapsedTime(began) > TimeSpan.FromSeconds(59);
+            Assert.True(!exceedsLimit || mayHaveExpired, limiter.GetType().Name);
             await limiter.DisposeAsync();
         }
     }
