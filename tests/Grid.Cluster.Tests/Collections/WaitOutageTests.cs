@@ -32,6 +32,12 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     private readonly GridClient _healthy;
     private volatile Fault _fault;
     private volatile bool _isPushLookedUp;
+
+    /// <summary>
+    /// Spares reads until a write has failed. An attempt that times out before it is sent is repeated only after a read has succeeded.
+    /// </summary>
+    private volatile bool _startsWithWrite;
+
     private int _writesWithoutMemory;
     private int _failedWrites;
     private int _failedReads;
@@ -264,7 +270,8 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
         RequestHeader header = RequestHeader.Read(request.Span, out int count);
         new OperationReader(request.Span, count).TryRead(out Operation first);
         (bool isLookup, bool isWrite) = (first.Flags.HasFlag(OperationFlags.OnlyLookUp), first.Kind == OperationKind.WriteCommand);
-        Fault fault = first.Kind == OperationKind.Changes || (_fault == Fault.Unconfirmed && !isWrite) ? Fault.None : _fault;
+        bool sparesReads = _fault == Fault.Unconfirmed || (_startsWithWrite && _failedWrites == 0);
+        Fault fault = first.Kind == OperationKind.Changes || (sparesReads && !isWrite) ? Fault.None : _fault;
         if (isLookup && first.Value.IndexOf("LPUSH"u8) >= 0)
             _isPushLookedUp = true;
         if (fault == Fault.WriteLost)
@@ -313,6 +320,7 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     /// <summary>Starts a call, and returns once its write has met the fault.</summary>
     private async Task<Task<T>> StartAsync<T>(Fault fault, Func<ValueTask<T>> call)
     {
+        _startsWithWrite = true;
         _fault = fault;
         Task<T> task = call().AsTask();
         await Until.TrueAsync("the write has failed", () => _failedWrites > 0);
