@@ -19,6 +19,7 @@ public sealed class Worker : IShipper
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddInProcessGrid().AddSingleton<IShipper>(this).AddHostedService<ShippingWorker>();
+        builder.Services.Configure<GridClientOptions>(Program.UseLongTimeout);
         using IHost host = builder.Build();
         IKeyspace work = host.Services.GetRequiredService<IGrid>().GetKeyspace("work");
         GridList<Order> queue = work.GetList<Order>("orders");

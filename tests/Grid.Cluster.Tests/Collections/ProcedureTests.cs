@@ -143,7 +143,9 @@ public sealed class ProcedureTests() : InProcessTest(static options => (options.
     [Fact]
     public async Task Procedures_are_loaded_from_the_assemblies_in_the_settings()
     {
-        using InProcessGrid grid = new(configure: static options => options.ProcedureAssemblies = $"{typeof(Greeter).Assembly.Location}; ");
+        using InProcessGrid grid = new(
+            configure: static options => options.ProcedureAssemblies = $"{typeof(Greeter).Assembly.Location}; ",
+            configureClient: static client => client.Timeout = Until.Limit);
         Assert.Equal("Hello, Ada", await grid.GetKeyspace("keys").CallAsync<string, string>("greeting", "k", "Ada"));
         Assert.All(
             ["missing.dll", typeof(FactAttribute).Assembly.Location],

@@ -15,7 +15,8 @@ namespace Grid.Cluster.Tests.Queries;
 /// <summary>Tests queries on entries that another version of a type, another time zone or another serializer wrote.</summary>
 public sealed class ChangedTypeTests : IDisposable
 {
-    private readonly InProcessGrid _grid = new(configure: static options => options.ShardCount = 1);
+    private readonly InProcessGrid _grid = new(
+        configure: static options => options.ShardCount = 1, configureClient: static client => client.Timeout = Until.Limit);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

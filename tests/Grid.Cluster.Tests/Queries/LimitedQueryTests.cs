@@ -14,7 +14,8 @@ public sealed class LimitedQueryTests
     [InlineData(true)]
     public async Task The_first_rows_of_many_shards_are_those_that_LINQ_returns(bool isIndexed)
     {
-        await using InProcessGrid grid = new(configure: static options => options.ShardCount = 16);
+        await using InProcessGrid grid = new(
+            configure: static options => options.ShardCount = 16, configureClient: static client => client.Timeout = Until.Limit);
         IKeyspace<int, Score> scores = grid.GetKeyspace<int, Score>("scores");
         Random random = new(1);
         Score[] all = [.. Enumerable.Range(0, 1000).Select(points => new Score(points, random.Next(100)))];

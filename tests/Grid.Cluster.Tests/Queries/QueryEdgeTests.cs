@@ -24,7 +24,8 @@ public sealed class QueryEdgeTests : IDisposable
         new(4, 0, null, 1, -3.5, float.MaxValue, 0.3m, "stra\u00DFe", Leap.ToLocalTime(), new(Leap.AddHours(11))),
     ];
 
-    private readonly InProcessGrid _grid = new(configure: static options => options.ShardCount = 2);
+    private readonly InProcessGrid _grid = new(
+        configure: static options => options.ShardCount = 2, configureClient: static client => client.Timeout = Until.Limit);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

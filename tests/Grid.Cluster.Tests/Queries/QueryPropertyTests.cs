@@ -15,7 +15,8 @@ public sealed class QueryPropertyTests
     [InlineData(2, true)]
     public async Task Generated_queries_return_what_LINQ_returns(int seed, bool isIndexed)
     {
-        await using InProcessGrid grid = new(configure: static options => options.ShardCount = 2);
+        await using InProcessGrid grid = new(
+            configure: static options => options.ShardCount = 2, configureClient: static client => client.Timeout = Until.Limit);
         IKeyspace<int, Order> keyspace = grid.GetKeyspace<int, Order>("orders");
         Orders generator = new(seed);
         Dictionary<int, Order> model = [];

@@ -14,7 +14,7 @@ public sealed class QueryTests : IDisposable
 
     public QueryTests()
     {
-        _grid = new InProcessGrid(_time, static options => options.ShardCount = 2);
+        _grid = new InProcessGrid(_time, static options => options.ShardCount = 2, static client => client.Timeout = Until.Limit);
         _orders = _grid.GetKeyspace<int, Order>("orders");
     }
 

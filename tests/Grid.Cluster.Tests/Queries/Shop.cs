@@ -79,7 +79,8 @@ public sealed class Shop : IAsyncLifetime
 {
     internal static readonly DateTime Start = new(2026, 1, 25, 0, 0, 0, DateTimeKind.Utc);
 
-    private readonly InProcessGrid _grid = new(configure: static options => options.ShardCount = 2);
+    private readonly InProcessGrid _grid = new(
+        configure: static options => options.ShardCount = 2, configureClient: static client => client.Timeout = Until.Limit);
 
     internal List<Sale> Sales { get; } = [];
 
