@@ -23,15 +23,17 @@ function reconcile(parent, wanted) {
   for (const item of wanted) {
     const key = item.attributes?.key;
     let node = key === undefined ? at : keyed.get(key);
-    if (!node || !fits(node, item)) {
-      node = create(item);
-      parent.insertBefore(node, at);
-    } else {
-      if (node === at) at = at.nextSibling;
-      else parent.insertBefore(node, at);
-      update(node, item);
-      continue;
+    keyed.delete(key);
+    if (!node || !fits(node, item)) node = create(item);
+
+    // A node that moves loses the focus, so the nodes before it move to the end instead.
+    while (node !== at && node.contains(document.activeElement)) {
+      const next = at.nextSibling;
+      parent.append(at);
+      at = next;
     }
+    if (node === at) at = at.nextSibling;
+    else parent.insertBefore(node, at);
     update(node, item);
   }
   while (at) {

@@ -25,6 +25,7 @@ internal sealed class DataBrowserSteps(IGrid grid, Browser browser)
         await browser.TypeAsync("#dialog-field", token);
         await browser.ClickAsync("#dialog-confirm");
         await steps.UntilAsync("#data-summary", "No entry matches");
+        await steps.KeepFocusAsync();
         await steps.ShowHostileDataAsync();
         await steps.EditCollectionsAsync();
         await steps.PageAndSortAsync();
@@ -32,6 +33,19 @@ internal sealed class DataBrowserSteps(IGrid grid, Browser browser)
         Assert.All(await browser.ErrorsAsync(), static error => Assert.Matches("status of (400|404|409)", error));
         await cluster.Grid.GetKeyspace(Keyspace).ClearAsync(cancellationToken: Token);
     }
+
+    /// <summary>A poll can replace the elements above a field while the user types in it.</summary>
+    private async Task KeepFocusAsync() => Assert.Equal("DIV,INPUT true", (await browser.RunAsync("""
+        return import(new URL('dom.js', document.querySelector('script[type=module]').src)).then(({ h, render }) => {
+          const parent = document.body.appendChild(document.createElement('div'));
+          render(parent, [h('p'), h('input', { key: 'field' })]);
+          parent.lastChild.focus();
+          render(parent, [h('div'), h('input', { key: 'field' })]);
+          const result = `${[...parent.children].map(child => child.tagName)} ${document.activeElement === parent.lastChild}`;
+          parent.remove();
+          return result;
+        });
+        """)).GetString());
 
     private async Task ShowHostileDataAsync()
     {
