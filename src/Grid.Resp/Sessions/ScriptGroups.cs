@@ -38,9 +38,15 @@ internal sealed record ScriptLine(string Keyspace, UInt128 Hash, ulong Principal
 
 /// <summary>Runs the waiting calls of a script on several shards as one transaction, so that they share its rounds. Thread-safe.</summary>
 /// <remarks>
+/// <para>
 /// Calls with one routing key run one after another at their shard, and each would take several round trips. Here they wait for the group in
 /// flight instead, and form the next one. A call never waits for others to arrive. Only calls of one script are grouped, so that a producer
 /// cannot use the memory that is reserved for a consumer.
+/// </para>
+/// <para>
+/// Groups that declare a common key would also wait for each other at its shard, where later calls could no longer join them. A line therefore
+/// gives way to one such group before it starts its own. That affects only the size of groups, and never their order or isolation.
+/// </para>
 /// </remarks>
 internal sealed class ScriptGroups(IRespData data, TimeProvider time)
 {
@@ -49,9 +55,17 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
     /// <summary>The size of the arguments from which a group takes no further call.</summary>
     private const int FullBytes = 256 << 10;
 
+    private const int MaxComparedKeys = 32;
+
+    /// <summary>How long a line gives way. The other group may be waiting for a shard that this line does not need.</summary>
+    public static readonly TimeSpan MaxGiveWay = TimeSpan.FromMilliseconds(50);
+
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<ScriptLine, Line> _lines = [];
+
+    /// <summary>The latest line with a group in flight whose first call declares a key.</summary>
+    private readonly Dictionary<(string Keyspace, ulong Key), Line> _running = [];
     private readonly Lock _lock = new();
 
     /// <summary>Sends or queues a call that has a <see cref="ShardCall.Line"/>.</summary>
@@ -73,9 +87,47 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
             }
 
             _lines.Add(call.Line!, line = new Line(call.Line!, operation.Key.ToArray(), operation.Value[..prefixBytes].ToArray()));
+            if (TryGiveWay(line, member))
+            {
+                line.Waiting.Enqueue(member);
+                return;
+            }
+
+            MarkRunning(line, member);
         }
 
         Start(line, [member]);
+    }
+
+    private static IEnumerable<(string Keyspace, ulong Key)> KeysOf(Member member) =>
+        member.Call.KeyHashes.Take(MaxComparedKeys).Select(key => (member.Call.Keyspace, key));
+
+    /// <summary>Makes a line wait if a group in flight declares a key of its next call. The caller holds the lock.</summary>
+    private bool TryGiveWay(Line line, Member next)
+    {
+        if (KeysOf(next).Select(_running.GetValueOrDefault).FirstOrDefault(static other => other is not null) is not { } running)
+            return false;
+        running.Followers.Add(line);
+        line.GiveWayTimer = time.CreateTimer(_ => EndGiveWay(line), null, MaxGiveWay, Timeout.InfiniteTimeSpan);
+        return true;
+    }
+
+    /// <summary>Both the timer and the end of the other group call this. A late call can only shorten a later wait.</summary>
+    private void EndGiveWay(Line line)
+    {
+        ITimer? timer;
+        lock (_lock)
+            (timer, line.GiveWayTimer) = (line.GiveWayTimer, null);
+        if (timer is null)
+            return;
+        timer.Dispose();
+        Continue(line, mayGiveWay: false);
+    }
+
+    private void MarkRunning(Line line, Member first)
+    {
+        foreach ((string, ulong) key in KeysOf(first))
+            _running[key] = line;
     }
 
     private void Start(Line line, List<Member> members)
@@ -96,12 +148,35 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
         });
     }
 
-    /// <summary>Starts the next group. The previous one has been answered, so the calls that its replies released are waiting too.</summary>
-    private void Continue(Line line)
+    /// <summary>Starts the next groups. This one has been answered, so the calls that its replies released are waiting too.</summary>
+    private void OnEnded(Line line, Member first)
+    {
+        Line[] followers;
+        lock (_lock)
+        {
+            foreach ((string, ulong) key in KeysOf(first))
+            {
+                if (ReferenceEquals(_running.GetValueOrDefault(key), line))
+                    _running.Remove(key);
+            }
+
+            followers = [.. line.Followers];
+            line.Followers.Clear();
+        }
+
+        foreach (Line follower in followers)
+            EndGiveWay(follower);
+        Continue(line, mayGiveWay: line.Repeated.Count == 0);
+    }
+
+    /// <summary>Starts the next group of a line that has none in flight, or removes the line if no call is waiting.</summary>
+    private void Continue(Line line, bool mayGiveWay)
     {
         List<Member> members = [], overdue = [];
         lock (_lock)
         {
+            if (mayGiveWay && line.Waiting.TryPeek(out Member? first) && TryGiveWay(line, first))
+                return;
             if (line.Repeated.TryDequeue(out Member? repeated))
                 members.Add(repeated);
             for (int bytes = 0; repeated is null && members.Count < MaxCalls && bytes < FullBytes && line.Waiting.TryDequeue(out Member? next);)
@@ -113,6 +188,8 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
 
             if (members.Count == 0)
                 _lines.Remove(line.Name);
+            else
+                MarkRunning(line, members[0]);
         }
 
         foreach (Member member in overdue)
@@ -129,6 +206,12 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
 
         /// <summary>The members of a failed group, which run again one by one. Only the group in flight uses it.</summary>
         public Queue<Member> Repeated { get; } = new();
+
+        /// <summary>The lines that have given way to the group in flight.</summary>
+        public List<Line> Followers { get; } = [];
+
+        /// <summary>Set while the line gives way to another one.</summary>
+        public ITimer? GiveWayTimer { get; set; }
     }
 
     private sealed class GroupCall(ScriptGroups groups, Line line, List<Member> members)
@@ -143,7 +226,7 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
                 members.ForEach(line.Repeated.Enqueue);
             else
                 CompleteEach(reader);
-            groups.Continue(line);
+            groups.OnEnded(line, members[0]);
         }
 
         /// <summary>The group may have run, so it is not repeated. An error that its shard replies, in contrast, has changed nothing.</summary>
@@ -151,7 +234,7 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
         {
             foreach (Member member in members)
                 member.Call.Fail(error);
-            groups.Continue(line);
+            groups.OnEnded(line, members[0]);
         }
 
         private void CompleteEach(RespReader replies)

@@ -59,6 +59,9 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>The position in <see cref="CommandOrder"/>.</summary>
     public int Index { get; set; }
 
+    /// <summary>The hashes of the keys that it names.</summary>
+    public IEnumerable<ulong> KeyHashes => _otherKeys?.Prepend(KeyHash) ?? [KeyHash];
+
     private bool IsTake =>
         isWrite && (PutBackCommand.IsPop(Command) || Command is "LMOVE" or "RPOPLPUSH" or "XREADGROUP" or "XAUTOCLAIM" or "XCLAIM");
 

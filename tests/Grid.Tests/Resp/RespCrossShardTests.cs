@@ -10,6 +10,7 @@ public sealed class RespCrossShardTests : IDisposable
 {
     /// <summary>Counts in <c>b</c>, and fails after that if it has an argument.</summary>
     private const string Count = "EVAL \"local n = redis.call('INCR', KEYS[2]) if ARGV[1] then error('bad') end return n\" 2 a b";
+    private const string CountFromC = "EVAL \"return redis.call('INCR', KEYS[2])\" 2 c b";
 
     private readonly RespRig _rig = new();
 
@@ -167,6 +168,44 @@ public sealed class RespCrossShardTests : IDisposable
     }
 
     [Fact]
+    public void Scripts_with_a_common_key_take_turns_and_their_groups_grow_meanwhile()
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        (RespRig.Client first, RespRig.Client second) = (_rig.Connect(), _rig.Connect());
+        first.Send(Count, Count, Count);
+        second.Send(CountFromC, CountFromC);
+        _rig.Run(_rig.InFlight.Single());
+        first.Send(Count);
+        _rig.Run(_rig.InFlight.Single());
+        Assert.Equal((":1", ":2 :3"), (first.Read(), second.Read()));
+        _rig.Run(_rig.InFlight.Single());
+        Assert.Equal(":4 :5 :6", first.Read());
+
+        // Groups that have ended leave nothing to wait for.
+        second.Send(CountFromC);
+        Assert.Single(_rig.InFlight);
+    }
+
+    [Fact]
+    public void A_group_that_does_not_end_delays_only_scripts_with_a_common_key_and_only_briefly()
+    {
+        _rig.Format.Adopt(FormatLevels.Extended);
+        _rig.Connect().Send(Count);
+        _rig.Connect().Send("EVAL return 2 e f");
+        RespRig.Client client = _rig.Connect();
+        client.Send(CountFromC, CountFromC);
+        Assert.Equal(2, _rig.InFlight.Length);
+        _rig.Time.AdvanceTo(_rig.Time.NowMs + (long)ScriptGroups.MaxGiveWay.TotalMilliseconds);
+        client.Send(CountFromC);
+
+        // The end of the group that it gave way to must not start a second one of its line.
+        _rig.Run(_rig.InFlight[0]);
+        Assert.Equal(["EVAL return", "EXEC"], _rig.InFlight);
+        _rig.RunAll();
+        Assert.Equal(":2 :3 :4", client.Read());
+    }
+
+    [Fact]
     public void Scripts_of_different_users_or_on_one_shard_are_not_grouped()
     {
         _rig.Format.Adopt(FormatLevels.Extended);
@@ -174,6 +213,7 @@ public sealed class RespCrossShardTests : IDisposable
         _rig.SetUsers("ada default=read,write", "bob default=read,write");
         _rig.Connect().Send("AUTH ada ada", Count);
         _rig.Connect().Send("AUTH bob bob", Count);
+        _rig.Time.AdvanceTo(_rig.Time.NowMs + (long)ScriptGroups.MaxGiveWay.TotalMilliseconds);
         Assert.Equal(4, _rig.InFlight.Length);
     }
 }
