@@ -6,6 +6,7 @@ using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
+using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Client.Serialization;
 using Grid.Formats.Operations;
@@ -29,6 +30,9 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
 {
     /// <summary>Each connection has a limit of its own. This one lets a thousand of them reach it.</summary>
     private const int MaxOperations = 1 << 20;
+
+    /// <summary>Keeps full batches on the direct connections. Each call of a script carries its text, so a few calls can fill one.</summary>
+    private const int MaxBatchBytes = ShardRouter.LargeBatchBytes - 1024;
 
     private readonly ConcurrentDictionary<string, Keyspace> _keyspaces = new(StringComparer.Ordinal);
     private readonly OperationDispatcher _dispatcher;
@@ -61,6 +65,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
             Timeout = application.Value.Timeout,
             Durability = isPersisted ? Durability.Persisted : Durability.Replicated,
             OperationsOutstandingMax = MaxOperations,
+            BatchBytesMax = MaxBatchBytes,
         };
         _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work, Environment.ProcessorCount), silo, time, Work, new Random())
         {
