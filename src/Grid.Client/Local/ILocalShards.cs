@@ -25,9 +25,11 @@ internal interface ILocalShards
     /// <param name="receiver">Identifies the request to <paramref name="later"/>.</param>
     /// <param name="later">Receives the reply, unless <paramref name="reply"/> is set.</param>
     /// <param name="inline">Whether the batch may execute on the calling thread.</param>
+    /// <param name="sentAt">A <see cref="System.Diagnostics.Stopwatch"/> timestamp. Batches that share it are counted together.</param>
     /// <param name="reply">The reply if it is already available. The caller must call <see cref="PooledBuffer.ReleaseReceived"/>.</param>
     /// <returns>False if the primary is not on this silo and nothing was sent.</returns>
-    bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, ILocalReplies later, bool inline, out PooledBuffer? reply);
+    bool TrySend(
+        int shard, PooledBuffer request, IReplyReceiver receiver, ILocalReplies later, bool inline, long sentAt, out PooledBuffer? reply);
 }
 
 /// <summary>Collects the replies of local primaries that were not ready when their batches were sent.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Transport;
@@ -34,7 +35,7 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
     {
         LocalBatch batch = new(shard, request, receiver, IsShort: true);
         IContinuations? continuations = null;
-        if ((AmbientContext.IsEmpty ? Submit(batch) : SubmitWithoutContext(batch)) is { } reply)
+        if ((AmbientContext.IsEmpty ? Submit(batch, Stopwatch.GetTimestamp()) : SubmitWithoutContext(batch)) is { } reply)
             Deliver(receiver, reply, ref continuations);
         return continuations;
     }
@@ -70,9 +71,10 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
             (_running, _waiting) = (_waiting, _running);
         using (FlushScope.Begin())
         {
+            long startedAt = Stopwatch.GetTimestamp();
             foreach (LocalBatch batch in _running.Batches)
             {
-                if (Submit(batch) is { } reply)
+                if (Submit(batch, startedAt) is { } reply)
                     _running.Replies.Add((batch.Receiver, reply));
             }
         }
@@ -100,12 +102,12 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
 
     private bool TrySchedule() => !_isScheduled && (_isScheduled = true);
 
-    private PooledBuffer? Submit(in LocalBatch batch) =>
-        shards.TrySend(batch.Shard, batch.Request, batch.Receiver, this, batch.IsShort, out PooledBuffer? reply)
+    private PooledBuffer? Submit(in LocalBatch batch, long sentAt) =>
+        shards.TrySend(batch.Shard, batch.Request, batch.Receiver, this, batch.IsShort, sentAt, out PooledBuffer? reply)
             ? reply
             : ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, "The shard's primary has just left this silo.").HandOver();
 
-    private PooledBuffer? SubmitWithoutContext(LocalBatch batch) => AmbientContext.RunWithout(() => Submit(batch));
+    private PooledBuffer? SubmitWithoutContext(LocalBatch batch) => AmbientContext.RunWithout(() => Submit(batch, Stopwatch.GetTimestamp()));
 
     private readonly record struct LocalBatch(int Shard, PooledBuffer Request, IReplyReceiver Receiver, bool IsShort);
 

@@ -19,18 +19,19 @@ internal sealed class InProcessShards(LocalShards shards, ReadExecutor reads) : 
 
     public SiloResult Query(SiloQuery query) => reads.Queries.Execute(query, Stopwatch.GetTimestamp());
 
-    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, ILocalReplies later, bool inline, out PooledBuffer? reply)
+    public bool TrySend(
+        int shard, PooledBuffer request, IReplyReceiver receiver, ILocalReplies later, bool inline, long sentAt, out PooledBuffer? reply)
     {
         reply = null;
         if (shards.Find(shard) is not { } host)
             return false;
-        LocalCall call = new(receiver, later, inline);
+        LocalCall call = new(receiver, later, inline, sentAt);
         host.Submit(call, request);
         reply = call.TakeReadyReply();
         return true;
     }
 
-    private sealed class LocalCall(IReplyReceiver receiver, ILocalReplies later, bool inline) : ReplyToken
+    private sealed class LocalCall(IReplyReceiver receiver, ILocalReplies later, bool inline, long sentAt) : ReplyToken(sentAt)
     {
         private PooledBuffer? _reply;
 
