@@ -15,6 +15,9 @@ internal readonly unsafe struct Cell(byte* start)
     /// <summary>The maximum cell size. At least four cells fit in a node.</summary>
     public const int MaxLength = 1008;
 
+    /// <summary>The size up to which a value fits in a cell with any key that does.</summary>
+    public const int MaxShortValueBytes = MaxLength - HeaderBytes - sizeof(ushort) - BlobMark;
+
     private const int HeaderBytes = 2;
     private const byte LongValueMark = 255;
     private const byte BlobMark = 255;

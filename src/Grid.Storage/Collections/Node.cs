@@ -103,16 +103,20 @@ internal readonly unsafe struct Node(byte* page)
     /// <summary>Starts to load the header and the slots of a typical node into the CPU cache.</summary>
     public void PrefetchSlots(bool isLeaf)
     {
-        for (int offset = 0; Sse.IsSupported && offset < PageBytes / (isLeaf ? 12 : 4); offset += CacheLineBytes)
+        for (int offset = 0, end = isLeaf ? PageBytes / 12 : PageBytes / 4; Sse.IsSupported && offset < end; offset += CacheLineBytes)
             Sse.Prefetch0(page + offset);
     }
 
-    /// <summary>Starts to load a cell into the CPU cache.</summary>
+    /// <summary>Starts to load the key of a cell into the CPU cache. Even a short one often spans two cache lines.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void PrefetchCell(int index)
+    public void PrefetchKey(int index)
     {
-        if (Sse.IsSupported)
-            Sse.Prefetch0(this[index].Start);
+        const int TypicalKeyBytes = 28;
+        if (!Sse.IsSupported)
+            return;
+        byte* start = this[index].Start;
+        Sse.Prefetch0(start);
+        Sse.Prefetch0(start + TypicalKeyBytes);
     }
 
     public bool HasCapacityFor(Cell cell) => UsedBytes + SlotBytes + cell.Length <= Capacity;

@@ -102,7 +102,10 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         if (!IsTree)
             return;
         heap.Reserve(_tree.Root);
-        heap.Blobs.Reserve(edit.Kind == ItemEditKind.Replace ? new Item(At(edit.Rank).Key, edit.Item.Value) : edit.Item);
+
+        // Finding the key of a replaced item takes a search. In a store without blobs, no key can make a short value need one.
+        bool needsKey = edit.Kind == ItemEditKind.Replace && (heap.Blobs.Bytes > 0 || edit.Item.Value.Length > Cell.MaxShortValueBytes);
+        heap.Blobs.Reserve(needsKey ? new Item(At(edit.Rank).Key, edit.Item.Value) : edit.Item);
     }
 
     /// <summary>Applies a prepared edit. If converting to a tree runs out of memory, nothing changes.</summary>

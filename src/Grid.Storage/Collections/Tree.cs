@@ -33,6 +33,8 @@ internal struct Tree
 /// <remarks>Create a new reader after the tree has changed.</remarks>
 internal struct TreeReader(Tree tree, BlobTable blobs)
 {
+    private const int MaxPrefetchedCells = 20;
+
     private Node _leaf;
     private long _leafRank;
     private int _leafCount;
@@ -94,28 +96,36 @@ internal struct TreeReader(Tree tree, BlobTable blobs)
         }
     }
 
-    /// <summary>Prefetches the seven cells that the next three steps of a binary search can compare.</summary>
-    private static void PrefetchCandidates(Node node, int low, int high)
+    /// <summary>Prefetches the cells that the next steps of a binary search can compare, and returns the number of those steps.</summary>
+    private static int PrefetchCandidates(Node node, int low, int high)
     {
-        int middle = (low + high) >>> 1, lower = (low + middle) >>> 1, upper = (middle + 1 + high) >>> 1, last = high - 1;
-        node.PrefetchCell(middle);
-        node.PrefetchCell(lower);
-        node.PrefetchCell(Math.Min(upper, last));
-        node.PrefetchCell((low + lower) >>> 1);
-        node.PrefetchCell((lower + 1 + middle) >>> 1);
-        node.PrefetchCell(Math.Min((middle + 1 + upper) >>> 1, last));
-        node.PrefetchCell(Math.Min((upper + 1 + high) >>> 1, last));
+        if (high - low <= MaxPrefetchedCells)
+        {
+            for (int index = low; index < high; index++)
+                node.PrefetchKey(index);
+            return MaxPrefetchedCells;
+        }
+
+        int middle = (low + high) >>> 1, lower = (low + middle) >>> 1, upper = (middle + 1 + high) >>> 1;
+        node.PrefetchKey(middle);
+        node.PrefetchKey(lower);
+        node.PrefetchKey(upper);
+        node.PrefetchKey((low + lower) >>> 1);
+        node.PrefetchKey((lower + 1 + middle) >>> 1);
+        node.PrefetchKey((middle + 1 + upper) >>> 1);
+        node.PrefetchKey((upper + 1 + high) >>> 1);
+        return 3;
     }
 
     /// <summary>Returns the first index from <paramref name="low"/> on whose key is not less than <paramref name="key"/>.</summary>
     private readonly int Search(Node node, int low, ReadOnlySpan<byte> key, out bool isEqual)
     {
-        bool isCold = tree.IsCold(node.Header.Level);
-        for (int high = node.Count, step = 0; low < high; step++)
+        int prefetchedSteps = tree.IsCold(node.Header.Level) ? 0 : int.MaxValue;
+        for (int high = node.Count; low < high; prefetchedSteps--)
         {
-            // Each comparison waits for the previous one. Loading the candidates of three steps together overlaps their cache misses.
-            if (isCold && step % 3 == 0)
-                PrefetchCandidates(node, low, high);
+            // Each comparison waits for the previous one. Loading the candidates of several steps together overlaps their cache misses.
+            if (prefetchedSteps == 0)
+                prefetchedSteps = PrefetchCandidates(node, low, high);
             int middle = (low + high) >>> 1;
             int order = Compare(blobs.KeyOf(node[middle]), key);
             if (order == 0)

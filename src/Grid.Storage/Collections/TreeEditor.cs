@@ -104,7 +104,10 @@ internal sealed unsafe class TreeEditor(NodeHeap heap)
             items = node.ItemsAt(index);
             Cell link = node[index];
             node = heap.Writable(link.Child);
-            link.SetChild(node);
+
+            // Writing the same address would still take the cache line from other CPUs.
+            if (node.Page != link.Child.Page)
+                link.SetChild(node);
         }
 
         _path[0] = (node, (int)rank);
