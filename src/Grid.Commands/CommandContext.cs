@@ -219,7 +219,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     /// <summary>Checks a keyspace's name and the caller's permissions on it. The engine does this for each command's own keyspace.</summary>
     public void Demand(string keyspace, KeyAccess access)
     {
-        if (keyspace.Length == 0 || keyspace[0] == 0 || Encoding.UTF8.GetByteCount(keyspace) > MaxKeyspaceNameBytes)
+        if (keyspace.Length == 0 || keyspace[0] == 0 || IsTooLong(keyspace))
             throw new CommandException("ERR invalid keyspace name");
         if (_call.Principal != 0 && (access & ~_call.Host.Permissions(_call.Principal, keyspace)) is not KeyAccess.None and var missing)
         {
@@ -354,6 +354,10 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         AwaitedFormatLevel = level;
         throw CommandException.FormatLevel(level, feature, problem: null);
     }
+
+    /// <summary>A character has at most three bytes, so a short name needs no count.</summary>
+    private static bool IsTooLong(string keyspace) =>
+        keyspace.Length > MaxKeyspaceNameBytes / 3 && Encoding.UTF8.GetByteCount(keyspace) > MaxKeyspaceNameBytes;
 
     private static string Describe(Exception failure) => failure switch
     {

@@ -1,5 +1,3 @@
-using System.Collections.Frozen;
-using System.Text;
 using Grid.Commands.Algebra;
 using Grid.Commands.Batches;
 using Grid.Commands.Databases;
@@ -15,19 +13,16 @@ using Grid.Commands.SortedSets;
 using Grid.Commands.Streams;
 using Grid.Commands.Strings;
 using Grid.Commands.Transfer;
+using Grid.Formats.Commands;
 
 namespace Grid.Commands;
 
 /// <summary>An immutable set of commands by name.</summary>
 internal sealed class CommandTable
 {
-    private const int MaxNameLength = 32;
+    private readonly CommandNames<CommandSpec> _names;
 
-    private readonly FrozenDictionary<string, CommandSpec>.AlternateLookup<ReadOnlySpan<char>> _byName;
-
-    private CommandTable(IEnumerable<CommandSpec> commands) => _byName = commands
-        .ToFrozenDictionary(static command => command.Name, StringComparer.OrdinalIgnoreCase)
-        .GetAlternateLookup<ReadOnlySpan<char>>();
+    private CommandTable(IEnumerable<CommandSpec> commands) => _names = new(commands, static command => command.Name);
 
     /// <summary>The commands that need nothing from the host.</summary>
     public static CommandTable Standard { get; } = new(
@@ -56,17 +51,11 @@ internal sealed class CommandTable
         .. PieceCommands.All,
     ]);
 
-    public IReadOnlyList<CommandSpec> All => _byName.Dictionary.Values;
+    public IReadOnlyList<CommandSpec> All => _names.All;
 
     /// <summary>Returns a table with additional commands.</summary>
     public CommandTable With(IEnumerable<CommandSpec> commands) => new([.. All, .. commands]);
 
     /// <summary>Returns the command with a name in any case, or null.</summary>
-    public CommandSpec? Find(ReadOnlySpan<byte> name)
-    {
-        Span<char> text = stackalloc char[MaxNameLength];
-        return Ascii.ToUtf16(name, text, out int length) == System.Buffers.OperationStatus.Done && _byName.TryGetValue(text[..length], out CommandSpec? command)
-            ? command
-            : null;
-    }
+    public CommandSpec? Find(ReadOnlySpan<byte> name) => _names.Find(name);
 }

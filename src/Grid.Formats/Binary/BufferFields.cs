@@ -51,10 +51,16 @@ public static class BufferFields
     internal static void WriteVarLong(this PooledBuffer buffer, long value) => buffer.Advance(WriteVarLong(buffer.GetSpan(VarLongBytesMax), value));
 
     /// <summary>Appends the bytes with a varint length prefix.</summary>
-    public static void WriteBytes(this PooledBuffer buffer, ReadOnlySpan<byte> value)
+    public static void WriteBytes(this PooledBuffer buffer, ReadOnlySpan<byte> value) =>
+        buffer.Advance(WriteBytes(buffer.GetSpan(VarIntLength(value.Length) + value.Length), 0, value));
+
+    /// <summary>Writes bytes with a varint length prefix at <paramref name="position"/> and returns the position after them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal static int WriteBytes(Span<byte> destination, int position, ReadOnlySpan<byte> value)
     {
-        buffer.WriteVarInt(value.Length);
-        buffer.Write(value);
+        position = WriteVarLong(destination, position, value.Length);
+        value.CopyTo(destination[position..]);
+        return position + value.Length;
     }
 
     /// <summary>Appends a UTF-8 string with a varint length prefix.</summary>

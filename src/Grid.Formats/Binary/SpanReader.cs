@@ -46,18 +46,19 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
     public int ReadVarInt() => (uint)Position < (uint)_data.Length && _data[Position] < 0x80 ? _data[Position++] : ReadLongerVarInt();
 
     /// <summary>Reads a number in base 128, least significant group first, of at most nine bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public long ReadVarLong()
     {
         ulong result = 0;
-        for (int shift = 0; shift < 63; shift += 7)
+        for (int shift = 0; ; shift += 7)
         {
+            if (shift == 63)
+                ThrowTooLong(Position);
             byte b = ReadByte();
             result |= (ulong)(b & 0x7F) << shift;
             if ((b & 0x80) == 0)
                 return (long)result;
         }
-
-        throw new MalformedException($"A number at byte {Position} does not fit in 63 bits.");
     }
 
     /// <summary>Reads the next <paramref name="count"/> bytes.</summary>
@@ -77,6 +78,8 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
     /// <summary>A separate method, because formatting the message would keep the caller from being inlined.</summary>
     private static void ThrowIncomplete(int count, int position, int remaining) =>
         throw new MalformedException($"Expected {count} bytes at byte {position}, but only {remaining} remain.");
+
+    private static void ThrowTooLong(int position) => throw new MalformedException($"A number at byte {position} does not fit in 63 bits.");
 
     private int ReadLongerVarInt()
     {

@@ -126,8 +126,8 @@ public sealed class PooledBuffer : IBufferWriter<byte>
     /// <inheritdoc/>
     public void Advance(int count)
     {
-        ArgumentOutOfRangeException.ThrowIfNegative(count);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(count, Array.Length - _length);
+        if ((uint)count > (uint)(_array.Length - _length))
+            ThrowInvalidCount(count);
         _length += count;
     }
 
@@ -135,7 +135,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
         EnsureCapacity(sizeHint);
-        return Array.AsMemory(_length);
+        return _array.AsMemory(_length);
     }
 
     /// <inheritdoc/>
@@ -143,7 +143,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>
     public Span<byte> GetSpan(int sizeHint = 0)
     {
         EnsureCapacity(sizeHint);
-        return Array.AsSpan(_length);
+        return _array.AsSpan(_length);
     }
 
     /// <summary>Appends <paramref name="bytes"/>, growing if needed.</summary>
@@ -171,12 +171,22 @@ public sealed class PooledBuffer : IBufferWriter<byte>
         return true;
     }
 
+    /// <summary>A released buffer has no capacity, so only <see cref="Grow"/> has to check for one.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void EnsureCapacity(int sizeHint)
     {
         int needed = Math.Max(sizeHint, 1);
-        if (Array.Length - _length >= needed)
-            return;
-        int size = (int)Math.Min(Math.Max((long)_length + needed, 2L * _array.Length), System.Array.MaxLength);
+        if (_array.Length - _length < needed)
+            Grow(needed);
+    }
+
+    private void ThrowInvalidCount(int count) =>
+        throw new ArgumentOutOfRangeException(nameof(count), count, $"The count must be from 0 to {Array.Length - _length}.");
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void Grow(int needed)
+    {
+        int size = (int)Math.Min(Math.Max((long)_length + needed, 2L * Array.Length), System.Array.MaxLength);
         byte[] larger = BytePool.Instance.Rent(size);
         _array.AsSpan(0, _length).CopyTo(larger);
         BytePool.Instance.Return(_array);

@@ -14,12 +14,15 @@ internal sealed class ReusableBuffer
     /// <param name="isReused">False to give back even a small array.</param>
     public void Clear(bool isReused = true)
     {
-        if (_buffer is not null && (!isReused || _buffer.Capacity > MaxRetainedBytes))
+        if (_buffer is not { } buffer)
+            return;
+        if (isReused && buffer.Capacity <= MaxRetainedBytes)
         {
-            _buffer.Release();
-            _buffer = null;
+            buffer.Truncate(0);
+            return;
         }
 
-        _buffer?.Truncate(0);
+        buffer.Release();
+        _buffer = null;
     }
 }

@@ -28,14 +28,7 @@ internal readonly ref struct Item(ReadOnlySpan<byte> key, ReadOnlySpan<byte> val
     public static Item Read(scoped ref SpanReader reader) => new(reader.ReadBytes(), reader.ReadBytes());
 
     /// <summary>Writes the packed form at the start of <paramref name="destination"/>.</summary>
-    public void Pack(Span<byte> destination)
-    {
-        int at = BufferFields.WriteVarInt(destination, Key.Length);
-        Key.CopyTo(destination[at..]);
-        at += Key.Length;
-        at += BufferFields.WriteVarInt(destination[at..], Value.Length);
-        Value.CopyTo(destination[at..]);
-    }
+    public void Pack(Span<byte> destination) => BufferFields.WriteBytes(destination, BufferFields.WriteBytes(destination, 0, Key), Value);
 
     /// <summary>Appends the packed form.</summary>
     public void Write(PooledBuffer buffer)

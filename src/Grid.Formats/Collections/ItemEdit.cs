@@ -43,13 +43,11 @@ internal readonly ref struct ItemEdit
     {
         var kind = (ItemEditKind)reader.ReadByte();
         long rank = reader.ReadVarLong();
-        return kind switch
-        {
-            ItemEditKind.Insert => Insert(rank, Item.Read(ref reader)),
-            ItemEditKind.Replace => Replace(rank, reader.ReadBytes()),
-            ItemEditKind.Remove => Remove(rank, reader.ReadVarLong()),
-            _ => throw new MalformedException($"Collection edit kind {(byte)kind} is not known to this version."),
-        };
+        if (kind is 0 or > ItemEditKind.Remove)
+            ThrowUnknown(kind);
+        ReadOnlySpan<byte> key = kind == ItemEditKind.Insert ? reader.ReadBytes() : default;
+        ReadOnlySpan<byte> value = kind == ItemEditKind.Remove ? default : reader.ReadBytes();
+        return new() { Kind = kind, Rank = rank, Count = kind == ItemEditKind.Remove ? reader.ReadVarLong() : 0, Item = new(key, value) };
     }
 
     /// <summary>Returns whether the edit can be applied to a collection of <paramref name="items"/> items.</summary>
@@ -62,17 +60,16 @@ internal readonly ref struct ItemEdit
 
     public void Write(PooledBuffer buffer)
     {
-        Span<byte> head = buffer.GetSpan(1 + (2 * BufferFields.VarLongBytesMax));
-        head[0] = (byte)Kind;
-        int length = 1 + BufferFields.WriteVarLong(head[1..], Rank);
-        if (Kind == ItemEditKind.Remove)
-            length += BufferFields.WriteVarLong(head[length..], Count);
-        buffer.Advance(length);
+        Span<byte> bytes = buffer.GetSpan(MaxLength);
+        bytes[0] = (byte)Kind;
+        int at = BufferFields.WriteVarLong(bytes, 1, Rank);
         if (Kind == ItemEditKind.Insert)
-            Item.Write(buffer);
-        else if (Kind == ItemEditKind.Replace)
-            buffer.WriteBytes(Item.Value);
+            at = BufferFields.WriteBytes(bytes, at, Item.Key);
+        buffer.Advance(Kind == ItemEditKind.Remove ? BufferFields.WriteVarLong(bytes, at, Count) : BufferFields.WriteBytes(bytes, at, Item.Value));
     }
+
+    private static void ThrowUnknown(ItemEditKind kind) =>
+        throw new MalformedException($"Collection edit kind {(byte)kind} is not known to this version.");
 
     private static int LengthOf(long number) => 1 + (int)(ulong.Log2((ulong)number) / 7);
 }

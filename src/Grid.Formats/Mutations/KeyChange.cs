@@ -42,6 +42,8 @@ internal enum KeyChangeKind : byte
 /// <remarks>The changes apply in order. Apart from moves and events, a key occurs at most once in a mutation.</remarks>
 internal readonly ref struct KeyChange
 {
+    private const int MaxOverheadBytes = 2 + (3 * BufferFields.VarIntBytesMax) + BufferFields.VarLongBytesMax;
+
     public KeyChangeKind Kind { get; init; }
 
     public int Keyspace { get; init; }
@@ -79,15 +81,14 @@ internal readonly ref struct KeyChange
 
     public void Write(PooledBuffer buffer)
     {
-        buffer.WriteByte((byte)Kind);
-        buffer.WriteVarInt(Keyspace);
-        buffer.WriteBytes(Key);
+        Span<byte> bytes = buffer.GetSpan(MaxOverheadBytes + Key.Length + (HasBody(Kind) ? Body.Length : 0));
+        bytes[0] = (byte)Kind;
+        int at = BufferFields.WriteBytes(bytes, BufferFields.WriteVarLong(bytes, 1, Keyspace), Key);
         if (Kind == KeyChangeKind.Create)
-            buffer.WriteByte((byte)Type);
+            bytes[at++] = (byte)Type;
         if (HasExpiry(Kind))
-            buffer.Advance(BufferFields.WriteVarLong(buffer.GetSpan(BufferFields.VarLongBytesMax), ExpiryUnixMs));
-        if (HasBody(Kind))
-            buffer.WriteBytes(Body);
+            at = BufferFields.WriteVarLong(bytes, at, ExpiryUnixMs);
+        buffer.Advance(HasBody(Kind) ? BufferFields.WriteBytes(bytes, at, Body) : at);
     }
 
     private static bool HasExpiry(KeyChangeKind kind) => kind is not (KeyChangeKind.Delete or KeyChangeKind.MoveFrom or KeyChangeKind.Events);

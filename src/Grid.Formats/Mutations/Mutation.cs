@@ -227,19 +227,18 @@ public readonly ref struct Mutation
     /// <summary>Writes a mutation that evicts a session.</summary>
     public static int WriteEvictSession(Span<byte> log, int session) => WriteHead(log, MutationKind.EvictSession, session, default, null);
 
+    /// <summary>Returns the compound mutation that <see cref="WriteCompound"/> writes, without its <see cref="Length"/>.</summary>
+    internal static Mutation Compound(
+        int keyspace, uint routingHash, ReadOnlySpan<byte> changes, MutationOrigin origin, long result, ReadOnlySpan<byte> reply) =>
+        new(MutationKind.Compound) { Origin = origin, Result = result, Keyspace = keyspace, RoutingHash = routingHash, Key = reply, Value = changes };
+
     /// <summary>Writes a compound mutation. Its size is at most <see cref="LengthMax"/> of the reply and the changes.</summary>
     internal static int WriteCompound(
         Span<byte> log, int keyspace, uint routingHash, ReadOnlySpan<byte> changes, in MutationOrigin origin, long result, ReadOnlySpan<byte> reply)
     {
         int i = WriteHead(log, MutationKind.Compound, keyspace, origin, result);
         BinaryPrimitives.WriteUInt32LittleEndian(log[i..], routingHash);
-        i += 4;
-        i += BufferFields.WriteVarInt(log[i..], reply.Length);
-        reply.CopyTo(log[i..]);
-        i += reply.Length;
-        i += BufferFields.WriteVarInt(log[i..], changes.Length);
-        changes.CopyTo(log[i..]);
-        return i + changes.Length;
+        return BufferFields.WriteBytes(log, BufferFields.WriteBytes(log, i + 4, reply), changes);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Grid.Client;
 using Grid.Formats.Binary;
@@ -19,6 +20,7 @@ internal sealed class RequestParser
 
     private const int LineBreakBytes = 2;
     private const int MaxRetainedArguments = 64;
+    private const int MaxShortLength = 999;
 
     private readonly ReusableBuffer _command = new();
     private readonly ReusableBuffer _line = new();
@@ -49,9 +51,10 @@ internal sealed class RequestParser
                 if (ReadBulk(ref input) && --_argumentsLeft == 0)
                     return true;
             }
-            else if (_argumentsLeft > 0 && !_hasPartialLine && TryReadShortLength(ref input, out int length))
+            else if (!_hasPartialLine && TryReadShortParts(ref input, isAnonymous))
             {
-                BeginBulk(length, isAnonymous);
+                if (_argumentsLeft == 0)
+                    return true;
             }
             else if (TryReadLine(ref input, out ReadOnlySpan<byte> line))
             {
@@ -83,20 +86,19 @@ internal sealed class RequestParser
         return line[^1] == '\r' && NumberText.TryParse(line[1..^1], out length);
     }
 
-    /// <summary>Reads the line before an argument of 1 to 999 bytes without searching for its end. Consumes nothing otherwise.</summary>
-    private static bool TryReadShortLength(ref ReadOnlySpan<byte> input, out int length)
+    /// <summary>Reads a line with a prefix and a number from 1 to <see cref="MaxShortLength"/> without searching for its end.</summary>
+    /// <returns>The size of the line, or 0 if the input starts with anything else.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int ReadShortLength(ReadOnlySpan<byte> input, char prefix, out int length)
     {
         const int MaxDigits = 3;
         length = 0;
-        if (input.Length < 1 + MaxDigits + LineBreakBytes || input[0] != '$' || input[1] == '0')
-            return false;
+        if (input.Length < 1 + MaxDigits + LineBreakBytes || input[0] != prefix || input[1] == '0')
+            return 0;
         int end = 1;
         for (; end <= MaxDigits && char.IsAsciiDigit((char)input[end]); end++)
             length = (10 * length) + (input[end] - '0');
-        if (end == 1 || input[end] != '\r' || input[end + 1] != '\n')
-            return false;
-        input = input[(end + LineBreakBytes)..];
-        return true;
+        return end > 1 && input[end..] is [(byte)'\r', (byte)'\n', ..] ? end + LineBreakBytes : 0;
     }
 
     private static int ParseBulkLength(ReadOnlySpan<byte> line)
@@ -106,6 +108,35 @@ internal sealed class RequestParser
         if (!TryParseLength(line, out long length) || length is < 0 or > MaxBulkBytes)
             throw new ProtocolException("invalid bulk length");
         return (int)length;
+    }
+
+    /// <summary>Reads the usual parts of a command, each in one step: a small count, and short arguments that have arrived completely.</summary>
+    /// <returns>Whether it has consumed anything.</returns>
+    private bool TryReadShortParts(ref ReadOnlySpan<byte> input, bool isAnonymous)
+    {
+        ReadOnlySpan<byte> rest = input;
+        if (_argumentsLeft == 0 && ReadShortLength(rest, '*', out int count) is > 0 and var line)
+        {
+            BeginArguments(count, isAnonymous);
+            rest = rest[line..];
+        }
+
+        PooledBuffer command = _command.Buffer;
+        while (_argumentsLeft > 0
+            && command.Length <= MaxCommandBytes - MaxShortLength
+            && ReadShortLength(rest, '$', out int length) is > 0 and var start
+            && rest.Length >= start + length + LineBreakBytes
+            && rest[(start + length)..] is [(byte)'\r', (byte)'\n', ..])
+        {
+            command.WriteBytes(rest.Slice(start, length));
+            _ranges.Add((command.Length - length, length));
+            rest = rest[(start + length + LineBreakBytes)..];
+            _argumentsLeft--;
+        }
+
+        bool hasRead = rest.Length < input.Length;
+        input = rest;
+        return hasRead;
     }
 
     /// <summary>Reads up to the next line feed, which is not part of <paramref name="line"/>.</summary>
@@ -133,16 +164,25 @@ internal sealed class RequestParser
     /// <returns>Whether the line is a complete inline command.</returns>
     private bool BeginCommand(ReadOnlySpan<byte> line, bool isAnonymous)
     {
-        _command.Clear();
-        _ranges.Clear();
         if (line is not [(byte)'*', ..])
+        {
+            BeginArguments(0, isAnonymous);
             return InlineCommand.Encode(line, _command.Buffer, _ranges);
+        }
+
         if (!TryParseLength(line, out long count) || count > MaxArguments)
             throw new ProtocolException("invalid multibulk length");
+        BeginArguments((int)Math.Max(count, 0), isAnonymous);
+        return false;
+    }
+
+    private void BeginArguments(int count, bool isAnonymous)
+    {
         if (isAnonymous && count > MaxAnonymousArguments)
             throw new ProtocolException("unauthenticated multibulk length");
-        _argumentsLeft = (int)Math.Max(count, 0);
-        return false;
+        _command.Clear();
+        _ranges.Clear();
+        _argumentsLeft = count;
     }
 
     private void BeginBulk(int length, bool isAnonymous)

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
 using Grid.Commands.Streams;
@@ -10,23 +9,21 @@ namespace Grid.Resp.Sessions;
 /// <summary>The commands of the RESP port by name. Immutable.</summary>
 internal sealed class RespCommandTable
 {
-    private const int MaxNameLength = 32;
     private const int MaxQuotedLength = 128;
 
-    private readonly FrozenDictionary<string, RespCommand>.AlternateLookup<ReadOnlySpan<char>> _byName;
+    private readonly CommandNames<RespCommand> _names;
     private readonly FrozenDictionary<string, RespCommand> _indexed;
 
     /// <summary>Creates a table, and for each group of subcommands HELP and, if it has none, a parent command.</summary>
     public RespCommandTable(IEnumerable<RespCommand> commands)
     {
-        _byName = commands
+        IEnumerable<RespCommand> parents = commands
             .GroupBy(static command => command.Name.Split(' ')[0])
             .Select(static group => (group.SingleOrDefault(command => command.Name == group.Key) ?? new RespCommand(group.Key, -2)) with
             {
                 Subcommands = WithHelp(group.Key, [.. group.Where(command => command.Name != group.Key)]),
-            })
-            .ToFrozenDictionary(static command => command.Name, StringComparer.OrdinalIgnoreCase)
-            .GetAlternateLookup<ReadOnlySpan<char>>();
+            });
+        _names = new(parents, static command => command.Name);
         Indexed = [.. All.SelectMany(static command => command.Subcommands.Prepend(command))];
         foreach ((int index, RespCommand command) in Indexed.Index())
             command.Index = index;
@@ -37,19 +34,13 @@ internal sealed class RespCommandTable
     public IReadOnlyList<RespCommand> Indexed { get; }
 
     /// <summary>The commands in alphabetical order, without subcommands.</summary>
-    public IEnumerable<RespCommand> All => _byName.Dictionary.Values.OrderBy(static command => command.Name, StringComparer.Ordinal);
+    public IEnumerable<RespCommand> All => _names.All.OrderBy(static command => command.Name, StringComparer.Ordinal);
 
     /// <summary>Returns the command or subcommand with a <see cref="RespCommand.Name"/>, or null.</summary>
     public RespCommand? FindIndexed(string name) => _indexed.GetValueOrDefault(name);
 
     /// <summary>Returns the command with a name in any case, or null.</summary>
-    public RespCommand? Find(ReadOnlySpan<byte> name)
-    {
-        Span<char> text = stackalloc char[MaxNameLength];
-        return Ascii.ToUtf16(name, text, out int length) == OperationStatus.Done && _byName.TryGetValue(text[..length], out RespCommand? command)
-            ? command
-            : null;
-    }
+    public RespCommand? Find(ReadOnlySpan<byte> name) => _names.Find(name);
 
     /// <summary>Returns the command or subcommand that the arguments name.</summary>
     /// <exception cref="CommandException">There is none, or it does not accept this many arguments.</exception>

@@ -100,7 +100,8 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         long offset = term.Append(Mutation.WriteCompound(log, keyspace.Data.Id, (uint)hash, changes, origin, result, reply));
         try
         {
-            CompoundApplier.Apply(term.Copy.Store, term.Copy.Sessions, Mutation.Read(log), EntryVersion.Pack(term.Epoch, offset));
+            Mutation mutation = Mutation.Compound(keyspace.Data.Id, (uint)hash, changes, origin, result, reply);
+            CompoundApplier.Apply(term.Copy.Store, term.Copy.Sessions, mutation, EntryVersion.Pack(term.Epoch, offset));
             return offset;
         }
         catch (OutOfMemoryException) when (term.Copy.Store.UnfinishedSteps == 0)
