@@ -21,17 +21,18 @@ public sealed class MutantTests(ITestOutputHelper output)
     /// </summary>
     private static readonly Dictionary<string, long> FirstSeeds = new(StringComparer.Ordinal)
     {
-        [nameof(Mutant.AbortsLaterRound)] = 46,
+        [nameof(Mutant.AbortsLaterRound)] = 48,
         [nameof(Mutant.AppliesAnyPrepare)] = 13,
         [nameof(Mutant.ChecksOnlyRoutingKey)] = 5,
         [nameof(Mutant.CountsOwnPause)] = 8,
         [nameof(Mutant.CountsSilenceWhileCutOff)] = 22,
         [nameof(Mutant.CutsAppliedData)] = 10,
         [nameof(Mutant.EndsLoadedLinks)] = 10,
+        [nameof(Mutant.ExpiresLockedKeys)] = 92,
         [nameof(Mutant.ForgetsActiveClient)] = 9,
         [nameof(Mutant.ForgetsFirstWrite)] = 99,
-        [nameof(Mutant.ForgetsReadLocks)] = 74,
-        [nameof(Mutant.ForgetsWriteLocks)] = 8,
+        [nameof(Mutant.ForgetsReadLocks)] = 220,
+        [nameof(Mutant.ForgetsWriteLocks)] = 36,
         [nameof(Mutant.IgnoresHigherEpoch)] = 14,
         [nameof(Mutant.IgnoresLineage)] = 9,
         [nameof(Mutant.LeavesInboxOpen)] = 11,

@@ -100,11 +100,8 @@ public sealed partial class ShardPrimary
             case OrderVerdict.Execute:
                 ExecuteBatch(token, request, header, operations, now);
                 break;
-            case OrderVerdict.Stale when _executor.Waiting.HasYielded(header.Client):
-                _executor.Waiting.AddDuplicate(header.Client, token, StaleRefusal());
-                break;
             case OrderVerdict.Stale:
-                ReplyStale(token);
+                OnDuplicate(new DuplicateBatch(header.Client, header.Number, token, StaleRefusal()));
                 break;
             case OrderVerdict.Crowded:
                 _output.Reply(token, ReplyHeader.Refusal(
@@ -145,6 +142,14 @@ public sealed partial class ShardPrimary
 
     private void ReplyResend(object token, long next) =>
         _output.Reply(token, ReplyHeader.Refusal(BatchStatus.ResendFrom, _epoch, $"Batches from {next} on are missing.", next));
+
+    private void OnDuplicate(DuplicateBatch duplicate)
+    {
+        if (_executor.Waiting.HasYielded(duplicate.Client))
+            _executor.Waiting.AddDuplicate(duplicate);
+        else if (!Transactions.Calls.TryHold(duplicate))
+            duplicate.Reject(_term);
+    }
 
     private void ReplyStale(object token) => _output.Reply(token, StaleRefusal());
 

@@ -8,10 +8,13 @@ namespace Grid.Replication.Transactions;
 /// <summary>A batch that has continued past calls that cross shards. Its reply has a gap for each of them until all have ended.</summary>
 internal sealed class OpenBatch
 {
+    private const int MaxDuplicates = 16;
+
     /// <summary>The batch's state after its last operation.</summary>
     public BatchRun Run;
 
     private readonly List<(int Position, CrossShardCall Call)> _calls = [];
+    private List<DuplicateBatch>? _duplicates;
     private int _running;
 
     /// <summary>The request's token, or null while the batch executes and after it has been answered.</summary>
@@ -37,6 +40,22 @@ internal sealed class OpenBatch
 
     /// <summary>Takes over the batch after its last operation.</summary>
     public void Close(object token, in BatchRun run) => (Token, Run) = (token, run);
+
+    /// <summary>Holds a duplicate until <see cref="RejectDuplicates"/>. Returns false if the batch is not closed, or has too many.</summary>
+    public bool TryHold(DuplicateBatch duplicate)
+    {
+        if (Token is null || _duplicates?.Count == MaxDuplicates)
+            return false;
+        (_duplicates ??= []).Add(duplicate);
+        return true;
+    }
+
+    /// <summary>Rejects the duplicates, after the batch's own reply.</summary>
+    public void RejectDuplicates(PrimaryTerm term)
+    {
+        for (int i = 0; i < _duplicates?.Count; i++)
+            _duplicates[i].Reject(term);
+    }
 
     /// <summary>Returns the complete reply, and adds what the results depend on to <see cref="Run"/>.</summary>
     public PooledBuffer Assemble(PrimaryTerm term)
@@ -72,5 +91,6 @@ internal sealed class OpenBatch
         Token = null;
         Run.Reply.Release();
         term.Output.Reply(token, ReplyHeader.Refusal(Run.MayBeApplied ? BatchStatus.Indeterminate : BatchStatus.NotPrimary, 0, reason));
+        RejectDuplicates(term);
     }
 }

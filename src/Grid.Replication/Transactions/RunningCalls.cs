@@ -59,6 +59,11 @@ internal sealed class RunningCalls(PrimaryTerm term)
             call.HasLostSession |= call.Run.Header.Client == client;
     }
 
+    /// <summary>Holds a duplicate until the calls of its batch have ended. Returns false if none is running.</summary>
+    public bool TryHold(DuplicateBatch duplicate) => _calls.Values
+        .FirstOrDefault(call => (call.Run.Header.Client, call.Run.Header.Number) == (duplicate.Client, duplicate.Number))
+        ?.Batch.TryHold(duplicate) is true;
+
     /// <summary>Returns whether another call may start. Otherwise makes the batch wait.</summary>
     public bool HasCapacity(ref BatchRun run) => (_calls.Count < MaxCalls && _bytes <= term.Options.UncommittedBytesMax) || Wait(ref run);
 

@@ -43,7 +43,7 @@ internal sealed partial class BatchExecutor
         Entries = new EntryWriter(term, _sessions);
         Limits = new MemoryLimits(term, links, Keyspaces, new Evictor(term, Keyspaces, Entries, admission));
         _logStall = new LogStall(term);
-        Waiting = new WaitingWrites(term);
+        Waiting = new WaitingWrites(term, duplicate => Transactions!.Calls.TryHold(duplicate));
         _plainSets = new PlainSetWriter(term, Limits, admission);
         SilentShards = new SilentShards(term.Locks);
         _gate = new LockGate(term.Locks, SilentShards);
@@ -106,8 +106,10 @@ internal sealed partial class BatchExecutor
     /// <summary>Replies to a batch once it has been executed and its calls across shards have ended.</summary>
     public void ReplyIfComplete(OpenBatch batch, Instant now)
     {
-        if (batch.IsComplete)
-            Reply(batch.Token!, batch.Assemble(_term), batch.Run, now);
+        if (!batch.IsComplete)
+            return;
+        Reply(batch.Token!, batch.Assemble(_term), batch.Run, now);
+        batch.RejectDuplicates(_term);
     }
 
     /// <summary>Executes the remaining operations of a batch and replies, unless one of them must wait.</summary>

@@ -4,7 +4,9 @@ using Grid.Formats.Operations;
 namespace Grid.Replication.Primary.Execution;
 
 /// <summary>The batches whose next operation waits for room or for a worker thread, and the later batches of the same clients.</summary>
-internal sealed class WaitingWrites(PrimaryTerm term)
+/// <param name="term">The term.</param>
+/// <param name="tryHold">Takes over the duplicate of a batch that has been executed but is still open.</param>
+internal sealed class WaitingWrites(PrimaryTerm term, Predicate<DuplicateBatch> tryHold)
 {
     /// <summary>How long a client's writes wait without progress before they are rejected.</summary>
     public const int MaxWaitMs = 5000;
@@ -27,13 +29,10 @@ internal sealed class WaitingWrites(PrimaryTerm term)
     /// <summary>Returns whether a client's batches wait only for a worker thread.</summary>
     public bool HasYielded(ulong client) => Find(client) is { } line && !AwaitsRoom(line);
 
-    /// <summary>
-    /// Holds the rejection of a duplicate until its client's waiting batches have ended. If it overtook them, the client would abandon
-    /// them and send copies, and calls that take longer than its resend interval would never complete.
-    /// </summary>
-    public void AddDuplicate(ulong client, object token, PooledBuffer rejection)
+    /// <summary>Holds a duplicate until its client's waiting batches have been executed.</summary>
+    public void AddDuplicate(DuplicateBatch duplicate)
     {
-        (Find(client)!.Batches.Last().Duplicates ??= []).Add((token, rejection));
+        (Find(duplicate.Client)!.Batches.Last().Duplicates ??= []).Add(duplicate);
         _batches++;
     }
 
@@ -73,7 +72,7 @@ internal sealed class WaitingWrites(PrimaryTerm term)
             if (!batch.IsRunning)
                 batch.Run.Reply.Release();
             term.Output.Reply(batch.Token, ReplyHeader.Refusal(status, 0, reason));
-            RejectDuplicates(batch);
+            batch.Duplicates?.ForEach(duplicate => duplicate.Reject(term));
         }
 
         _lines.Clear();
@@ -110,8 +109,11 @@ internal sealed class WaitingWrites(PrimaryTerm term)
         if (batch.Duplicates is not { } duplicates)
             return;
         _batches -= duplicates.Count;
-        foreach ((object token, PooledBuffer rejection) in duplicates)
-            term.Output.Reply(token, rejection);
+        foreach (DuplicateBatch duplicate in duplicates)
+        {
+            if (!tryHold(duplicate))
+                duplicate.Reject(term);
+        }
     }
 
     private Line? Find(ulong client)
@@ -146,7 +148,7 @@ internal sealed class WaitingWrites(PrimaryTerm term)
 
         public PooledBuffer Request => request;
 
-        public List<(object Token, PooledBuffer Rejection)>? Duplicates { get; set; }
+        public List<DuplicateBatch>? Duplicates { get; set; }
 
         /// <summary>Stays set if the batch throws, which leaves its effects and the owner of its reply unknown.</summary>
         public bool IsRunning { get; set; }

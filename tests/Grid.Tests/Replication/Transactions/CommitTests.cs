@@ -55,6 +55,26 @@ public sealed class CommitTests
         _shards.AssertNothingRemains();
     }
 
+    /// <summary>After the rejection, a client abandons the batch and sends a copy, so a read that outlasts its resend interval would never end.</summary>
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void The_duplicate_of_a_batch_is_rejected_only_after_its_calls_have_ended(bool waitsFirst, bool endsTerm)
+    {
+        if (waitsFirst)
+            _shards.Begin(Transfer("0a", "2c"));
+        Ticket read = _shards.Begin(0, [Op.Get("0a"), Command("MGET", "0b", "1b")], client: 7, firstOperation: 1);
+        Ticket duplicate = _shards.Resend();
+        _shards.Deliver(static envelope => envelope.Shard == 1);
+        Assert.True(read.IsWaiting && duplicate.IsWaiting);
+        if (endsTerm)
+            _shards.Restart(0);
+        _shards.Deliver();
+        Assert.False(read.IsWaiting || duplicate.IsWaiting);
+        _shards.AssertNothingRemains();
+    }
+
     [Fact]
     public void Each_message_can_be_lost_once()
     {

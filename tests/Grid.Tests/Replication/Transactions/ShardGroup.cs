@@ -28,6 +28,7 @@ internal sealed class ShardGroup : IShardMessenger
     private readonly PrimaryOptions _options;
     private long _operations;
     private long _batches;
+    private (int Shard, byte[] Request) _last;
 
     public ShardGroup(PrimaryOptions? options = null)
     {
@@ -71,7 +72,16 @@ internal sealed class ShardGroup : IShardMessenger
     {
         PooledBuffer request = Requests.Build(operations, durability, client, shard: shard, firstOperation: firstOperation, repeats: repeats);
         RequestHeader.PatchOrder(request, ++_batches, this[shard].Core.Epoch, acknowledgedBelow: _batches, TimeoutMs);
+        _last = (shard, request.Span.ToArray());
         return this[shard].Execute(request);
+    }
+
+    /// <summary>Sends the last request again with the same number.</summary>
+    public Ticket Resend()
+    {
+        PooledBuffer request = PooledBuffer.Rent(_last.Request.Length);
+        request.Write(_last.Request);
+        return this[_last.Shard].Execute(request);
     }
 
     public Result Do(Op operation)
