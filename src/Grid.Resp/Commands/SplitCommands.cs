@@ -35,6 +35,8 @@ internal static class SplitCommands
         byte[]? whole = ShardCommands.ExceedsTransaction(spec, request.Arguments, request.Encoded)
             ? null
             : await ShardCommands.CallAsync(session, request).ConfigureAwait(false);
+        if (whole is null)
+            session.Server.OnTooLargeToBeAtomic(spec.Name);
         if (whole is null || RespErrors.IsCrossShard(whole))
             await split(session, request, reply).ConfigureAwait(false);
         else

@@ -31,6 +31,7 @@ internal sealed partial class RespServer(
 
     private KeyspaceEvents? _events;
     private KeyTracking? _tracking;
+    private bool _hasLoggedSplit;
 
     public RespCommandTable Commands => commands;
 
@@ -171,6 +172,13 @@ internal sealed partial class RespServer(
         return $"ERR internal error ({failure.GetType().Name}): {failure.Message}";
     }
 
+    /// <summary>Logs the first command that is split because of its size.</summary>
+    public void OnTooLargeToBeAtomic(string command)
+    {
+        if (!Interlocked.Exchange(ref _hasLoggedSplit, true))
+            LogSplit(command, ShardCommands.MaxAtomicKeys, ShardCommands.MaxAtomicBytes >> 20);
+    }
+
     public void Dispose()
     {
         _events?.Dispose();
@@ -212,4 +220,9 @@ internal sealed partial class RespServer(
 
     [LoggerMessage(EventId = 3201, Level = LogLevel.Error, Message = "A command on the RESP port failed unexpectedly")]
     private partial void LogFailure(Exception failure);
+
+    [LoggerMessage(EventId = 3205, Level = LogLevel.Warning,
+        Message = "A Redis client sent {Command} with more than {Keys} keys or {MiB} MiB, so it is atomic only within each shard. " +
+            "Send it in MULTI if it must be atomic. Further such commands are not logged")]
+    private partial void LogSplit(string command, int keys, int mib);
 }

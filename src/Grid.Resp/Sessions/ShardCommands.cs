@@ -12,8 +12,11 @@ namespace Grid.Resp.Sessions;
 internal static class ShardCommands
 {
     /// <summary>The size up to which a command that can be split is one transaction.</summary>
-    /// <remarks>A transaction occupies its home for all of its keys. One on 100,000 can take longer than the port's timeout.</remarks>
-    public const int MaxAtomicKeys = 10_000, MaxAtomicBytes = 32 << 20;
+    /// <remarks>A transaction takes about 15 µs and 3 KB for each key. One on 500,000 can exceed the time limit of a call.</remarks>
+    public const int MaxAtomicKeys = 100_000, MaxAtomicBytes = 32 << 20;
+
+    /// <summary>A command on several shards with more keys runs as a barrier, which has the longer timeout of a transaction.</summary>
+    private const int MaxQuickKeys = 10_000;
 
     private const int MaxRetainedKeys = 1024;
 
@@ -129,7 +132,7 @@ internal static class ShardCommands
         {
             Command = command.Name,
             FormatLevel = command.Spec.FormatLevel,
-            IsBarrier = command.Has(CommandTraits.Barrier),
+            IsBarrier = command.Has(CommandTraits.Barrier) || (keys.Length > MaxQuickKeys && SpansShards(session, command.Spec, arguments)),
         };
         if (keys.Length > 1)
             call.AddKeys(arguments, keys);

@@ -51,8 +51,8 @@ public sealed class RespCrossShardTests : IDisposable
     }
 
     [Theory]
-    [InlineData(ShardCommands.MaxAtomicKeys, 1)]
-    [InlineData(ShardCommands.MaxAtomicKeys + 1, 2)]
+    [InlineData(100_000, 1)]
+    [InlineData(100_001, 2)]
     public void A_command_with_too_many_keys_for_a_transaction_is_split_by_shard(int keys, int calls)
     {
         _rig.Format.Adopt(FormatLevels.Extended);
@@ -61,8 +61,24 @@ public sealed class RespCrossShardTests : IDisposable
         _ = client.Session.ReceiveAsync(Encoding.ASCII.GetBytes(
             $"*{keys + 1}\r\n$3\r\nDEL\r\n$1\r\na\r\n{string.Concat(Enumerable.Repeat("$1\r\nb\r\n", keys - 1))}"));
         Assert.Equal(calls, _rig.Calls.Length);
+
+        // A barrier has the timeout of a transaction.
+        Assert.Equal(calls == 1, _rig.Calls[0].IsBarrier);
         _rig.RunAll();
         Assert.Equal(":2", client.Read());
+    }
+
+    [Theory]
+    [InlineData("", "MSETNX", "")]
+    [InlineData("MULTI\r\n", "MSET", "EXEC\r\n")]
+    public void A_command_whose_purpose_is_atomicity_is_never_split(string before, string name, string after)
+    {
+        const int Arguments = 2 * (ShardCommands.MaxAtomicKeys + 1);
+        _rig.Format.Adopt(FormatLevels.Extended);
+        string others = string.Concat(Enumerable.Repeat("$1\r\nb\r\n", Arguments - 1));
+        _ = _rig.Connect().Session.ReceiveAsync(
+            Encoding.ASCII.GetBytes($"{before}*{Arguments + 1}\r\n${name.Length}\r\n{name}\r\n$1\r\na\r\n{others}{after}"));
+        Assert.Single(_rig.Calls);
     }
 
     [Fact]
