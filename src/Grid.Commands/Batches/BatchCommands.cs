@@ -1,8 +1,8 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using Grid.Commands.Hashes;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
@@ -61,17 +61,28 @@ internal static class BatchCommands
             throw CommandException.Syntax();
         if (!TryStart(context, arguments.From(2 + (int)prefixes), argumentsPerCommand: 3, out CommandArguments commands))
             return;
-        (string keyspace, RespWriter reply, ArrayBufferWriter<byte> command) = (context.Keyspace, context.Reply, new());
-        for (int next = 0; next < commands.Count; next += 3)
+        (string keyspace, RespWriter reply, PooledBuffer command) = (context.Keyspace, context.Reply, PooledBuffer.Rent(256));
+        try
         {
-            keyspace = commands.Keyspace(next, keyspace);
-            long index = commands.NonNegative(next + 1);
-            ReadOnlySpan<byte> prefix = index < prefixes ? arguments[2 + (int)index] : throw CommandException.Syntax();
-            context.Transaction.Spend(prefix.Length / PrefixBytesPerStep);
-            command.ResetWrittenCount();
-            command.Write(prefix);
-            command.Write(commands[next + 2]);
-            CallUnlessDenied(context, keyspace, command.WrittenSpan, reply);
+            long previous = -1;
+            for (int next = 0; next < commands.Count; next += 3)
+            {
+                keyspace = commands.Keyspace(next, keyspace);
+                long index = commands.NonNegative(next + 1);
+                ReadOnlySpan<byte> prefix = index < prefixes ? arguments[2 + (int)index] : throw CommandException.Syntax();
+                context.Transaction.Spend(prefix.Length / PrefixBytesPerStep);
+
+                // Consecutive calls of a script leave its text in the buffer.
+                command.Truncate(index == previous ? prefix.Length : 0);
+                command.Write(prefix[command.Length..]);
+                command.Write(commands[next + 2]);
+                previous = index;
+                CallUnlessDenied(context, keyspace, command.Span, reply);
+            }
+        }
+        finally
+        {
+            command.Release();
         }
     }
 

@@ -94,19 +94,7 @@ internal sealed class FunctionCommands(CommandTable engine)
             reply.Field("library_code").Bulk(library.Code);
     }
 
-    /// <summary>The shard's command has the library in place of the function's name, which follows the other arguments.</summary>
-    private RespCommand Call(string name) => new(name, -3)
-    {
-        Spec = engine.Find(Encoding.ASCII.GetBytes($"GRID.{name}")),
-        Traits = CommandTraits.Barrier,
-        CodeSource = _store,
-        Router = ScriptLoading.FetchAndForward,
-        Translator = (_, request) =>
-        {
-            FunctionLibrary library = _store.Catalog.Find(request.Arguments[1]) ?? throw new CommandException("ERR Function not found");
-            return RespRequest.Build(command => command.Add($"GRID.{name}").Add(library.Code).AddFrom(request.Arguments, 2).Add(request.Arguments[1]));
-        },
-    };
+    private RespCommand Call(string name) => ScriptLoading.WithCode(name, engine.Find(Encoding.ASCII.GetBytes($"GRID.{name}"))!, _store);
 
     private async Task LoadAsync(RespSession session, RespRequest request, RespWriter reply)
     {

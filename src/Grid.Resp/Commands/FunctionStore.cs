@@ -48,6 +48,13 @@ internal sealed class FunctionStore : ICodeSource
 
     Task ICodeSource.FetchAsync(RespSession session, RespRequest request) => ReadAsync(session);
 
+    /// <summary>The library takes the place of the function's name, which follows the other arguments.</summary>
+    void ICodeSource.WriteArguments(RespSession session, CommandArguments arguments, CommandWriter command)
+    {
+        FunctionLibrary library = Catalog.Find(arguments[1]) ?? throw new CommandException("ERR Function not found");
+        command.Add(library.Code).AddFrom(arguments, 2).Add(arguments[1]);
+    }
+
     /// <summary>Reads the current libraries. If they have not changed, it transfers only their checksum.</summary>
     public async Task<FunctionCatalog> ReadAsync(RespSession session)
     {

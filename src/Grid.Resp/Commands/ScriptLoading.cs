@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 using Grid.Resp.Scripting;
@@ -42,27 +43,37 @@ internal static class ScriptLoading
     ];
 
     /// <summary>Returns the variant of EVAL or EVAL_RO that takes a hash.</summary>
-    public static RespCommand ByHash(string name, CommandSpec evaluate) => new(name, evaluate.Arity)
+    public static RespCommand ByHash(string name, CommandSpec evaluate) => WithCode(name, evaluate, Source);
+
+    /// <summary>Returns a command that names a script or function, and that the shard runs with the code in place of that name.</summary>
+    public static RespCommand WithCode(string name, CommandSpec spec, ICodeSource source) => new(name, spec.Arity)
     {
-        Spec = evaluate,
+        Spec = spec,
         Traits = CommandTraits.Barrier,
-        CodeSource = Source,
+        CodeSource = source,
         Router = FetchAndForward,
-        Translator = (session, request) => RespRequest.Build(command =>
-        {
-            command.Add(evaluate.Name).Add(Find(session, request));
-            for (int i = 2; i < request.Arguments.Count; i++)
-                command.Add(request.Arguments[i]);
-        }),
+        Translator = (session, request) => RespRequest.Build(command => source.WriteArguments(session, request.Arguments, command.Add(spec.Name))),
     };
 
+    /// <summary>Returns the script of an EVALSHA.</summary>
+    /// <exception cref="CommandException">The script is not loaded.</exception>
+    public static byte[] Find(RespSession session, CommandArguments arguments) =>
+        session.Server.Scripts.Find(CommandException.Quote(arguments[1]))
+            ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
+
+    /// <summary>Loads the script of an EVAL, which clients then call by its hash.</summary>
+    public static RespRequest Remember(RespSession session, RespRequest request)
+    {
+        session.Server.Scripts.Remember(request.Arguments[1]);
+        return request;
+    }
+
     /// <summary>Sends a command that names a script or function. Later commands wait if its code must be fetched first.</summary>
-    public static void FetchAndForward(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    private static void FetchAndForward(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
         if (command.CodeSource!.IsReady(session, arguments))
         {
-            RespRequest translated = command.Translator!(session, new RespRequest(encoded));
-            ShardCommands.Forward(session, command, translated.Arguments, translated.Encoded);
+            Forward(session, command, arguments);
             return;
         }
 
@@ -75,17 +86,19 @@ internal static class ScriptLoading
         };
     }
 
-    /// <summary>Returns the script of an EVALSHA.</summary>
-    /// <exception cref="CommandException">The script is not loaded.</exception>
-    public static byte[] Find(RespSession session, RespRequest request) =>
-        session.Server.Scripts.Find(CommandException.Quote(request.Arguments[1]))
-            ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
-
-    /// <summary>Loads the script of an EVAL, which clients then call by its hash.</summary>
-    public static RespRequest Remember(RespSession session, RespRequest request)
+    /// <summary>The code often has tens of kilobytes, so each call builds its command in a pooled buffer.</summary>
+    private static void Forward(RespSession session, RespCommand command, CommandArguments arguments)
     {
-        session.Server.Scripts.Remember(request.Arguments[1]);
-        return request;
+        PooledBuffer buffer = PooledBuffer.Rent(256);
+        try
+        {
+            command.CodeSource!.WriteArguments(session, arguments, new CommandWriter(buffer).Add(command.Spec!.Name));
+            ShardCommands.Forward(session, command, CommandArguments.Parse(buffer.Span, new(arguments.Count + 1)), buffer.Span);
+        }
+        finally
+        {
+            buffer.Release();
+        }
     }
 
     private static Task<byte[]> CallSharedAsync(RespSession session, bool isWrite, Action<CommandWriter> arguments) =>
@@ -133,5 +146,8 @@ internal static class ScriptLoading
         public bool IsReady(RespSession session, CommandArguments arguments) => session.Server.Scripts.Find(CommandException.Quote(arguments[1])) is not null;
 
         public Task FetchAsync(RespSession session, RespRequest request) => FindAsync(session, request, 1);
+
+        public void WriteArguments(RespSession session, CommandArguments arguments, CommandWriter command) =>
+            command.Add(Find(session, arguments)).AddFrom(arguments, 2);
     }
 }

@@ -99,7 +99,7 @@ internal sealed class TransactionRun
         try
         {
             return command.Name is "EVALSHA" or "EVALSHA_RO"
-                ? new Step(command, request, keyspace) { Script = ScriptLoading.Find(_session, request), IsAtShard = true }
+                ? new Step(command, request, keyspace) { Script = ScriptLoading.Find(_session, request.Arguments), IsAtShard = true }
                 : new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace) { IsAtShard = true };
         }
         catch (CommandException error)

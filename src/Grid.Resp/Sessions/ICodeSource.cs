@@ -1,3 +1,4 @@
+using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 
@@ -11,4 +12,8 @@ internal interface ICodeSource
 
     /// <summary>Updates the copy for a command. The code may turn out not to exist.</summary>
     Task FetchAsync(RespSession session, RespRequest request);
+
+    /// <summary>Writes the arguments that the shard needs after the command's name. They include the code.</summary>
+    /// <exception cref="CommandException">The port's copy does not have the code.</exception>
+    void WriteArguments(RespSession session, CommandArguments arguments, CommandWriter command);
 }
