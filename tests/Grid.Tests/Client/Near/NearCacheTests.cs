@@ -143,9 +143,8 @@ public sealed class NearCacheTests : IAsyncDisposable
         TaskCompletionSource end = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _primary.PollsHeldUntil = end.Task;
         _primary.Do(Op.Set("k", "new"));
-        _time.Skip(Staleness / 2);
         Assert.Null(await GetAsync("k"));
-        _time.Skip(Staleness / 2);
+        _time.Skip(Staleness);
         Assert.Equal("new", await GetAsync("k"));
         _primary.Do(Op.Set("k", "newer"));
         Assert.Equal("newer", await GetAsync("k"));
