@@ -55,7 +55,7 @@ public sealed class CommitTests
         _shards.AssertNothingRemains();
     }
 
-    /// <summary>After the rejection, a client abandons the batch and sends a copy, so a read that outlasts its resend interval would never end.</summary>
+    /// <summary>A client abandons a batch after that rejection and sends a copy, so a slow read would never end.</summary>
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]
