@@ -46,7 +46,7 @@ internal sealed class LockTable(int shard, long epoch)
     public bool IsListed(string keyspace, ReadOnlySpan<byte> key) => !_listed.IsEmpty && _listed.Match(keyspace, key) is not null;
 
     /// <summary>Returns whether another owner waits for one of an owner's keys.</summary>
-    public bool IsAwaited(LockOwner owner) => FindClaim(owner, static claim => claim.NextOfKey is { IsGranted: false }) is not null;
+    public static bool IsAwaited(LockOwner owner) => FindClaim(owner, static claim => claim.NextOfKey is { IsGranted: false }) is not null;
 
     /// <summary>Returns whether an operation without claims may use a key now.</summary>
     public bool IsFree(string keyspace, ulong hash, bool isExclusive)

@@ -130,8 +130,8 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
     }
 
     /// <summary>A listing restarts without its intents, and a large one needs them for longer. It keeps them while they delay nobody.</summary>
-    private bool MayLinger(Participation transaction, Instant now) =>
-        transaction.PageVersion != 0 && now.MonotonicMs - transaction.RequestedAtMs < LockTable.MaxWaitMs && !Locks.IsAwaited(transaction);
+    private static bool MayLinger(Participation transaction, Instant now) =>
+        transaction.PageVersion != 0 && now.MonotonicMs - transaction.RequestedAtMs < LockTable.MaxWaitMs && !LockTable.IsAwaited(transaction);
 
     private void RepeatVote(Participation transaction, Instant now)
     {
