@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
 
@@ -35,13 +34,13 @@ internal static class TransactionCommands
             throw new CommandException("EXECABORT Transaction discarded because of previous errors.");
         if (watched is { HasFailed: true })
             throw new CommandException("EXECABORT Transaction discarded because WATCH failed.");
-        if (transaction.Commands.Exists(queued => LacksCode(session, queued.Command, queued.Request)) || LacksLevel(session, transaction, watched))
+        if (transaction.Commands.Exists(queued => LacksCode(session, queued.Command, queued.Request)))
         {
             session.Defer(command, new RespRequest(encoded), (_, _, reply) => FetchAndRunAsync(session, transaction, watched, reply), Scheduling.Exclusive);
             return;
         }
 
-        TransactionRun run = new(session, transaction, watched, session.Server.FormatLevel >= FormatLevels.Extended);
+        TransactionRun run = new(session, transaction, watched);
         session.Defer(command, new RespRequest(encoded), (_, _, reply) => run.RunAsync(reply), run.Scheduling);
     }
 
@@ -57,28 +56,7 @@ internal static class TransactionCommands
                 await command.CodeSource!.FetchAsync(session, request).ConfigureAwait(false);
         }
 
-        bool hasLevel = !LacksLevel(session, transaction, watched) || await TryRaiseLevelAsync(session).ConfigureAwait(false);
-        await new TransactionRun(session, transaction, watched, hasLevel).RunAsync(reply).ConfigureAwait(false);
-    }
-
-    private static bool LacksLevel(RespSession session, QueuedTransaction transaction, WatchedKeys? watched) =>
-        session.Server.FormatLevel < FormatLevels.Extended && TransactionRun.EndsOnWholeDatabase(transaction, watched);
-
-    /// <summary>Sends an empty batch that needs format level 3.</summary>
-    /// <returns>False if older silos prevent that level.</returns>
-    /// <exception cref="CommandException">The cluster is unavailable.</exception>
-    private static async Task<bool> TryRaiseLevelAsync(RespSession session)
-    {
-        string keyspace = session.State.Keyspace;
-        ShardCall call = new(session, keyspace, session.Server.Data.ShardOf(keyspace, ShardCommands.NoKey), ShardCommands.NoKey, isWrite: false)
-        {
-            FormatLevel = FormatLevels.Extended,
-        };
-        RespRequest empty = RespRequest.Build(static batch => batch.Add("GRID.MULTI").Add(0).Add(0));
-        byte[] reply = await ShardCommands.CallAsync(session, call, ShardCommands.NoKey, empty).ConfigureAwait(false);
-        if (reply.AsSpan().StartsWith("-TRYAGAIN"u8))
-            RespErrors.ThrowIfError(reply);
-        return RespErrors.ErrorOf(reply) is null;
+        await new TransactionRun(session, transaction, watched).RunAsync(reply).ConfigureAwait(false);
     }
 
     private static void Discard(RespSession session, CommandArguments arguments, RespWriter reply)

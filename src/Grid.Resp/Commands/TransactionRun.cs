@@ -9,12 +9,9 @@ namespace Grid.Resp.Commands;
 
 /// <summary>
 /// One EXEC. Its data commands run atomically as one batch. The port's own commands, such as PUBLISH, run afterward if the batch did,
-/// and the replies are merged in the queued order.
+/// and the replies are merged in the queued order. A command on a whole database is part of the batch only if a data command follows it,
+/// because the port's own variant has no limit on the number of keys.
 /// </summary>
-/// <remarks>
-/// A command on a whole database is part of the batch, which needs format level 3. The port's own variant runs instead if there is no data
-/// command or watched key to be atomic with, and after the last data command while older silos prevent that level.
-/// </remarks>
 internal sealed class TransactionRun
 {
     private readonly RespSession _session;
@@ -23,10 +20,10 @@ internal sealed class TransactionRun
     private readonly (string Keyspace, byte[] Key)? _route;
 
     /// <exception cref="CommandException">A command is refused.</exception>
-    public TransactionRun(RespSession session, QueuedTransaction transaction, WatchedKeys? watched, bool hasExtendedLevel)
+    public TransactionRun(RespSession session, QueuedTransaction transaction, WatchedKeys? watched)
     {
         (_session, _watched) = (session, watched);
-        int lastData = hasExtendedLevel && EndsOnWholeDatabase(transaction, watched) ? transaction.Commands.Count : LastData(transaction);
+        int lastData = transaction.Commands.FindLastIndex(static queued => queued.Command is { Spec: not null, AsyncHandler: null });
         foreach ((RespCommand command, RespRequest request, string keyspace) in transaction.Commands)
         {
             Readmit(command, request, keyspace);
@@ -43,11 +40,6 @@ internal sealed class TransactionRun
 
     /// <summary>The port's own commands use the connection's state, so no other command may run before they have.</summary>
     public Scheduling Scheduling => _steps.TrueForAll(static step => step.IsAtShard) ? Scheduling.Concurrent : Scheduling.Exclusive;
-
-    /// <summary>Returns whether a command on a whole database must be atomic with earlier data commands or watched keys.</summary>
-    public static bool EndsOnWholeDatabase(QueuedTransaction transaction, WatchedKeys? watched) =>
-        transaction.Commands.FindLast(static queued => queued.Command.Spec is not null).Command is { AsyncHandler: not null }
-        && (watched is not null || LastData(transaction) >= 0);
 
     public async Task RunAsync(RespWriter reply)
     {
@@ -70,9 +62,6 @@ internal sealed class TransactionRun
                 await RunAtPortAsync(step, reply).ConfigureAwait(false);
         }
     }
-
-    private static int LastData(QueuedTransaction transaction) =>
-        transaction.Commands.FindLastIndex(static queued => queued.Command is { Spec: not null, AsyncHandler: null });
 
     private int CopyValue(ReadOnlySpan<byte> values, RespWriter reply)
     {

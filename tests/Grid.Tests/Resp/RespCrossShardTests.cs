@@ -117,25 +117,8 @@ public sealed class RespCrossShardTests : IDisposable
         Assert.StartsWith(expected, client.Read(), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("MULTI;SET b 1;KEYS *", "*2 +OK *1 $1 b")]
-    [InlineData("MULTI;GET b;FLUSHDB;DBSIZE", "*3 $-1 +OK :0")]
-    [InlineData("WATCH b;MULTI;RANDOMKEY", "*1 $-1")]
-    public void A_command_on_a_whole_database_is_part_of_the_transaction_that_it_ends(string commands, string expected)
-    {
-        RespRig.Client client = _rig.Connect();
-        client.Call(commands.Split(';'));
-        client.Send("EXEC");
-
-        // The first call raises the format level.
-        _rig.Format.Adopt(FormatLevels.Extended);
-        _rig.Run("EXEC");
-        _rig.Run("EXEC");
-        Assert.Equal(expected, client.Read());
-    }
-
     [Fact]
-    public void A_command_on_a_whole_database_runs_after_its_transaction_while_older_silos_prevent_that() =>
+    public void A_command_on_a_whole_database_that_ends_a_transaction_needs_no_format_level() =>
         Assert.EndsWith("*2 +OK *1 $1 b", _rig.Connect().Call("MULTI", "SET b 1", "KEYS *", "EXEC"), StringComparison.Ordinal);
 
     [Fact]
