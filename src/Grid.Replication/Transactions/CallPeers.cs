@@ -29,6 +29,9 @@ internal sealed class CallPeers
         return null;
     }
 
+    /// <summary>Returns an unresponsive shard that has not answered, or null.</summary>
+    public int? FindUnresponsive(SilentShards silent) => _peers.Find(peer => peer.Request is not null && silent.IsUnresponsive(peer.Shard))?.Shard;
+
     /// <summary>Starts a round. Answers to earlier ones no longer count.</summary>
     /// <param name="keepsVotes">Whether the round continues the attempt for which the votes were given.</param>
     public void BeginRound(bool keepsVotes = false)

@@ -132,6 +132,8 @@ internal sealed class Coordinator(
                 TimeOut(call);
             else if (call.Phase == CallPhase.Delayed)
                 Evaluate(call, now);
+            else if (call.HasListed && call.Peers.FindUnresponsive(Silent) is { } shard)
+                AwaitWithoutPatterns(call, shard, now);
             else
                 call.Peers.ResendDue(call, outbox, Silent, now);
         }
@@ -204,6 +206,17 @@ internal sealed class Coordinator(
         call.View!.Refresh();
         Fetch(call, now);
         call.Peers.RequeueOthers(call, outbox, now);
+    }
+
+    /// <summary>Starts over when a shard responds again. Until then, the patterns would stop the writers of all other shards.</summary>
+    private void AwaitWithoutPatterns(CrossShardCall call, int shard, Instant now)
+    {
+        Locks.Unpin(call);
+        Locks.ReleasePatterns(call);
+        call.Peers.Dismiss(call.Id, outbox, isCommitted: false);
+        (call.View, call.Phase) = (null, CallPhase.Fetching);
+        call.Peers.BeginRound();
+        call.Peers.Request(call, outbox, shard, TransactionMessageKind.Fetch, [], now);
     }
 
     /// <summary>Fixes the outcome of a complete evaluation, and locks the home's keys if the call has changes.</summary>

@@ -41,6 +41,24 @@ internal class LockOwner(TransactionId id, long startedMs, long sinceMs)
     /// <summary>The start of the owner's list of claims.</summary>
     public KeyClaim? Claims { get; set; }
 
+    /// <summary>Whether another owner waits for one of this one's keys, other than to list the same pattern.</summary>
+    public bool IsAwaited
+    {
+        get
+        {
+            for (KeyClaim? claim = Claims; claim is not null; claim = claim.NextOfOwner)
+            {
+                for (KeyClaim? younger = claim.NextOfKey; younger is not null; younger = younger.NextOfKey)
+                {
+                    if (younger is { IsGranted: false, IsListing: false })
+                        return true;
+                }
+            }
+
+            return false;
+        }
+    }
+
     public bool IsOlderThan(LockOwner other) =>
         startedMs != other.StartedMs ? startedMs < other.StartedMs
         : id.Home != other.Id.Home ? id.Home < other.Id.Home
@@ -79,7 +97,7 @@ internal sealed class KeyClaim(LockOwner owner, LockKey key)
     /// <summary>The claim of the next younger owner on the same key.</summary>
     public KeyClaim? NextOfKey { get; set; }
 
-    public KeyClaim? NextOfOwner { get; init; }
+    public KeyClaim? NextOfOwner { get; set; }
 
     public bool ConflictsWith(KeyClaim other) => IsExclusive || other.IsExclusive;
 }

@@ -45,9 +45,6 @@ internal sealed class LockTable(int shard, long epoch)
     /// <summary>Returns whether a write of a key must <see cref="ClaimBehindListings"/>.</summary>
     public bool IsListed(string keyspace, ReadOnlySpan<byte> key) => !_listed.IsEmpty && _listed.Match(keyspace, key) is not null;
 
-    /// <summary>Returns whether another owner waits for one of an owner's keys.</summary>
-    public static bool IsAwaited(LockOwner owner) => FindClaim(owner, static claim => claim.NextOfKey is { IsGranted: false }) is not null;
-
     /// <summary>Returns whether an operation without claims may use a key now.</summary>
     public bool IsFree(string keyspace, ulong hash, bool isExclusive)
     {
@@ -201,6 +198,22 @@ internal sealed class LockTable(int shard, long epoch)
             Remove(claim);
         (owner.Claims, owner.WaitingClaims, owner.IsParked) = (null, 0, false);
         IsInUse = _queues.Count > 0;
+    }
+
+    /// <summary>Removes the claims of an unpinned owner on the patterns that it lists.</summary>
+    public void ReleasePatterns(LockOwner owner)
+    {
+        KeyClaim? next = owner.Claims;
+        (owner.Claims, owner.HasListed, owner.PageVersion) = (null, false, 0);
+        while (next is { } claim)
+        {
+            next = claim.NextOfOwner;
+            owner.WaitingClaims -= claim is { IsListing: true, IsGranted: false } ? 1 : 0;
+            if (claim.IsListing)
+                Remove(claim);
+            else
+                (claim.NextOfOwner, owner.Claims) = (owner.Claims, claim);
+        }
     }
 
     /// <summary>Makes <see cref="TryTakeGranted"/> return an owner once it has all of its keys, which may be immediately.</summary>

@@ -129,9 +129,9 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
         }
     }
 
-    /// <summary>A listing restarts without its intents, and a large one needs them for longer. It keeps them while they delay nobody.</summary>
+    /// <summary>A listing restarts without its intents, and a large one needs them for longer. It keeps them while they delay no writer.</summary>
     private static bool MayLinger(Participation transaction, Instant now) =>
-        transaction.PageVersion != 0 && now.MonotonicMs - transaction.RequestedAtMs < LockTable.MaxWaitMs && !LockTable.IsAwaited(transaction);
+        transaction.PageVersion != 0 && now.MonotonicMs - transaction.RequestedAtMs < LockTable.MaxWaitMs && !transaction.IsAwaited;
 
     private void RepeatVote(Participation transaction, Instant now)
     {

@@ -24,6 +24,9 @@ internal sealed class SilentShards(LockTable locks)
     public bool Contains(int shard, int maxWaitMs) =>
         _suspects.TryGetValue(shard, out Suspect? suspect) && suspect.Probes > MaxProbes && suspect.SilentMs >= maxWaitMs;
 
+    /// <summary>Returns whether a shard has missed a probe, which takes about 3.5 s.</summary>
+    public bool IsUnresponsive(int shard) => _suspects.GetValueOrDefault(shard)?.Probes > 1;
+
     /// <summary>Returns the lock for which an owner waits if its home is silent, or otherwise null.</summary>
     public LockOwner? FindBlocker(LockOwner owner, int maxWaitMs) =>
         !IsEmpty && !owner.IsGranted && locks.FindBlocker(owner) is { } blocker && Contains(blocker.Id.Home, maxWaitMs) ? blocker : null;

@@ -125,6 +125,36 @@ public sealed class ListingTests
     }
 
     [Fact]
+    public void A_slow_listing_keeps_its_pattern_while_another_listing_waits()
+    {
+        Ticket slow = _shards.Begin(At("0home", "GRID.DB.KEYS", "*"));
+        _shards.DeliverExcept(Validate);
+        Ticket next = _shards.Begin(At("1home", "GRID.DB.KEYS", "*"));
+        _shards.Wait(Participant.IntentMs + 100, static envelope => envelope.Kind == Validate);
+        _shards.Wait(1500);
+        Assert.Equal(("[]", "[]"), (TextOf(slow), TextOf(next)));
+        Assert.DoesNotContain(_shards.Sent, static envelope => envelope.Kind == Conflict);
+    }
+
+    [Theory]
+    [InlineData(nameof(Fetch), "1c")]
+    [InlineData(nameof(Prepare), "2c")]
+    [InlineData(nameof(Validate), "1c")]
+    public void A_listing_lets_writers_pass_while_one_of_its_shards_is_unavailable(string firstLost, string written)
+    {
+        Ticket listing = _shards.Begin(Batch("SET 0a 1", "SET 1a 1", $"SET {written} 1", "GRID.DB.KEYS *b"));
+        _shards.Deliver(envelope => envelope.Shard == 2 && envelope.Kind.ToString() == firstLost);
+        Ticket[] writers = [_shards.Begin(Op.Set("0b", "1")), _shards.Begin(Op.Set("1b", "1"))];
+        _shards.Wait(4000, static envelope => envelope.Shard == 2);
+        Assert.True(listing.IsWaiting);
+        Assert.All(writers, static writer => Assert.Equal(OperationStatus.Ok, writer.Done.Only.Status));
+
+        _shards.Wait(1500);
+        Assert.Equal("[OK OK OK [0b 1b]]", TextOf(listing));
+        _shards.AssertNothingRemains();
+    }
+
+    [Fact]
     public void A_participant_that_has_run_no_command_uses_the_configured_limits()
     {
         _shards[1].Core.CommandHost = CommandHost.Default with { Limits = static () => CallLimits.Default with { MaxSteps = 100 } };
