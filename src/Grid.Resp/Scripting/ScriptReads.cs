@@ -9,7 +9,8 @@ namespace Grid.Resp.Scripting;
 /// <summary>The shard's side of tracking a script's keys, which need not be declared and can be in any database.</summary>
 /// <remarks>
 /// <c>GRID.READS command</c> replies with the command's reply, and with the keyspace and the key of each entry that it has opened. That
-/// array is null if there are too many.
+/// array is null if there are too many, or if the command has listed keys: the result then depends on missing keys too, and the caller may
+/// lack the permission to see the names.
 /// </remarks>
 internal static class ScriptReads
 {
@@ -25,7 +26,8 @@ internal static class ScriptReads
         reply.Array(2);
         context.Call(context.Keyspace, arguments[1], reply);
         List<Entry> entries = [.. context.Transaction.AllEntries.Where(static entry => entry.Keyspace != StagingKeyspace.Name)];
-        if (entries.Sum(static entry => (long)entry.Keyspace.Length + entry.Key.Length + OverheadBytes) > MaxBytes)
+        bool hasListed = context.Transaction.OwnPages is not null;
+        if (hasListed || entries.Sum(static entry => (long)entry.Keyspace.Length + entry.Key.Length + OverheadBytes) > MaxBytes)
         {
             reply.Null();
             return;

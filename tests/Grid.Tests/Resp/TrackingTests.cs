@@ -129,8 +129,9 @@ public sealed class TrackingTests : IDisposable
     [Theory]
     [InlineData(ReadOfOtherDatabase, "_ >2 $10 invalidate *1 $1 a")]
     [InlineData("EVAL \"for i = 1, 9 do redis.call('GET', string.rep(i, 32768)) end\" 0", $"_ {All}")]
+    [InlineData("EVAL \"return redis.call('DBSIZE')\" 0", $":0 {All}")]
     [InlineData("EVAL \"return redis.error_reply('NO way')\" 0", "-NO way")]
-    public void A_scripts_keys_are_invalidated_at_once_if_their_feed_is_new_or_they_are_too_many(string script, string expected) =>
+    public void A_scripts_keys_are_invalidated_at_once_if_they_are_listed_or_too_many_or_their_feed_is_new(string script, string expected) =>
         Assert.Equal($"+OK {expected}", _client.Call("CLIENT TRACKING ON", script));
 
     [Fact]
