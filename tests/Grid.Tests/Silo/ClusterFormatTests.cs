@@ -146,11 +146,11 @@ public sealed class ClusterFormatTests : IDisposable
     [Fact]
     public async Task A_higher_level_refuses_this_version()
     {
-        Stored.FormatLevel = 4;
-        Assert.Contains("has format level 4", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync())).Message);
+        Stored.FormatLevel = 5;
+        Assert.Contains("has format level 5", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync())).Message);
         Directory.CreateDirectory(Path.GetDirectoryName(Fence)!);
-        await File.WriteAllBytesAsync(Fence, FormatFence.Encode(4), Token);
-        Assert.Contains("has format level 4", Assert.Throws<OrleansConfigurationException>(() => new SiloFormat(Path.GetDirectoryName(Fence))).Message);
+        await File.WriteAllBytesAsync(Fence, FormatFence.Encode(5), Token);
+        Assert.Contains("has format level 5", Assert.Throws<OrleansConfigurationException>(() => new SiloFormat(Path.GetDirectoryName(Fence))).Message);
     }
 
     private static SiloFormat FormatOf(ServiceProvider silo) => silo.GetRequiredService<ClusterBootstrap>().Store.Format;
