@@ -161,12 +161,16 @@ public static partial class GridClientExtensions
 
     private static void ReadSecurity(GridSecurityOptions security, IConfiguration? configuration)
     {
-        IConfigurationSection? section = configuration?.GetSection(GridSecurityOptions.Section);
-        if (section is null)
-            return;
-        bool isUpgradeStep = section[nameof(security.Encryption)] is nameof(GridEncryption.Accepted) or nameof(GridEncryption.Used);
-        if (isUpgradeStep || Switches.Any(key => section[key] is not null))
-            section.Bind(security);
+        if (configuration is not null && HasSecuritySettings(configuration))
+            configuration.GetSection(GridSecurityOptions.Section).Bind(security);
+    }
+
+    /// <summary>Returns whether an application's <c>Security</c> section is meant for Grid.</summary>
+    internal static bool HasSecuritySettings(IConfiguration configuration)
+    {
+        IConfigurationSection section = configuration.GetSection(GridSecurityOptions.Section);
+        bool isUpgradeStep = section[nameof(GridSecurityOptions.Encryption)] is nameof(GridEncryption.Accepted) or nameof(GridEncryption.Used);
+        return isUpgradeStep || Switches.Any(key => section[key] is not null);
     }
 
     /// <summary>Creates the client. Without the services of <c>AddGridClient()</c>, it uses only grain calls.</summary>

@@ -42,6 +42,10 @@ public static class GridProvidersExtensions
             (_, grid) => grid.Value.RecordStorage != name,
             $"Grain storage '{name}' holds the cluster metadata (Grid:RecordStorage), which cannot be stored in the grid. " +
             "Use another name for the storage of your grains.").ValidateOnStart();
+        options.Validate<IOptions<GridOptions>>(
+            (storage, grid) => storage.Keyspace is null || !grid.Value.EvictsByProfile(storage.Keyspace),
+            $"Grid:Profile is Cache, which would evict the states of grain storage '{name}'. " +
+            "Set Grid:Keyspaces:NAME:Eviction to None for its keyspace.");
         services.TryAddEnumerable(ServiceDescriptor.Singleton<
             IPostConfigureOptions<GridGrainStorageOptions>, DefaultStorageProviderSerializerOptionsConfigurator<GridGrainStorageOptions>>());
         services.AddGrainStorage(name, CreateStorage);

@@ -8,6 +8,8 @@ public sealed partial class GridOptions
     /// <summary>A silo's folder in <see cref="DataDirectory"/> is named by this prefix and its port.</summary>
     internal const string SiloFolderPrefix = "silo-";
 
+    private int? _nodeLeftDelayMs;
+
     /// <summary>
     /// The directory for this silo's persistent data: its copies and, with <c>Embedded</c> clustering, the cluster metadata. Each silo uses
     /// a subdirectory named after its port. If empty, all data is kept in memory only.
@@ -25,10 +27,14 @@ public sealed partial class GridOptions
     /// <summary>
     /// How long to wait for a silo with a <see cref="DataDirectory"/> to return before its copies are replaced, in milliseconds. A silo
     /// that returns in time restores its copies from disk, so little data is transferred. A shard does not wait while it has fewer in-sync
-    /// copies than <see cref="MinInSync"/> requires. 0 = do not wait.
+    /// copies than <see cref="MinInSync"/> requires. 0 = do not wait, which the <c>Cache</c> profile selects.
     /// </summary>
     [Setting(Least = 0, Most = 86_400_000)]
-    public int NodeLeftDelayMs { get; set; } = 60_000;
+    public int NodeLeftDelayMs
+    {
+        get => _nodeLeftDelayMs ?? (Profile == GridProfile.Cache ? 0 : 60_000);
+        set => _nodeLeftDelayMs = value;
+    }
 
     /// <summary>
     /// How far the disk may fall behind before it counts as failing, in milliseconds. Always longer than the flush interval.

@@ -5,6 +5,8 @@ using Grid.Formats.Operations;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Silo.Hosting;
+using Grid.Silo.Keyspaces;
+using Grid.Storage;
 
 namespace Grid.Silo;
 
@@ -33,7 +35,9 @@ public sealed partial class GridOptions
     internal KeyspaceRouting Routing { get; private set; } = KeyspaceRouting.Initial;
 
     /// <summary>The effective limits.</summary>
-    internal IEnumerable<KeyValuePair<string, KeyspaceLimits>> LimitsInForce => KeptKeyspaces.Concat(_keyspaces.Where(own => !KeptKeyspaces.ContainsKey(own.Key)));
+    internal IEnumerable<KeyValuePair<string, KeyspaceLimits>> LimitsInForce => KeptKeyspaces.Concat(_keyspaces.Keys
+        .Where(name => !KeptKeyspaces.ContainsKey(name))
+        .Select(name => KeyValuePair.Create(name, ConfiguredLimitsOf(name))));
 
     /// <summary><see cref="MemoryMax"/> in bytes; 0 for no limit.</summary>
     internal long MemoryBytesMax => MemoryAmount.Parse(MemoryMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) ?? 0;
@@ -58,6 +62,18 @@ public sealed partial class GridOptions
         Math.Min(SyncPinBytesMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8),
         MemoryBytesMax is > 0 and var memory ? memory / 4 : long.MaxValue);
 
+    /// <summary>Returns a keyspace's limits according to <see cref="Keyspaces"/> and the profile.</summary>
+    internal KeyspaceLimits ConfiguredLimitsOf(string keyspace)
+    {
+        KeyspaceLimits limits = _keyspaces.GetValueOrDefault(keyspace) ?? new KeyspaceLimits();
+        return EvictsByProfile(keyspace) ? limits with { Eviction = EvictionPolicy.LeastRecentlyUsed } : limits;
+    }
+
+    /// <summary>Returns whether the profile, and no explicit setting, gives a keyspace an eviction policy.</summary>
+    internal bool EvictsByProfile(string keyspace) => Profile == GridProfile.Cache
+        && !KeyspaceRules.IsReserved(keyspace)
+        && _keyspaces.GetValueOrDefault(keyspace) is not { HasEviction: true };
+
     internal GridOptions Copy()
     {
         GridOptions copy = (GridOptions)MemberwiseClone();
@@ -78,7 +94,7 @@ public sealed partial class GridOptions
     /// <summary>Returns a setting's value for comparison and display. Keyspace limits are formatted as text.</summary>
     internal object? ValueOf(PropertyInfo setting) => setting.Name != nameof(Keyspaces) ? setting.GetValue(this) : string.Join("; ", _keyspaces
         .OrderBy(static pair => pair.Key, StringComparer.Ordinal)
-        .Select(static pair => string.Create(CultureInfo.InvariantCulture, $"{pair.Key}: {pair.Value.EntriesMax} entries, {pair.Value.BytesMax} bytes, {pair.Value.Eviction}{Times(pair.Value)}{(pair.Value.SingleShard ? ", single shard" : "")}")));
+        .Select(pair => string.Create(CultureInfo.InvariantCulture, $"{pair.Key}: {pair.Value.EntriesMax} entries, {pair.Value.BytesMax} bytes, {ConfiguredLimitsOf(pair.Key).Eviction}{Times(pair.Value)}{(pair.Value.SingleShard ? ", single shard" : "")}")));
 
     /// <summary>Returns an empty string if neither time is set, so that the text matches that of earlier versions.</summary>
     private static string Times(KeyspaceLimits limits) => (limits.TimeToLiveMs, limits.IdleMs) is (0, 0) ? "" : string.Create(CultureInfo.InvariantCulture, $", {limits.TimeToLiveMs} ms to live, {limits.IdleMs} ms idle");
@@ -96,6 +112,11 @@ public sealed partial class GridOptions
             IsSingleShard = Routing.IsSingleShard(pair.Key),
         },
         StringComparer.Ordinal);
+
+    /// <summary>Returns the bounds of a keyspace that is not among <see cref="LimitsInForce"/>, or null if it has none.</summary>
+    private KeyspaceBounds? DefaultBoundsOf(string keyspace) => EvictsByProfile(keyspace) && Routing.FindFollowed(keyspace) is null
+        ? new KeyspaceBounds { Eviction = EvictionPolicy.LeastRecentlyUsed, IsSingleShard = Routing.IsSingleShard(keyspace) }
+        : null;
 
     private static long LimitOf(long setting) => setting == 0 ? long.MaxValue : setting;
 }

@@ -109,7 +109,7 @@ public sealed partial class GridOptions : IRespSettings
     long IRespSettings.MemoryBytesMax => MemoryBytesMax;
 
     EvictionPolicy IRespSettings.EvictionOf(string keyspace) =>
-        LimitsInForce.FirstOrDefault(limits => limits.Key == keyspace).Value?.Eviction ?? EvictionPolicy.None;
+        (KeptKeyspaces.GetValueOrDefault(keyspace) ?? ConfiguredLimitsOf(keyspace)).Eviction;
 
     /// <summary>Returns the keyspace of a Redis database that is not mapped to another one.</summary>
     internal static string DefaultKeyspaceOf(int database) => database == 0 ? "default" : string.Create(CultureInfo.InvariantCulture, $"db{database}");

@@ -42,26 +42,54 @@ public sealed partial class GridOptions
     /// <summary>The maximum number of shards in a cluster.</summary>
     internal const int ShardCountMax = 4096;
 
+    private int? _replicas;
+    private int? _minInSync;
+    private int? _bootstrapSilos;
+    private string? _memoryMax;
+
+    // The configuration binder sets omitted properties to their current values, in declaration order, so the profile must come first.
+
+    /// <summary>The purpose of the cluster. It selects the defaults of other settings, and never changes one that is set explicitly.</summary>
+    [Setting(FixedBecause = "its requirements are checked when the silo starts")]
+    public GridProfile Profile { get; set; }
+
     /// <summary>
     /// The number of shards. It is fixed for the lifetime of the cluster; to change it, export the data and import it into a new cluster.
     /// </summary>
     [Setting(Least = 1, Most = ShardCountMax, FixedBecause = "it is fixed for the lifetime of the cluster")]
     public int ShardCount { get; set; } = 64;
 
-    /// <summary>The number of copies of each shard in addition to the primary. With 0, losing a silo loses its shards.</summary>
+    /// <summary>
+    /// The number of copies of each shard in addition to the primary. With 0, losing a silo loses its shards. The <c>Production</c> profile
+    /// selects 2.
+    /// </summary>
     [Setting(Least = 0, Most = 6)]
-    public int Replicas { get; set; } = 1;
+    public int Replicas
+    {
+        get => _replicas ?? (Profile == GridProfile.Production ? 2 : 1);
+        set => _replicas = value;
+    }
 
     /// <summary>
     /// The minimum number of in-sync replicas, not counting the primary, required to accept replicated writes. With 0, losing a silo can
-    /// lose acknowledged writes while the primary is the only in-sync copy.
+    /// lose acknowledged writes while the primary is the only in-sync copy. The <c>Production</c> profile selects 1 if there are replicas.
     /// </summary>
     [Setting(Least = 0, Most = 6, NotAbove = nameof(Replicas))]
-    public int MinInSync { get; set; }
+    public int MinInSync
+    {
+        get => _minInSync ?? (Profile == GridProfile.Production && Replicas > 0 ? 1 : 0);
+        set => _minInSync = value;
+    }
 
-    /// <summary>The number of silos that a new cluster waits for before it creates and distributes its shards.</summary>
+    /// <summary>
+    /// The number of silos that a new cluster waits for before it creates and distributes its shards. The <c>Production</c> profile selects 3.
+    /// </summary>
     [Setting(Least = 1, Most = 1000)]
-    public int BootstrapSilos { get; set; } = 1;
+    public int BootstrapSilos
+    {
+        get => _bootstrapSilos ?? (Profile == GridProfile.Production ? 3 : 1);
+        set => _bootstrapSilos = value;
+    }
 
     /// <summary>
     /// The compression of snapshots and command streams. A replica advertises only the codecs that its own setting allows.
@@ -149,10 +177,14 @@ public sealed partial class GridOptions
     /// The memory limit for this silo's data: bytes, a size such as <c>8GiB</c>, or a percentage such as <c>80%</c> of the memory available
     /// to .NET (75% of a container's limit, otherwise the machine's memory). It covers entries, indexes, logs and loading copies. At the
     /// limit, keyspaces with an eviction policy evict entries; if there is nothing to evict, writes that need more memory are rejected. If
-    /// empty, data is limited only by the memory available to the process.
+    /// empty, data is limited only by the memory available to the process. Both profiles select <c>80%</c>.
     /// </summary>
     [Setting(Amount = true)]
-    public string MemoryMax { get; set; } = "";
+    public string MemoryMax
+    {
+        get => _memoryMax ?? (Profile == GridProfile.None ? "" : "80%");
+        set => _memoryMax = value;
+    }
 
     /// <summary>
     /// The memory that all backlogs of this silo share, in the notation of <see cref="MemoryMax"/>. Each copy is guaranteed an equal part
@@ -291,6 +323,7 @@ public sealed partial class GridOptions
         SyncPinBytes = SyncPinBytes,
         SyncPinBytesMax = SyncPinBytesMax,
         Keyspaces = BoundsOfShard(),
+        DefaultBounds = Profile == GridProfile.Cache ? DefaultBoundsOf : null,
         UncommittedBytesMax = UncommittedBytesMax,
         SnapshotKeptBytesMax = SnapshotKeptBytesMax,
         DiskLagMsMax = DiskLagMsMax,

@@ -106,6 +106,8 @@ public static class GridSiloExtensions
         services.AddOptions<GridZoneOptions>();
         services.AddOptions<GridGraceOptions>();
         services.AddSingleton<SiloExaminer>();
+        services.AddSingleton<IConfigurationValidator, ProfileValidator>();
+        services.AddLoop<ProfileNotice>();
         services.AddSingleton<SiloRole>();
         services.AddSingleton<AwaitedSilos>();
         services.AddLoop<SiloFactsCache>();

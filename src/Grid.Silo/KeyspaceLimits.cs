@@ -9,6 +9,8 @@ public sealed record KeyspaceLimits
     /// <summary>100 years of 365 days, the same as <see cref="GridLimits.TimeToLiveMax"/>.</summary>
     private const long TimeToLiveMsMax = 36_500L * 24 * 3600 * 1000;
 
+    private EvictionPolicy? _eviction;
+
     /// <summary>
     /// The maximum number of entries in the cluster, not counting replicas, however they are spread over the shards. 0 = no
     /// limit.
@@ -25,10 +27,15 @@ public sealed record KeyspaceLimits
 
     /// <summary>
     /// Which entries are evicted when the keyspace reaches its limit or a silo reaches <c>Grid:MemoryMax</c>. Intended for caches; keep
-    /// data that must not disappear in a keyspace without eviction.
+    /// data that must not disappear in a keyspace without eviction. If this is not set, the <c>Cache</c> profile selects
+    /// <c>LeastRecentlyUsed</c>.
     /// </summary>
     [Setting]
-    public EvictionPolicy Eviction { get; set; }
+    public EvictionPolicy Eviction
+    {
+        get => _eviction ?? EvictionPolicy.None;
+        set => _eviction = value;
+    }
 
     /// <summary>
     /// The time to live of entries and counters that are written without one, in milliseconds. Existing entries keep their expiry. 0 =
@@ -51,6 +58,9 @@ public sealed record KeyspaceLimits
     /// </summary>
     [Setting]
     public bool SingleShard { get; set; }
+
+    /// <summary>Whether <see cref="Eviction"/> is set explicitly.</summary>
+    internal bool HasEviction => _eviction is not null;
 
     /// <summary>The version of the settings stored in the cluster; 0 for a silo's own settings.</summary>
     internal ulong KeptVersion { get; init; }

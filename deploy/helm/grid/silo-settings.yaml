@@ -42,6 +42,7 @@ Grid:MaxScriptBytes: reload
 Grid:MaxCallKeys: reload
 Grid:MaxCallCommands: reload
 Grid:MaxCallSteps: reload
+Grid:Profile: restart
 Grid:ShardCount: restart
 Grid:Replicas: reload
 Grid:MinInSync: reload

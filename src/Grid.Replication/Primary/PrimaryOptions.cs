@@ -158,6 +158,9 @@ public sealed record PrimaryOptions
     /// <summary>The per-shard limits by keyspace name. A keyspace that is not listed has no limits and no eviction.</summary>
     public IReadOnlyDictionary<string, KeyspaceBounds> Keyspaces { get; init; } = ReadOnlyDictionary<string, KeyspaceBounds>.Empty;
 
+    /// <summary>If set, provides the eviction policy of keyspaces that <see cref="Keyspaces"/> does not list.</summary>
+    internal Func<string, KeyspaceBounds?>? DefaultBounds { get; init; }
+
     /// <summary>The maximum number of clients whose batch order is tracked. Above it, the least recently used client is evicted.</summary>
     public int ClientsMax { get; init; } = 4096;
 

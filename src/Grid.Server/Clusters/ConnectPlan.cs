@@ -40,7 +40,15 @@ internal sealed record ConnectPlan
             endpoints.Add(Endpoints.Parse(gateway) ?? throw new CommandException(ExitCode.Usage,
                 $"--gateway {gateway}: expected HOST:PORT of a silo's client port, for example 127.0.0.1:30000. HOST must be an IP address " +
                 $"or a resolvable name."));
-        if (endpoints.Count == 0 && settings.Clustering.Provider is ClusteringProvider.Development or ClusteringProvider.Embedded)
+        if (endpoints.Count == 0 && settings.Gateways.Count > 0)
+        {
+            // The name of a stopped silo may not resolve.
+            endpoints.AddRange(settings.Gateways.Select(static gateway => Endpoints.Parse(gateway.ToString())).OfType<IPEndPoint>());
+            if (endpoints.Count == 0)
+                throw new CommandException(ExitCode.Unreachable, $"none of the gateways {string.Join(", ", settings.Gateways)} can be resolved.");
+        }
+
+        if (endpoints.Count == 0 && settings.Clustering.Provider is not (ClusteringProvider.Redis or ClusteringProvider.PostgreSql))
             endpoints.Add(new IPEndPoint(settings.Address, settings.Silo.GatewayPort));
         return new ConnectPlan
         {

@@ -19,9 +19,9 @@ internal static class ConfigCommand
 
     private static Command Show()
     {
-        LayerOptions options = new();
+        LayerOptions options = new() { AcceptsApplication = true };
         Option<bool> json = new("--json") { Description = "Print a JSON array of keys with their values and sources." };
-        Option<bool> changed = new("--changed") { Description = "Show only settings that are set explicitly." };
+        Option<bool> changed = new("--changed") { Description = "Show only settings that are set explicitly or by the profile." };
         Command show = new("show", "Show the effective value and source of each setting. Secrets are masked.") { json, changed };
         options.AddTo(show);
         show.SetAction(parsed =>
@@ -38,23 +38,25 @@ internal static class ConfigCommand
 
     private static Command Check()
     {
-        LayerOptions options = new();
+        LayerOptions options = new() { AcceptsApplication = true };
         Command check = new("check",
-            "Validate the configuration as 'serve' does. Exits with code 2 if it is invalid, or 4 if there are warnings.");
+            "Validate the configuration as a starting silo does. Exits with code 2 if it is invalid, or 4 if there are warnings.");
         options.AddTo(check);
         check.SetAction(async (parsed, _) =>
         {
             ServerConfiguration configuration = options.Load(parsed);
-            ServerSettings? settings = ServerSettings.TryRead(configuration, out List<string> errors, out List<SettingWarning> warnings);
+            ServerSettings? settings = ServerSettings.TryRead(
+                configuration, out List<string> errors, out List<SettingWarning> warnings, startsSilo: true);
             foreach (SettingWarning warning in warnings)
                 Terminal.Note($"warning: {warning.Text}");
             if (settings is null)
                 throw ServerSettings.Wrong(errors);
-            if (settings.SiloFault is { } fault)
+            if (!settings.IsClient && settings.SiloFault is { } fault)
                 throw ServerSettings.Wrong([fault]);
+            string subject = configuration.IsApplication ? "The application's configuration" : "The configuration";
             await Console.Out.WriteLineAsync(warnings.Count == 0
-                ? $"The configuration is valid ({configuration.File ?? "no file"})."
-                : $"The configuration is valid, with {warnings.Count} warning(s).");
+                ? $"{subject} is valid ({configuration.File ?? "no file"})."
+                : $"{subject} is valid, with {warnings.Count} warning(s).");
             return warnings.Count == 0 ? ExitCode.Done : ExitCode.No;
         });
         return check;

@@ -1,5 +1,8 @@
+using Grid.Client;
+using Grid.Client.Hosting;
 using Grid.Server.Stores;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
 using Npgsql;
 
@@ -20,14 +23,30 @@ internal static class EffectiveSettings
     public static IEnumerable<EffectiveSetting> Of(ServerConfiguration configuration)
     {
         ClusteringProvider provider = Enum.TryParse(configuration.Root[$"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Provider)}"], ignoreCase: true, out ClusteringProvider named) ? named : default;
-        foreach (Setting setting in SettingsCatalog.All)
+        GridOptions grid = new SettingsReader(configuration).Read(GridConstants.ConfigurationSection, new GridOptions());
+        foreach (Setting setting in configuration.IsApplication ? OfApplication() : SettingsCatalog.All)
         {
+            bool isOmittedGridSetting = setting.Property.DeclaringType == typeof(GridOptions) && configuration.Omits(setting.Key);
+            if (isOmittedGridSetting && setting.Property.GetValue(grid) is var selected && !Equals(selected, setting.Default))
+            {
+                yield return new EffectiveSetting(setting.Key, Setting.Text(selected), $"profile {grid.Profile}");
+                continue;
+            }
+
             string value = configuration.Root[setting.Key] ?? setting.DefaultText;
 
             // Almost any word parses as a Redis host name, so only connection string settings are parsed.
             bool isConnection = setting.Name.EndsWith(nameof(ClusteringSettings.ConnectionString), StringComparison.Ordinal);
             string shown = setting.Rule.Secret ? Hide(value, isConnection ? ServerSettings.Decide(provider, value) : ClusteringProvider.Development) : value;
             yield return new EffectiveSetting(setting.Key, shown, configuration.OriginOf(setting.Key).ToString());
+        }
+
+        // A connection string that Grid cannot parse may be meant for another service and contain a password.
+        string connectionKey = $"ConnectionStrings:{ConnectionText.NameIn(configuration.Root)}";
+        if (configuration.Root[connectionKey] is { } connection)
+        {
+            _ = ConnectionText.Parse(connection, forSilo: true, out string? problem);
+            yield return new EffectiveSetting(connectionKey, problem is null ? connection : Mask, configuration.OriginOf(connectionKey).ToString());
         }
 
         string[] asWritten = [$"{GridConstants.ConfigurationSection}:{nameof(GridOptions.Keyspaces)}", .. SettingsCatalog.ForeignSections];
@@ -57,4 +76,8 @@ internal static class EffectiveSettings
                 return Mask;
         }
     }
+
+    private static IEnumerable<Setting> OfApplication() => SettingsSection.Of(SiloFactsSettings.Section, new SiloFactsSettings(), "").Settings
+        .Concat(SettingsCatalog.All.Where(static setting =>
+            setting.Property.DeclaringType == typeof(GridOptions) || setting.Property.DeclaringType == typeof(GridSecurityOptions)));
 }

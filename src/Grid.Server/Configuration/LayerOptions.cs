@@ -16,8 +16,18 @@ internal sealed class LayerOptions
         HelpName = "SECTION:KEY=VALUE",
     };
 
+    private readonly Option<bool> _embedded = new("--embedded")
+    {
+        Description = "Read the settings of an application that calls AddGrid(). Implied by a --config file named appsettings*.json.",
+    };
+
+    /// <summary>Whether the command also accepts an application's settings.</summary>
+    public bool AcceptsApplication { get; init; }
+
     public void AddTo(Command command)
     {
+        if (AcceptsApplication)
+            command.Add(_embedded);
         command.Add(_config);
         command.Add(_set);
         command.TreatUnmatchedTokensAsErrors = false;
@@ -30,6 +40,19 @@ internal sealed class LayerOptions
         Dictionary<string, string?> overrides = Overrides.Parse(parsed.GetValue(_set) ?? [], parsed.UnmatchedTokens);
         foreach ((string key, string? value) in more.Where(pair => pair.Value is not null))
             overrides[key] = value;
-        return ServerConfiguration.Load(parsed.GetValue(_config), overrides);
+        string? file = parsed.GetValue(_config);
+        bool isApplication = AcceptsApplication && (parsed.GetValue(_embedded) || IsApplicationFile(file));
+        return isApplication ? ServerConfiguration.LoadApplication(file, overrides) : ServerConfiguration.Load(file, overrides);
+    }
+
+    /// <summary>A file of <c>grid serve</c> can have an application's name. It then has a <c>Clustering</c> section instead of a connection string.</summary>
+    private static bool IsApplicationFile(string? file)
+    {
+        if (file is null || !ApplicationSettings.HasApplicationName(file))
+            return false;
+        ICollection<string> keys = SettingsFile.Read(Path.GetFullPath(file)).Keys;
+        return Has("ConnectionStrings") || !Has(ClusteringSettings.Section);
+
+        bool Has(string section) => keys.Any(key => key.StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase));
     }
 }

@@ -1,3 +1,4 @@
+using Grid.Client.Security;
 using Grid.Server.Terminals;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Configuration.EnvironmentVariables;
@@ -6,7 +7,7 @@ namespace Grid.Server.Configuration;
 
 /// <summary>
 /// The layered configuration. In increasing precedence: <c>silo.json</c>, environment variables (<c>GRID__Grid__ShardCount</c>) and the
-/// command line.
+/// command line. For an application: its settings files, environment variables without a prefix, and the command line.
 /// </summary>
 internal sealed class ServerConfiguration
 {
@@ -52,6 +53,12 @@ internal sealed class ServerConfiguration
     /// <summary>The path of the loaded file, or null if there is none.</summary>
     public string? File { get; }
 
+    /// <summary>The directory of <see cref="File"/>, or null if there is none.</summary>
+    public string? Folder => Path.GetDirectoryName(File);
+
+    /// <summary>Whether these are the settings of an application that calls <c>AddGrid()</c>.</summary>
+    public bool IsApplication { get; private init; }
+
     /// <summary>Loads all layers.</summary>
     /// <param name="file">The file to load, or null to search the current directory and then the executable's directory.</param>
     /// <param name="overrides">The settings from the command line.</param>
@@ -62,10 +69,40 @@ internal sealed class ServerConfiguration
         ConfigurationBuilder builder = new();
         builder.AddInMemoryCollection(Defaults);
         if (path is not null)
-            builder.Add(new FileSource(SettingsFile.Read(path)));
+            builder.Add(new FileSource(path, SettingsFile.Read(path)));
         builder.AddEnvironmentVariables(EnvironmentPrefix);
         builder.AddInMemoryCollection(overrides);
         return new ServerConfiguration(builder.Build(), path, overrides);
+    }
+
+    /// <summary>Loads the layers that a .NET host reads by default.</summary>
+    /// <param name="file">One of the application's settings files, or null for those in the current directory.</param>
+    /// <param name="overrides">The settings from the command line.</param>
+    /// <exception cref="CommandException">A file is missing, unreadable or not valid JSON.</exception>
+    public static ServerConfiguration LoadApplication(string? file, IReadOnlyDictionary<string, string?> overrides)
+    {
+        string environment = Environment.GetEnvironmentVariable("DOTNET_ENVIRONMENT")
+            ?? Environment.GetEnvironmentVariable("ASPNETCORE_ENVIRONMENT")
+            ?? "Production";
+        List<string> paths = ApplicationSettings.FilesOf(file is null ? null : GivenPath.Full(file, "--config"), environment);
+        ConfigurationBuilder builder = new();
+        foreach (string path in paths)
+            builder.Add(new FileSource(path, SettingsFile.ReadAsApplication(path)));
+        builder.AddEnvironmentVariables();
+        builder.AddInMemoryCollection(overrides);
+        return new ServerConfiguration(builder.Build(), paths[^1], overrides) { IsApplication = true };
+    }
+
+    /// <summary>
+    /// Returns the path of a file that a setting names. A relative path that does not exist in the current directory can refer to
+    /// <see cref="Folder"/>. For an application, it always does, because the application runs there.
+    /// </summary>
+    public string Locate(string path)
+    {
+        if (Folder is null || path.Length == 0 || StoredCertificates.AreNamedBy(path))
+            return path;
+        string nearFile = Path.Combine(Folder, path);
+        return IsApplication || (!Path.Exists(path) && Path.Exists(nearFile)) ? nearFile : path;
     }
 
     /// <summary>Loads the current contents of the same layers.</summary>
@@ -73,7 +110,7 @@ internal sealed class ServerConfiguration
     public ServerConfiguration Reload() => Load(File, _overrides);
 
     /// <summary>Returns the name of the environment variable for a key.</summary>
-    public static string VariableOf(string key) => EnvironmentPrefix + key.Replace(":", "__", StringComparison.Ordinal);
+    public string VariableOf(string key) => (IsApplication ? "" : EnvironmentPrefix) + key.Replace(":", "__", StringComparison.Ordinal);
 
     /// <summary>Returns the source of a key's value.</summary>
     public Origin OriginOf(string key)
@@ -81,8 +118,8 @@ internal sealed class ServerConfiguration
         IConfigurationProvider? provider = Root.Providers.LastOrDefault(provider => provider.TryGet(key, out _));
         if (provider is null)
             return new Origin(OriginKind.Default, "");
-        if (provider is FileSource)
-            return new Origin(OriginKind.File, File!);
+        if (provider is FileSource file)
+            return new Origin(OriginKind.File, file.Location);
         if (provider is EnvironmentVariablesConfigurationProvider)
             return new Origin(OriginKind.Environment, Environment.GetEnvironmentVariables().Keys.Cast<string>().FirstOrDefault(name => name.Equals(VariableOf(key), StringComparison.OrdinalIgnoreCase)) ?? VariableOf(key));
         return _overrides.ContainsKey(key) ? new Origin(OriginKind.CommandLine, key) : new Origin(OriginKind.Default, "");
@@ -107,7 +144,13 @@ internal sealed class ServerConfiguration
     /// <summary>The values from the configuration file.</summary>
     private sealed class FileSource : ConfigurationProvider, IConfigurationSource
     {
-        public FileSource(Dictionary<string, string?> values) => Data = values;
+        public FileSource(string location, Dictionary<string, string?> values)
+        {
+            Location = location;
+            Data = values;
+        }
+
+        public string Location { get; }
 
         public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
     }

@@ -4,6 +4,7 @@ using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Server.Stores;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 using Grid.Silo.Resp;
 using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
@@ -19,6 +20,8 @@ internal sealed class ServerSettings
 
     public const string ProviderKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Provider)}";
 
+    private const string ServerSilosKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Silos)}";
+    private const string ConnectionStrings = "ConnectionStrings";
     private const string HttpPortKey = $"{SiloSettings.Section}:{nameof(SiloSettings.HttpPort)}";
 
     private static readonly string[] Passwords =
@@ -49,7 +52,16 @@ internal sealed class ServerSettings
     public required IPEndPoint FirstSilo { get; init; }
 
     /// <summary>The configured seed silos, for the Embedded provider.</summary>
-    public IReadOnlyList<string> Silos => (Clustering.FirstSilo.Length > 0 ? Clustering.FirstSilo : Clustering.Silos).Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    public IReadOnlyList<string> Silos => SilosOf(Clustering);
+
+    /// <summary>The setting that lists <see cref="Silos"/>, for messages.</summary>
+    public string SilosKey { get; init; } = ServerSilosKey;
+
+    /// <summary>The gateways in the connection string, to which commands connect by default.</summary>
+    public IReadOnlyList<HostPort> Gateways { get; init; } = [];
+
+    /// <summary>Whether the configuration only connects to a cluster and describes no silo.</summary>
+    public bool IsClient => Gateways.Count > 0 && Silos.Count == 0;
 
     /// <summary>The warnings to log at startup.</summary>
     public List<string> Warnings { get; } = [];
@@ -97,15 +109,20 @@ internal sealed class ServerSettings
 
     /// <summary>Reads and validates all settings.</summary>
     /// <exception cref="CommandException">The configuration is invalid. The message has one line per invalid key.</exception>
-    public static ServerSettings Read(ServerConfiguration configuration) => TryRead(configuration, out List<string> errors, out _) ?? throw Wrong(errors);
+    public static ServerSettings Read(ServerConfiguration configuration, bool startsSilo = false) =>
+        TryRead(configuration, out List<string> errors, out _, startsSilo) ?? throw Wrong(errors);
 
     /// <summary>Reads and validates all settings.</summary>
     /// <param name="configuration">The layered configuration.</param>
     /// <param name="errors">One message per invalid key.</param>
     /// <param name="warnings">Messages about settings that have no effect or an unintended one.</param>
+    /// <param name="startsSilo">Whether the profile's requirements apply. A command can use a silo's file without meeting them.</param>
     /// <returns>The settings, or null if there are errors.</returns>
-    public static ServerSettings? TryRead(ServerConfiguration configuration, out List<string> errors, out List<SettingWarning> warnings)
+    public static ServerSettings? TryRead(
+        ServerConfiguration configuration, out List<string> errors, out List<SettingWarning> warnings, bool startsSilo = false)
     {
+        if (configuration.IsApplication)
+            return ApplicationSettings.TryRead(configuration, out errors, out warnings, startsSilo);
         SettingsReader reader = new(configuration);
         SiloSettings silo = reader.Read(SiloSettings.Section, new SiloSettings());
         ClusteringSettings clustering = reader.Read(ClusteringSettings.Section, new ClusteringSettings());
@@ -118,6 +135,7 @@ internal sealed class ServerSettings
         GridOptions grid = reader.Read(GridConstants.ConfigurationSection, new GridOptions());
         foreach (string section in SettingsCatalog.ForeignSections)
             reader.Know(section);
+        IReadOnlyList<HostPort> gateways = ReadGateways(configuration, reader);
         reader.CheckSections();
 
         // Seed silos on the command line imply that the user wants to join them.
@@ -170,11 +188,9 @@ internal sealed class ServerSettings
                 $"alone protects the admin page's actions. Generate one with 'openssl rand -hex 24'.");
         CheckSecurity(errors, reader.Warnings, security, configuration);
         warnings = [.. reader.Warnings.Select(static text => new SettingWarning(SettingWarningKind.General, text))];
-        if (silo.StopGraceSeconds > 0 && StopTime(grid).TotalSeconds > silo.StopGraceSeconds)
-            warnings.Add(new SettingWarning(SettingWarningKind.StopGrace,
-                $"Silo:StopGraceSeconds is {silo.StopGraceSeconds}, but the silo may take {StopTime(grid).TotalSeconds:0} s to " +
-                $"stop (Grid:DrainMs plus {ShutdownTimeAfterDrain.TotalSeconds:0} s) and could be killed before it has handed over its shards. " +
-                $"Increase the grace period or lower Grid:DrainMs."));
+        warnings.AddRange(CheckStopGrace(silo, grid));
+        if (startsSilo && RequirementsOf(grid, security, clustering, address).Check() is { } missing)
+            errors.Add(missing);
         if (errors.Count > 0)
             return null;
         ServerSettings settings = new()
@@ -189,6 +205,7 @@ internal sealed class ServerSettings
             HttpAddress = http!,
             HttpPort = httpPort,
             FirstSilo = first!,
+            Gateways = gateways,
             Configuration = configuration,
         };
         if (settings.Exposure is { } exposure)
@@ -210,6 +227,50 @@ internal sealed class ServerSettings
         _ when string.IsNullOrWhiteSpace(connection) => ClusteringProvider.Embedded,
         _ => PostgreSqlStore.TryParse(connection) is null ? ClusteringProvider.Redis : ClusteringProvider.PostgreSql,
     };
+
+    /// <summary>Returns a warning if the silo may be killed before it has stopped.</summary>
+    internal static IEnumerable<SettingWarning> CheckStopGrace(SiloSettings silo, GridOptions grid)
+    {
+        if (silo.StopGraceSeconds > 0 && StopTime(grid).TotalSeconds > silo.StopGraceSeconds)
+            yield return new SettingWarning(SettingWarningKind.StopGrace,
+                $"Silo:StopGraceSeconds is {silo.StopGraceSeconds}, but the silo may take {StopTime(grid).TotalSeconds:0} s to " +
+                $"stop (Grid:DrainMs plus {ShutdownTimeAfterDrain.TotalSeconds:0} s) and could be killed before it has handed over its shards. " +
+                $"Increase the grace period or lower Grid:DrainMs.");
+    }
+
+    private static string[] SilosOf(ClusteringSettings clustering) => (clustering.FirstSilo.Length > 0 ? clustering.FirstSilo : clustering.Silos)
+        .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    /// <summary>Reads <c>gateways=</c> from the connection string. A connection string without it has no effect and causes a warning.</summary>
+    private static IReadOnlyList<HostPort> ReadGateways(ServerConfiguration configuration, SettingsReader reader)
+    {
+        const string Key = $"{ConnectionStrings}:{ConnectionText.Name}";
+        ConnectionText connection = ConnectionText.Parse(configuration.Root[Key], forSilo: true, out string? problem);
+        if (connection.Gateways.Count == 0)
+            return [];
+        reader.Know(ConnectionStrings);
+        if (problem is not null)
+            reader.Errors.Add($"{Key} {problem}.");
+        if (connection.Silos.Count > 0 || (connection.ClusterId ?? connection.ServiceId) is not null)
+            reader.Warnings.Add($"Only gateways= in {Key} has an effect here. Use {ServerSilosKey}, Silo:ClusterId and Silo:ServiceId.");
+        return connection.Gateways;
+    }
+
+    private static ProductionRequirements RequirementsOf(
+        GridOptions grid, GridSecurityOptions security, ClusteringSettings clustering, IPAddress? address)
+    {
+        bool isEmbedded = clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Embedded);
+        IEnumerable<HostPort> seeds = SilosOf(clustering).Select(static seed => HostPort.Parse(seed, ConnectionText.SiloPort)).OfType<HostPort>();
+        return new ProductionRequirements
+        {
+            Grid = grid,
+            Security = security,
+            Seeds = isEmbedded ? [.. seeds] : null,
+            SeedsKey = clustering.FirstSilo.Length > 0 ? "Clustering:FirstSilo (--first), which overrides Clustering:Silos" : ServerSilosKey,
+            Address = address,
+            UsesDevelopmentClustering = clustering.Provider == ClusteringProvider.Development,
+        };
+    }
 
     private static void CheckPorts(List<string> errors, SiloSettings silo, GridOptions grid)
     {
@@ -234,11 +295,15 @@ internal sealed class ServerSettings
         return address;
     }
 
-    private static void CheckSecurity(List<string> errors, List<string> warnings, GridSecurityOptions security, ServerConfiguration configuration)
+    /// <summary>Locates the certificate files and validates the <c>Security</c> section.</summary>
+    internal static void CheckSecurity(List<string> errors, List<string> warnings, GridSecurityOptions security, ServerConfiguration configuration)
     {
+        security.Certificate = configuration.Locate(security.Certificate);
+        security.Key = configuration.Locate(security.Key);
+        security.Authority = configuration.Locate(security.Authority);
         foreach (string password in Passwords.Where(key => configuration.OriginOf(key).Kind == OriginKind.CommandLine))
             errors.Add($"{password} is set on the command line, where any user of the machine can read it. Use the environment variable " +
-                $"{ServerConfiguration.VariableOf(password)} instead.");
+                $"{configuration.VariableOf(password)} instead.");
         errors.AddRange(new[] { NamedAdministrator.Fault(security), ServiceTokens.Fault(security) }.OfType<string>());
         if (security.Certificate.Length == 0)
             return;

@@ -1,4 +1,6 @@
 using System.Text;
+using System.Text.Json;
+using Microsoft.Extensions.Configuration;
 
 namespace Grid.Server.Configuration;
 
@@ -28,6 +30,29 @@ internal static class SettingsFile
         catch (FormatException wrong)
         {
             throw Refused(path, wrong.Message, wrong);
+        }
+    }
+
+    /// <summary>Returns the values that a .NET host reads from a file. Its parser accepts fewer encodings, and keeps <c>null</c> values.</summary>
+    /// <exception cref="CommandException">The file is unreadable or is not a JSON object.</exception>
+    public static Dictionary<string, string?> ReadAsApplication(string path)
+    {
+        if (!Path.Exists(path))
+            throw new CommandException(ExitCode.Usage, $"{path} does not exist. Specify the application's settings file with --config.");
+
+        // This parser's errors name the line and the remedy.
+        _ = Read(path);
+        try
+        {
+            using MemoryStream content = new(Load(path));
+            IConfigurationRoot root = new ConfigurationBuilder().AddJsonStream(content).Build();
+            IConfigurationProvider provider = root.Providers.Single();
+            return root.AsEnumerable().Where(pair => provider.TryGet(pair.Key, out _)).ToDictionary(StringComparer.OrdinalIgnoreCase);
+        }
+        catch (Exception rejected) when (rejected is JsonException or FormatException)
+        {
+            string reason = rejected.Message.TrimEnd('.');
+            throw Refused(path, $"the JSON parser of .NET applications rejects it ({reason}). Save it as UTF-8, with each key once", rejected);
         }
     }
 

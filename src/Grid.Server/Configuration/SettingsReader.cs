@@ -49,14 +49,14 @@ internal sealed class SettingsReader(ServerConfiguration configuration) : Sectio
     private static IConfigurationSection Leaf(IConfigurationSection section) => section.Value is null && section.GetChildren().FirstOrDefault() is { } child ? Leaf(child) : section;
 
     /// <summary>Returns a warning for each environment variable that would be a setting if it had the correct prefix.</summary>
-    private static IEnumerable<string> ForgottenPrefixes()
+    private IEnumerable<string> ForgottenPrefixes()
     {
         IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>().Where(name => !name.StartsWith(ServerConfiguration.EnvironmentPrefix, StringComparison.OrdinalIgnoreCase));
         foreach (string variable in variables.Order(StringComparer.Ordinal))
         {
             string name = variable.StartsWith("GRID_", StringComparison.OrdinalIgnoreCase) ? variable["GRID_".Length..] : variable;
             if (SettingsCatalog.Find(name.Replace("__", ":", StringComparison.Ordinal)) is { } setting)
-                yield return $"Environment variable {variable} has no effect. Did you mean {ServerConfiguration.VariableOf(setting.Key)}?";
+                yield return $"Environment variable {variable} has no effect. Did you mean {configuration.VariableOf(setting.Key)}?";
         }
     }
 

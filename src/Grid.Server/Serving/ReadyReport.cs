@@ -6,6 +6,7 @@ using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Server.Terminals;
 using Grid.Silo.Metadata;
+using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -108,7 +109,7 @@ internal sealed partial class ReadyReport(IHost host, ServerSettings settings, T
         Warning = settings.Exposure ?? (settings.Clustering.Provider == ClusteringProvider.Development
             ? $"all data is lost when {(settings.IsFirst ? "this silo" : $"the first silo ({settings.FirstSilo})")} stops. To persist it, " +
                 $"set Clustering:Provider to Embedded and Grid:DataDirectory to a directory."
-            : status.Warnings.Except(logged).FirstOrDefault()),
+            : status.Warnings.Except([.. logged, ProfileNotice.Text]).FirstOrDefault()),
     };
 
     /// <summary>

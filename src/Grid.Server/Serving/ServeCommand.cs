@@ -43,7 +43,7 @@ internal static class ServeCommand
             ("Grid:RespSingleShard", parsed.GetValue(singleShard) ? "true" : null),
             ("Silo:Name", parsed.GetValue(name)),
             ("Clustering:Silos", parsed.GetValue(join)),
-            ("Clustering:FirstSilo", parsed.GetValue(first))))));
+            ("Clustering:FirstSilo", parsed.GetValue(first))), startsSilo: true)));
         return serve;
     }
 

@@ -39,7 +39,7 @@ internal sealed record StoreExamination
     /// <summary>Examines the configured store. Returns null if the provider has no external store.</summary>
     public static async Task<StoreExamination?> AskAsync(ClusteringSettings clustering, CancellationToken cancellation)
     {
-        if (clustering.Provider is ClusteringProvider.Development or ClusteringProvider.Embedded)
+        if (clustering.Provider is not (ClusteringProvider.Redis or ClusteringProvider.PostgreSql))
             return null;
         string name = clustering.Provider == ClusteringProvider.Redis ? $"Redis at {RedisStore.Servers(clustering.ConnectionString)}" : $"PostgreSQL at {PostgreSqlStore.Server(clustering.ConnectionString)}";
         try

@@ -17,6 +17,11 @@ internal static class KeyspaceRules
         ["orleans-reminders"] = "a lost reminder never fires",
     };
 
+    /// <summary>Returns whether a keyspace has one of the names under which Grid keeps data that is not a cache, such as grain state.</summary>
+    public static bool IsReserved(string keyspace) => Lasting.ContainsKey(keyspace)
+        || keyspace.StartsWith("grid-", StringComparison.Ordinal)
+        || keyspace.StartsWith("orleans:", StringComparison.Ordinal);
+
     /// <summary>Returns an error if the settings would remove entries from a keyspace that must keep them; otherwise null.</summary>
     public static string? LossBy(KeyspaceSettings settings, string keyspace) =>
         settings is not { Eviction: KeyspaceEviction.None, TimeToLive: null, IdleTime: null } && Lasting.TryGetValue(keyspace, out string? loss)
@@ -27,7 +32,7 @@ internal static class KeyspaceRules
     public static KeyspaceSettings SettingsOf(KeyspacesState state, GridOptions options, string keyspace)
     {
         KeyspaceSettings settings = state.Keyspaces.GetValueOrDefault(keyspace)
-            ?? (options.Keyspaces.TryGetValue(keyspace, out KeyspaceLimits? limits) ? limits.ToSettings() : new KeyspaceSettings()) with { Version = 0 };
+            ?? options.ConfiguredLimitsOf(keyspace).ToSettings() with { Version = 0 };
         return state.Routing?.SingleShard.ContainsKey(keyspace) is true ? settings with { SingleShard = true } : settings;
     }
 

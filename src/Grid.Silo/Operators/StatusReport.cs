@@ -74,11 +74,13 @@ internal static class StatusReport
             warnings.Add($"Each shard should have {wanted} copies, but the cluster has {answers.Count} silo(s), so losing a silo can lose data. Start more silos.");
         else
             Name(warnings, underReplicated, $"fewer than the target of {wanted} in-sync copies");
-        if (options.MinInSync == 0 && options.Replicas > 0)
+        if (options is { MinInSync: 0, Replicas: > 0, Profile: not GridProfile.Cache })
             warnings.Add($"{GridConstants.ConfigurationSection}:{nameof(options.MinInSync)} is 0: while the primary is a shard's only in-sync copy, acknowledged writes are lost if it fails.");
         if (options.Replicas == 0)
             warnings.Add($"{GridConstants.ConfigurationSection}:{nameof(options.Replicas)} is 0: losing a silo loses its shards.");
         warnings.AddRange(promise);
+        if (options.Profile == GridProfile.None && ProfileNotice.AreOnSeveralMachines(answers.Select(static answer => answer.Silo)))
+            warnings.Add(ProfileNotice.Text);
         return warnings;
     }
 

@@ -87,7 +87,7 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
     /// <summary>Applies the configured limits to a keyspace.</summary>
     private PrimaryKeyspace Bound(PrimaryKeyspace keyspace)
     {
-        keyspace.Bounds = term.Options.Keyspaces.GetValueOrDefault(keyspace.Data.Name);
+        keyspace.Bounds = term.Options.Keyspaces.GetValueOrDefault(keyspace.Data.Name) ?? term.Options.DefaultBounds?.Invoke(keyspace.Data.Name);
         EvictionPolicy eviction = keyspace.Bounds?.Eviction ?? EvictionPolicy.None;
         keyspace.Data.TrackUses(eviction);
         if (keyspace.IsLimited || eviction != EvictionPolicy.None)

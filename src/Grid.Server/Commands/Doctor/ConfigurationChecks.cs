@@ -10,11 +10,11 @@ namespace Grid.Server.Commands.Doctor;
 /// <summary>Checks of a configuration that need no running silo. They run on the machine where the silo will run.</summary>
 internal static class ConfigurationChecks
 {
-    /// <summary>Reads and validates the configuration as <c>serve</c> does.</summary>
+    /// <summary>Reads and validates the configuration as a starting silo does.</summary>
     /// <returns>The settings, or null if they are invalid.</returns>
-    public static ServerSettings? Check(ServerConfiguration configuration, Findings findings)
+    public static ServerSettings? Check(ServerConfiguration configuration, Findings findings, bool startsSilo = true)
     {
-        ServerSettings? settings = ServerSettings.TryRead(configuration, out List<string> errors, out List<SettingWarning> warnings);
+        ServerSettings? settings = ServerSettings.TryRead(configuration, out List<string> errors, out List<SettingWarning> warnings, startsSilo);
         foreach (string error in errors)
             findings.Error("configuration.invalid", error,
                 "Correct the setting. See 'grid config reference' or src/Grid.Server/Configuration/REFERENCE.md.");
@@ -22,7 +22,7 @@ internal static class ConfigurationChecks
         // The other kinds have findings of their own.
         foreach (SettingWarning warning in warnings.Where(static warning => warning.Kind == SettingWarningKind.General))
             findings.Warn("configuration.unknown", warning.Text, "Correct or remove the setting.");
-        if (settings is not null)
+        if (settings is { IsClient: false })
             CheckSettings(settings.Grid, settings.Clustering.Provider, settings.Silo.StopGraceSeconds, "", findings);
         return settings;
     }
@@ -43,7 +43,7 @@ internal static class ConfigurationChecks
         if (grid.Replicas == 0)
             findings.Warn("replicas.none",
                 $"{who}Grid:Replicas is 0: if a silo fails, its shards are lost.", "Set Grid:Replicas to 1, or to 2 in production.");
-        else if (grid.MinInSync == 0)
+        else if (grid.MinInSync == 0 && grid.Profile != GridProfile.Cache)
             findings.Warn("replicas.mininsync",
                 $"{who}Grid:MinInSync is 0: while a primary has no in-sync replica, its failure loses acknowledged writes.",
                 $"Set Grid:MinInSync to 1{(grid.Replicas == 1 ? " and Grid:Replicas to 2, so that writes continue while a silo is down" : "")}.");

@@ -18,7 +18,7 @@ internal static class DoctorCommand
 
     public static Command Create()
     {
-        LayerOptions layers = new();
+        LayerOptions layers = new() { AcceptsApplication = true };
         Option<string[]> gateway = new("--gateway", "-g")
         {
             Description = "A silo's address and client port. Default: from the configuration.",
@@ -50,7 +50,12 @@ internal static class DoctorCommand
         doctor.SetAction(async (parsed, cancellation) =>
         {
             Findings findings = new();
-            ServerSettings? settings = ConfigurationChecks.Check(layers.Load(parsed, Overrides.ForCluster(parsed.GetValue(cluster)).Select(static pair => (pair.Key, pair.Value))), findings);
+            string[] gateways = parsed.GetValue(gateway) ?? [];
+            ServerConfiguration configuration = layers.Load(
+                parsed, Overrides.ForCluster(parsed.GetValue(cluster)).Select(static pair => (pair.Key, pair.Value)));
+
+            // With a gateway, the silos run elsewhere and can get a required setting from their own environment.
+            ServerSettings? settings = ConfigurationChecks.Check(configuration, findings, startsSilo: gateways.Length == 0);
             if (settings is not null)
             {
                 SecurityChecks.Check(settings, findings);
@@ -58,7 +63,7 @@ internal static class DoctorCommand
                 if (await AskStoreAsync(settings.Clustering, cancellation) is { } store)
                     StoreChecks.Check(store, findings);
                 if (!parsed.GetValue(offline))
-                    await CheckClusterAsync(settings, parsed.GetValue(gateway) ?? [], TimeSpan.FromSeconds(parsed.GetValue(timeout)), findings, cancellation);
+                    await CheckClusterAsync(settings, gateways, TimeSpan.FromSeconds(parsed.GetValue(timeout)), findings, cancellation);
             }
 
             Report(findings.All, parsed.GetValue(json));
@@ -92,7 +97,7 @@ internal static class DoctorCommand
 
     private static async Task CheckClusterAsync(ServerSettings settings, string[] gateways, TimeSpan timeout, Findings findings, CancellationToken cancellation)
     {
-        bool isExpected = gateways.Length > 0;
+        bool isExpected = gateways.Length > 0 || settings.IsClient;
         try
         {
             await using ClusterConnection cluster = await ClusterConnection.OpenAsync(ConnectPlan.Make(settings, gateways, timeout, verbose: false), cancellation);

@@ -26,7 +26,7 @@ internal static class SecurityChecks
                     ? "When all silos have this value, set it to Used."
                     : "When all silos have this value and all clients have certificates, remove the setting.");
         ClusterCertificates certificates = ClusterCertificates.Read(security);
-        if (certificates.Fault(isSilo: true, security.Name) is { } fault)
+        if (!settings.IsClient && certificates.Fault(isSilo: true, security.Name) is { } fault)
             findings.Warn("security.certificate", $"Other silos would reject a silo that uses Security:Certificate: {fault}.",
                 "Obtain a silo certificate. This one may still be suitable for a client.");
         if (certificates.Ending is { } ending)

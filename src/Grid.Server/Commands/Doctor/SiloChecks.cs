@@ -1,5 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Terminals;
+using Grid.Silo;
+using Grid.Silo.Operators;
 
 namespace Grid.Server.Commands.Doctor;
 
@@ -16,7 +18,7 @@ internal static class SiloChecks
     private const int DescriptorsMin = 4096;
 
     /// <summary>Settings that may differ between silos.</summary>
-    private static readonly string[] OwnSettings = ["Weight", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory"];
+    private static readonly string[] OwnSettings = ["Weight", "DataDirectory", "RespAddress", "RespAdvertisedHost", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory"];
 
     public static void Check(IReadOnlyList<SiloExamination> silos, Func<string, string> nameOf, Findings findings)
     {
@@ -45,6 +47,9 @@ internal static class SiloChecks
         if (answered.Length > 0 && answered.All(static silo => silo is { Users: 0, Encryption.Length: > 0 }))
             findings.Note("security.users", "The cluster has no users, so any client with a certificate from its authority has full access.",
                 "Add users if anyone other than silos and operators has such a certificate (src/docs/operating/users.md).");
+        bool lacksProfile = answered.Any(static silo => silo.Settings.GetValueOrDefault(nameof(GridOptions.Profile)) == nameof(GridProfile.None));
+        if (lacksProfile && ProfileNotice.AreOnSeveralMachines(silos.Select(static silo => silo.Silo)))
+            findings.Note("profile.none", ProfileNotice.Problem, ProfileNotice.Remedy);
         CheckSame("version.mix", "Grid builds", answered, static silo => silo.Version, nameOf,
             "Finish the upgrade. Run mixed builds only during a rolling upgrade.", findings);
         CheckSame("version.runtime", "runtimes", answered, static silo => silo.Runtime, nameOf, "Use the same image for all silos.", findings);

@@ -63,6 +63,7 @@ public sealed partial class DoctorTests
         ("silo.silent", Severity.Error, all => Silos(all, Silo("a"), new SiloExamination { Silo = "b", Problem = "no answer" })),
         ("clock.silos", Severity.Warning, all => Silos(all, Silo("a"), Silo("b") with { ClockAheadMs = 600, ClockUncertaintyMs = 20 })),
         ("clock.silos", Severity.Error, all => Silos(all, Silo("a"), Silo("b") with { ClockAheadMs = -6000, ClockUncertaintyMs = 20 })),
+        ("profile.none", Severity.Note, all => Silos(all, Silo("10.0.0.1:11111@1"), Silo("10.0.0.2:11111@1"))),
         ("version.mix", Severity.Warning, all => Silos(all, Silo("a"), Silo("b") with { Version = "2" })),
         ("version.runtime", Severity.Warning, all => Silos(all, Silo("a"), Silo("b") with { Runtime = ".NET 11" })),
         ("settings.differ", Severity.Warning, all => Silos(all, Silo("a"), Silo("b", new GridOptions { LeaseMs = 2000 }))),

@@ -1,0 +1,39 @@
+using Grid.Client;
+using Grid.Client.Hosting;
+using Grid.Silo.Metadata.Consensus;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Checks <see cref="ProductionRequirements"/> before a silo starts, against the options that the host's code has also changed.</summary>
+internal sealed class ProfileValidator(IOptions<GridOptions> grid, IServiceProvider services) : IConfigurationValidator
+{
+    /// <exception cref="OrleansConfigurationException">A required setting is missing.</exception>
+    public void ValidateConfiguration()
+    {
+        if (grid.Value.Profile != GridProfile.Production)
+            return;
+        bool isEmbedded = services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(RegisterNode));
+        HostSettings? host = services.GetService<HostSettings>();
+        ProductionRequirements requirements = new()
+        {
+            Grid = grid.Value,
+            Security = Get<GridSecurityOptions>(),
+            Seeds = isEmbedded ? Get<EmbeddedClusteringOptions>().Parse() : null,
+            SeedsKey = host is null
+                ? $"{nameof(EmbeddedClusteringOptions)}.{nameof(EmbeddedClusteringOptions.Silos)}"
+                : $"ConnectionStrings:{ConnectionText.NameIn(services.GetRequiredService<IConfiguration>())}",
+            Address = Get<EndpointOptions>().AdvertisedIPAddress,
+            UsesDevelopmentClustering = Get<DevelopmentClusterMembershipOptions>().PrimarySiloEndpoint is not null,
+            HasAnyPort = host is { HasAnyPort: true },
+        };
+        if (requirements.Check() is { } missing)
+            throw new OrleansConfigurationException(missing);
+    }
+
+    private T Get<T>()
+        where T : class => services.GetRequiredService<IOptions<T>>().Value;
+}
