@@ -1,7 +1,10 @@
 # The defaults create three silos with a volume each, and keep three copies of every shard. See deploy/kubernetes/README.md.
 
 # The name of the StatefulSet and the prefix of all other names. If empty, the release name, followed by -grid unless it contains "grid".
+# Under an alias in a parent chart, the release name followed by the alias.
 fullnameOverride: ""
+# Replaces the chart's alias in names and labels. With "grid", they are those of a chart without an alias.
+nameOverride: ""
 
 image:
   repository: grid
@@ -67,6 +70,8 @@ tls:
   mode: Required
   # If set, cert-manager creates and renews the secret. For example: {kind: Issuer, name: grid}
   issuerRef: {}
+  # The cluster's DNS domain, for the Redis service's name in that certificate.
+  clusterDomain: cluster.local
 
 users:
   # A secret with the keys "name" and "password-hash" that defines the first administrator. Clients must then authenticate.
@@ -149,6 +154,16 @@ networkPolicy:
   store:
     cidrs: [0.0.0.0/0]
     ports: [6379, 6380, 5432]
+  # Allows connections to the source of 'grid follow': Redis without and with TLS, Sentinel, or the gateway of another Grid.
+  follow:
+    enabled: false
+    # Peers, in the format of a NetworkPolicy. Some network plugins do not match pods by ipBlock.
+    sources:
+      - namespaceSelector:
+          matchExpressions: [{key: kubernetes.io/metadata.name, operator: Exists}]
+      - ipBlock: {cidr: 0.0.0.0/0}
+      - ipBlock: {cidr: "::/0"}
+    ports: [6379, 6380, 26379, 30000]
   # Further rules for the silos, in the format of a NetworkPolicy.
   extraIngress: []
   extraEgress: []

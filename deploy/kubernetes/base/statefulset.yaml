@@ -43,11 +43,12 @@ spec:
         fsGroup: 1654
         seccompProfile:
           type: RuntimeDefault
-      # Spread over zones and hosts, because silos on one host fail together.
+      # Spread over zones and hosts, because silos on one host fail together. Tainted nodes must not count as empty.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: grid
@@ -55,6 +56,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: grid

@@ -99,6 +99,10 @@ internal sealed partial class RespPort(IServiceProvider services, GridSettings s
 
     private SocketListener Listen(IPEndPoint address, string setting)
     {
+        // For 0.0.0.0, a silo advertises its own address, which may be an IPv6 address. A listener on :: accepts both families.
+        IPAddress advertised = services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Endpoint.Address;
+        if (address.Address.Equals(IPAddress.Any) && advertised.AddressFamily == AddressFamily.InterNetworkV6)
+            address = new IPEndPoint(IPAddress.IPv6Any, address.Port);
         byte[] refusal = "-ERR max number of clients reached: the silo is near its limit on open files (ulimit -n)\r\n"u8.ToArray();
         bool isEncrypted = services.GetRequiredService<ClusterSecurity>().IsOn;
         AcceptGuard guard = services.GetRequiredService<PortGuards>().ForClients(address, isEncrypted ? null : refusal);

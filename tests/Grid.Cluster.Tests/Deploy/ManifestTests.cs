@@ -16,7 +16,7 @@ public sealed class ManifestTests
 
     /// <summary>All builds: every overlay, and each component on the larger overlay.</summary>
     public static TheoryData<string, string> Builds =>
-        [.. Overlays.Select(overlay => (overlay, "")), ("base", ""), ("overlays/production", "autoscaling,pod-monitor"), ("overlays/development", "disk,backup,resp"), ("base", "store,token-keys"), ("overlays/production", "backup,pod-monitor,encryption")];
+        [.. Overlays.Select(overlay => (overlay, "")), ("base", ""), ("overlays/production", "autoscaling,pod-monitor"), ("overlays/development", "disk,backup,resp"), ("base", "store,token-keys"), ("base", "store,follow"), ("overlays/production", "backup,pod-monitor,encryption")];
 
     private static IEnumerable<string> Overlays => Directory.GetDirectories(Path.Combine(Kustomized.Folder, "overlays")).Select(folder => $"overlays/{Path.GetFileName(folder)}").Order(StringComparer.Ordinal);
 

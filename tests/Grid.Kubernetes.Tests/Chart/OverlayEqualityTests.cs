@@ -24,6 +24,7 @@ public sealed class OverlayEqualityTests : IDisposable
         ("development", "disk,resp", $"{Development},disk.enabled=true,disk.size=32Gi,resp.enabled=true"),
         ("production", "", Production),
         ("production", "store", $"{Production},metadataStore.provider=Redis,metadataStore.secretName=grid-store"),
+        ("development", "follow", $"{Development},networkPolicy.follow.enabled=true"),
         ("production", "token-keys", $"{Production},settings.Security.TokenKeys=https://issuer.example.com/keys"),
         ("production", "backup,pod-monitor,encryption,autoscaling",
             $"{Production},backup.enabled=true,monitoring.podMonitor.enabled=true,tls.enabled=true,autoscaling.enabled=true," +

@@ -11,7 +11,7 @@ public sealed class ValuesTests
     private const string Everything =
         "tls.enabled=true,tls.issuerRef.name=ca,resp.enabled=true,backup.enabled=true,restore.enabled=true,restore.existingClaim=old," +
         "autoscaling.enabled=true,monitoring.podMonitor.enabled=true,metadataStore.provider=Redis,metadataStore.secretName=store," +
-        "users.administratorSecret=administrator,users.jobSecret=job,admin.tokenSecret=token";
+        "users.administratorSecret=administrator,users.jobSecret=job,admin.tokenSecret=token,networkPolicy.follow.enabled=true";
 
     [Fact]
     public Task The_chart_passes_the_linter() => Command.RunAsync("helm", "lint", "--strict", Manifests.Chart, "--set", Everything);
@@ -155,6 +155,69 @@ public sealed class ValuesTests
         Assert.All(
             shop.Objects.Values.SelectMany(Manifests.Descendants).Where(static part => part.ContainsKey("app.kubernetes.io/name")),
             static labels => Assert.Equal("shop", (string?)labels["app.kubernetes.io/instance"]));
+    }
+
+    [Theory]
+    [InlineData("shop", "", "shop-cache")]
+    [InlineData("cache", "", "cache-cache")]
+    [InlineData("shop", "cache.fullnameOverride=one,sessions.fullnameOverride=two", "one")]
+    [InlineData("shop", "cache.nameOverride=grid", "shop-grid")]
+    public async Task Two_aliases_share_no_name_and_select_only_their_own_pods(string release, string values, string expected)
+    {
+        DirectoryInfo parent = Directory.CreateTempSubdirectory("grid-parent-");
+        try
+        {
+            Directory.CreateSymbolicLink(Path.Combine(parent.CreateSubdirectory("charts").FullName, "grid"), Manifests.Chart);
+            await File.WriteAllTextAsync(
+                Path.Combine(parent.FullName, "Chart.yaml"),
+                """
+                apiVersion: v2
+                name: parent
+                version: 1.0.0
+                dependencies: [{name: grid, version: "*", alias: cache}, {name: grid, version: "*", alias: sessions}]
+                """,
+                TestContext.Current.CancellationToken);
+            string all = string.Join(',', Everything.Split(',').Select(static value => $"cache.{value},sessions.{value}"));
+
+            // The constructor fails if two objects have the same kind and name.
+            Manifests chart = new(await Command.RunAsync("helm", "template", release, parent.FullName, "--set", all, "--set", values));
+            Assert.Contains($"StatefulSet/{expected}", chart.Objects.Keys);
+            Assert.Equal(2, chart.OfKind("StatefulSet").Select(InstanceOf).Distinct().Count());
+            Assert.All(chart.Objects.Values, static item => InstanceOf(item));
+        }
+        finally
+        {
+            parent.Delete(recursive: true);
+        }
+
+        static string InstanceOf(JsonObject item) => Assert.Single(
+            Manifests.Descendants(item).Select(static part => (string?)part["app.kubernetes.io/instance"]).OfType<string>().Distinct());
+    }
+
+    [Fact]
+    public async Task Tainted_nodes_do_not_count_for_the_spread() => Assert.All(
+        (await Manifests.RenderAsync()).Pod["spec"]!["topologySpreadConstraints"]!.AsArray(),
+        static constraint => Assert.Equal("Honor", (string?)constraint!["nodeTaintsPolicy"]));
+
+    [Fact]
+    public async Task Redis_clients_can_verify_the_service_and_use_a_port_forward()
+    {
+        Manifests chart = await Manifests.RenderAsync("--namespace", "data", "--set", Everything);
+        Assert.Equal(
+            ["grid-silos", "localhost", "grid-resp", "grid-resp.data", "grid-resp.data.svc", "grid-resp.data.svc.cluster.local"],
+            chart.Objects["Certificate/grid"]["spec"]!["dnsNames"]!.AsArray().Select(static name => (string?)name));
+        JsonNode address = chart.Container["env"]!.AsArray().Single(static variable => (string?)variable!["name"] == "GRID__Grid__RespAddress")!;
+        Assert.Equal("0.0.0.0", (string?)address["value"]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Silos_reach_a_source_only_if_following_is_enabled(bool isEnabled)
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", $"networkPolicy.follow.enabled={(isEnabled ? "true" : "false")}");
+        JsonNode egress = chart.Objects["NetworkPolicy/grid"]["spec"]!["egress"]!;
+        Assert.Equal(isEnabled, Manifests.Descendants(egress).Any(static part => part["port"]?.ToString() == "6379"));
     }
 
     private static string? DiskSize(Manifests chart) =>

@@ -8,6 +8,9 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" $name) -}}
   {{- fail (printf "The name %q must start with a letter and have at most 40 lowercase letters, digits and hyphens. Set fullnameOverride." $name) -}}
 {{- end -}}
+{{- if gt (len (include "grid.instance" .)) 63 -}}
+  {{- fail "The release name and the chart's alias together exceed 62 characters. Set nameOverride to a shorter alias." -}}
+{{- end -}}
 {{- if lt (include "grid.mebibytes" $v.memory | int) 512 -}}
   {{- fail (printf "memory is %s, but a silo needs at least 512Mi." $v.memory) -}}
 {{- end -}}

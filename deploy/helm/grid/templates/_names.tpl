@@ -1,12 +1,45 @@
+{{/* The name without an alias. */}}
+{{- define "grid.plainName" -}}
+{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-grid" .Release.Name) (contains "grid" .Release.Name)) -}}
+{{- end -}}
+
+{{/*
+The alias under which a parent chart includes this one, or nothing. An installation from before 0.4.0 keeps its names and labels, because
+a renamed StatefulSet would start an empty cluster.
+*/}}
+{{- define "grid.alias" -}}
+{{- $alias := .Values.nameOverride | default .Chart.Name -}}
+{{- if ne $alias "grid" -}}
+  {{- $labels := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-settings" (include "grid.plainName" .)) | dig "metadata" "labels" dict -}}
+  {{- $isThisChart := regexMatch (printf "^%s-[0-9]+\\." .Chart.Name) (get $labels "helm.sh/chart") -}}
+  {{- if not (and $isThisChart (eq (get $labels "app.kubernetes.io/instance") .Release.Name)) -}}
+    {{- $alias | lower | replace "_" "-" -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The name of the StatefulSet, and the prefix of all other names. */}}
 {{- define "grid.name" -}}
-{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-grid" .Release.Name) (contains "grid" .Release.Name)) -}}
+{{- with include "grid.alias" . -}}
+{{- $.Values.fullnameOverride | default (printf "%s-%s" $.Release.Name .) -}}
+{{- else -}}
+{{- include "grid.plainName" . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The value of the instance label, which separates the pods of two clusters. */}}
+{{- define "grid.instance" -}}
+{{- with include "grid.alias" . -}}
+{{- printf "%s.%s" $.Release.Name . -}}
+{{- else -}}
+{{- .Release.Name -}}
+{{- end -}}
 {{- end -}}
 
 {{/* The labels that select this release's pods of one component. Takes (list $ COMPONENT). */}}
 {{- define "grid.selector" -}}
 app.kubernetes.io/name: grid
-app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/instance: {{ include "grid.instance" (first .) | quote }}
 app.kubernetes.io/component: {{ last . }}
 {{- end -}}
 
@@ -21,7 +54,7 @@ name: {{ printf "%s%s" (include "grid.name" $) (last .) | quote }}
 namespace: {{ $.Release.Namespace | quote }}
 labels:
   app.kubernetes.io/name: grid
-  app.kubernetes.io/instance: {{ $.Release.Name | quote }}
+  app.kubernetes.io/instance: {{ include "grid.instance" $ | quote }}
   app.kubernetes.io/part-of: grid
   app.kubernetes.io/managed-by: {{ $.Release.Service | quote }}
   helm.sh/chart: {{ printf "%s-%s" $.Chart.Name $.Chart.Version | replace "+" "_" | quote }}

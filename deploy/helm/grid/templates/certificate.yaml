@@ -5,8 +5,19 @@ metadata:
   {{- include "grid.metadata" (list $ "") | nindent 2 }}
 spec:
   secretName: {{ include "grid.certificateSecret" $ | quote }}
-  # Silos and Prometheus require the first name. The second is for the admin page through 'kubectl port-forward'.
-  dnsNames: [{{ include "grid.name" $ }}-silos, localhost]
+  dnsNames:
+    # Silos and Prometheus require this name.
+    - {{ include "grid.name" $ }}-silos
+    # For 'kubectl port-forward'.
+    - localhost
+    {{- if $.Values.resp.enabled }}
+    # Redis clients verify the name that they connect to.
+    {{- $service := printf "%s-resp" (include "grid.name" $) }}
+    - {{ $service }}
+    - {{ $service }}.{{ $.Release.Namespace }}
+    - {{ $service }}.{{ $.Release.Namespace }}.svc
+    - {{ $service }}.{{ $.Release.Namespace }}.svc.{{ $.Values.tls.clusterDomain | default "cluster.local" }}
+    {{- end }}
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, rotationPolicy: Always}
   issuerRef: {{ toJson . }}

@@ -21,7 +21,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: grid
-              app.kubernetes.io/instance: {{ quote $.Release.Name }}
+              app.kubernetes.io/instance: {{ include "grid.instance" $ | quote }}
               grid.client: "true"
       ports: [{port: gateway}]
     {{- /* A rule with an empty list of sources would admit everyone. */}}
@@ -71,6 +71,14 @@ spec:
         {{- end }}
       ports:
         {{- range .store.ports }}
+        - port: {{ int . }}
+        {{- end }}
+    {{- end }}
+    {{- if dig "follow" "enabled" false . }}
+    # The sources of 'grid follow'.
+    - to: {{ toJson .follow.sources }}
+      ports:
+        {{- range .follow.ports }}
         - port: {{ int . }}
         {{- end }}
     {{- end }}

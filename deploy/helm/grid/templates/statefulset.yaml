@@ -33,10 +33,12 @@ spec:
       {{- with .Values.affinity }}
       affinity: {{ toJson . }}
       {{- end }}
+      # Tainted nodes, such as those of the control plane, must not count as empty, or no node could take a second silo.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" .Values.zones.required }}
+          nodeTaintsPolicy: Honor
           {{- if .Values.zones.required }}
           minDomains: {{ add1 .Values.settings.Grid.Replicas }}
           {{- end }}
@@ -46,6 +48,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" .Values.spreadOverHosts }}
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
               {{- include "grid.silos" . | nindent 14 }}
@@ -75,10 +78,9 @@ spec:
             {{- if .Values.resp.enabled }}
             - name: GRID__Grid__RespPort
               value: "6379"
+            # 'kubectl port-forward' connects to the pod's loopback address.
             - name: GRID__Grid__RespAddress
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
+              value: 0.0.0.0
             {{- end }}
             {{- if .Values.resp.discovery }}
             - name: GRID__Grid__RespClusterPort

@@ -10,10 +10,9 @@ spec:
           env:
             - name: GRID__Grid__RespPort
               value: "6379"
+            # 'kubectl port-forward' connects to the pod's loopback address.
             - name: GRID__Grid__RespAddress
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
+              value: 0.0.0.0
           ports:
             - name: resp
               containerPort: 6379

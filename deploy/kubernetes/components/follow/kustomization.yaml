@@ -1,0 +1,5 @@
+# For silos that follow a Redis or Valkey server, or a cluster in another region. See 'grid follow'.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - network.yaml
