@@ -62,8 +62,30 @@ internal sealed partial class InSyncSet
         return null;
     }
 
-    /// <summary>Returns the required copy with the lowest persisted offset.</summary>
-    public CopyName FindSlowestDisk(long own) => Required.Append(_own).MinBy(copy => copy == _own ? own : DiskOf(copy));
+    /// <summary>Explains why an offset is not persisted everywhere, or returns null if it is. A fault of a disk takes precedence.</summary>
+    /// <param name="offset">The offset, or 0 to report only the copies that cannot persist anything.</param>
+    /// <param name="own">The primary's persisted offset, or -1 if it has no disk.</param>
+    public PersistenceObstacle? FindObstacle(long offset, long own)
+    {
+        if (own < offset)
+            return PersistenceObstacle.OfDisk(_own, own, Options.ReplicaTimeoutMs);
+
+        // The persisted offset of a replica that is disconnected, syncing or silent says nothing about its disk.
+        PersistenceObstacle? other = null;
+        foreach (CopyName member in Required)
+        {
+            PrimaryLink? link = LinkOf(member);
+            if (link is { Phase: LinkPhase.Online } && link.Persisted < offset && IsDiskToBlame(link, offset))
+                return PersistenceObstacle.OfDisk(member, link.Persisted, Options.ReplicaTimeoutMs);
+            if (offset > 0 ? DiskOf(member) < offset : link is { Persisted: PrimaryLink.NoDisk })
+                other ??= PersistenceObstacle.OfReplica(member);
+        }
+
+        return other ?? (offset > 0 && OnEveryDisk(own) < offset ? PersistenceObstacle.OfRecord : null);
+    }
+
+    private static bool IsDiskToBlame(PrimaryLink link, long offset) =>
+        link.Persisted == PrimaryLink.NoDisk || (offset > 0 && link.Persisted >= 0 && link.Acknowledged >= offset);
 
     /// <summary>
     /// Returns whether a copy must finish its first checkpoint before it joins, because it would delay every persisted write. Applies only

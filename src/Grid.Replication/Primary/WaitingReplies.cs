@@ -90,23 +90,14 @@ internal sealed class WaitingReplies(PrimaryTerm term)
             _awaitingDisks.Dequeue();
             _overdue = oldest.Offset;
             oldest.Reply.Reply.Release();
-            string reason = $"Shard {term.Copy.Shard}: the write was applied, but is not on the disk of every in-sync copy after " +
-                $"{term.Options.ReplicaTimeoutMs} ms: {term.InSync.FindSlowestDisk(term.Copy.Persisted)} is behind.";
+            string reason = $"Shard {term.Copy.Shard}: the write was applied, but is not confirmed as persisted after " +
+                $"{term.Options.ReplicaTimeoutMs} ms: {WhyNotPersisted()?.Reason ?? "the confirmation came too late"}.";
             Fail(oldest.Reply, ReplyHeader.Refusal(BatchStatus.Indeterminate, term.Epoch, reason));
         }
     }
 
     /// <summary>Returns the reason to reject persisted writes before applying them, or null if they can be accepted.</summary>
-    public string? WhyNotPersisted()
-    {
-        if (term.InSync.FindDiskless(term.Copy.Persisted) is { } diskless)
-            return $"the in-sync copy on silo {diskless.Silo} is not persisted: " +
-                "the silo has no Grid:DataDirectory, runs an earlier version, or cannot write to its disk";
-        if (_overdue == 0 || term.InSync.OnEveryDisk(term.Copy.Persisted) >= _overdue)
-            return null;
-        CopyName slowest = term.InSync.FindSlowestDisk(term.Copy.Persisted);
-        return $"the disk of silo {slowest.Silo} is behind by more than {term.Options.ReplicaTimeoutMs} ms, or is still writing its first checkpoint";
-    }
+    public PersistenceObstacle? WhyNotPersisted() => term.InSync.FindObstacle(_overdue, term.Copy.Persisted);
 
     /// <summary>Fails all replies at the end of the term.</summary>
     public void RefuseAll(string reason)

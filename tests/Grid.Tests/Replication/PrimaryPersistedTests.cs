@@ -140,6 +140,45 @@ public sealed class PrimaryPersistedTests
         Assert.Equal(OperationStatus.Ok, next.Done.Only.Status);
     }
 
+    [Theory]
+    [InlineData(false, "is unreachable or catching up")]
+    [InlineData(true, "the shard's record")]
+    public void A_delay_that_no_disk_has_caused_is_not_blamed_on_a_disk(bool isRecordStuck, string cause)
+    {
+        PrimaryRig rig = WithDisks("b", "c");
+        string[] responsive = isRecordStuck ? ["b", "c", "d"] : ["b"];
+        if (isRecordStuck)
+        {
+            rig.Do(WriteDurability.Persisted, Op.Set("k"));
+            Persist(["b", "c"]);
+            rig.SilosAre("a", "b", "c", "d");
+            rig.Attach("d");
+            rig.Acknowledge("d", persisted: 1);
+            rig.RecordLands();
+        }
+
+        // The metadata store is unavailable, so no further record lands.
+        Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));
+        Persist(responsive);
+        rig.Wait(rig.Options.ReplicaTimeoutMs + 50, responsive);
+        Assert.Equal(BatchStatus.Indeterminate, write.Done.Status);
+        Assert.Contains(cause, write.Done.Message);
+
+        Ticket next = rig.Do(WriteDurability.Persisted, Op.Set("k"));
+        while (rig.Writing is not null)
+            rig.RecordLands();
+        rig.Wait(50, responsive);
+        Assert.Equal(OperationStatus.Overloaded, next.Done.Only.Status);
+        Assert.Contains(cause, next.Done.Only.Value);
+
+        void Persist(string[] silos)
+        {
+            rig.Persisted();
+            foreach (string silo in silos)
+                rig.Acknowledge(silo, persisted: rig.Core.LogEnd);
+        }
+    }
+
     [Fact]
     public void The_record_lists_a_copy_as_on_disk_once_it_has_all_persisted_writes()
     {

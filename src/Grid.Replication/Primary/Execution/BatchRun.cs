@@ -58,7 +58,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     public bool HidesExpired;
 
     /// <summary>The reason why a persisted batch cannot be accepted, if any.</summary>
-    public string? DiskProblem;
+    public PersistenceObstacle? DiskProblem;
 
     /// <summary>Whether the batch performed or attempted a write with <see cref="WriteDurability.Persisted"/>.</summary>
     public bool NeedsDisks;
@@ -145,8 +145,18 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
         return true;
     }
 
-    public readonly void AnswerNotOnDisk(string reason) =>
-        new OperationResult { Status = OperationStatus.NotOnDisk, HasValue = true, Value = Encoding.UTF8.GetBytes(reason) }.Write(Reply);
+    /// <summary>Rejects a persisted write. Only the fault of a disk is reported as one; the caller can retry after any other.</summary>
+    public readonly void AnswerNotOnDisk(PersistenceObstacle obstacle)
+    {
+        if (!obstacle.IsDiskFault)
+        {
+            AnswerOverloaded(obstacle.Reason);
+            return;
+        }
+
+        byte[] reason = Encoding.UTF8.GetBytes(obstacle.Reason);
+        new OperationResult { Status = OperationStatus.NotOnDisk, HasValue = true, Value = reason }.Write(Reply);
+    }
 
     /// <summary>Rejects an operation without effect, for a reason that may pass.</summary>
     public readonly void AnswerOverloaded(string reason) =>
