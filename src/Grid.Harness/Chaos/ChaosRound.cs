@@ -14,6 +14,7 @@ namespace Grid.Harness.Chaos;
 internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, ClusterObserver observer, IReadOnlyList<HarnessClient> clients, ChaosOptions options, RoundPlan plan, int number, Action<string> progress)
 {
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DigestTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan NotificationTimeout = TimeSpan.FromSeconds(2);
@@ -101,6 +102,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             await _runner.CarryOutAsync(fault, cancellation);
             if (fault.Kind == FaultKind.KillMost)
                 lists.NotePowerFailure();
+            string? stalled = fault.Kind == FaultKind.Bridge ? await lists.FindStallAsync(StallTimeout, cancellation) : null;
             await _runner.RepairAsync(fault);
             long repaired = Stopwatch.GetTimestamp();
 
@@ -109,6 +111,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
                 await Task.Delay(NotificationTimeout, cancellation);
             string? missing = await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation);
             _faults.Add(string.Create(CultureInfo.InvariantCulture, $"{fault}, healthy after {Stopwatch.GetElapsedTime(repaired).TotalMilliseconds:0} ms"));
+            if (stalled is not null)
+                return $"transactions stalled during {fault}: {stalled}";
             if (missing is not null)
                 return $"the cluster did not recover within {RecoveryTimeout.TotalSeconds} s of {fault}: {missing}";
             if (plan.MustLose && Check(load.HistoryUntilNow(), clock).Any(static verdict => verdict.Verdict == LinearizabilityVerdict.Violated))

@@ -19,10 +19,13 @@ internal sealed record RoundPlan
     /// <summary>The number of faults after which the round ends early, or 0 for no limit.</summary>
     public int FaultsMax { get; init; }
 
-    /// <summary>The faults to choose from. Default: all that must not lose acknowledged writes at this durability.</summary>
+    /// <summary>
+    /// The faults to choose from. Default: all that must not lose acknowledged writes at this durability, except for
+    /// <see cref="FaultKind.Bridge"/>, which lasts much longer than the others.
+    /// </summary>
     public IReadOnlyList<FaultKind> Faults
     {
-        get => field ?? [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.KillMost || (Durability == Durability.Persisted && !Overlap))];
+        get => field ?? [.. Enum.GetValues<FaultKind>().Where(IsDefault)];
         init;
     }
 
@@ -50,7 +53,14 @@ internal sealed record RoundPlan
             ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{place}: seconds is {Time.TotalSeconds}; it must be more than 0 and at most {SecondsMax}.")),
         { FaultsMax: < 0 } => throw new CommandException(ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{place}: count is {FaultsMax}; it must be positive, or 0 for no limit.")),
         { Overlap: true } when Faults.Contains(FaultKind.KillMost) => throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.KillMost} cannot overlap with other faults."),
-        { Faults.Count: 0 } => throw new CommandException(ExitCode.Usage, $"{place}: faults is empty; specify any of {string.Join(", ", Enum.GetNames<FaultKind>())}, or omit it to use all."),
+        { Faults.Count: 0 } => throw new CommandException(ExitCode.Usage, $"{place}: faults is empty; specify any of {string.Join(", ", Enum.GetNames<FaultKind>())}, or omit it to use the default ones."),
         _ => this,
+    };
+
+    private bool IsDefault(FaultKind kind) => kind switch
+    {
+        FaultKind.KillMost => Durability == Durability.Persisted && !Overlap,
+        FaultKind.Bridge => false,
+        _ => true,
     };
 }

@@ -25,6 +25,10 @@ internal interface IGridSiloService : IGrainService
     [Alias("GetReigns")]
     ValueTask<int[]> GetReignsAsync();
 
+    /// <summary>Returns the primaries that another silo reported in this silo's last poll, or none if it did not respond. Since 0.4.0.</summary>
+    [Alias("GetReignsOf")]
+    ValueTask<int[]> GetReignsOfAsync(string silo);
+
     /// <summary>The silo-to-silo equivalent of <see cref="IFrontGrain.ExecuteAsync"/>.</summary>
     [Alias("Execute")]
     ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle);

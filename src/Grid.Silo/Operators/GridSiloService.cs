@@ -43,6 +43,7 @@ internal sealed class GridSiloService(
     SiloFront front,
     PairReceiver replicas,
     SiloTransport transport,
+    PrimaryMap primaries,
     IGrainFactory grains,
     SiloFactsCache siloFacts,
     Suspicions suspicions,
@@ -84,6 +85,8 @@ internal sealed class GridSiloService(
     public ValueTask AdoptFormatLevelAsync(int level) => new(Task.Run(() => format.Adopt(level)));
 
     public ValueTask<int[]> GetReignsAsync() => new(shards.Shards());
+
+    public ValueTask<int[]> GetReignsOfAsync(string silo) => new(primaries.ReportedBy(silo));
 
     /// <summary>Forwards misdirected batches by plain grain calls, which prevents routing loops.</summary>
     public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle) => front.ExecuteAsync(bundle, transport.Plain);

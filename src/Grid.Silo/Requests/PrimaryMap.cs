@@ -23,8 +23,9 @@ internal sealed partial class PrimaryMap(
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(500);
 
-    private readonly Dictionary<string, int[]> _primaries = [];
+    private readonly PrimaryLocations _locations = new();
     private string?[] _siloOfShard = [];
+    private string?[] _nextHops = [];
 
     /// <summary>Occurs after each update, even if nothing has changed. Handlers must not block.</summary>
     public event Action? Updated;
@@ -39,6 +40,20 @@ internal sealed partial class PrimaryMap(
             return membership.Local;
         string?[] map = Volatile.Read(ref _siloOfShard);
         return (uint)shard < (uint)map.Length ? map[shard] : null;
+    }
+
+    /// <summary>Returns the silo to which requests for a remote primary are sent: its own, or one that can reach it. Null if unknown.</summary>
+    public string? NextHopOf(int shard)
+    {
+        string?[] nextHops = Volatile.Read(ref _nextHops);
+        return (uint)shard < (uint)nextHops.Length ? nextHops[shard] : null;
+    }
+
+    /// <inheritdoc cref="PrimaryLocations.ReportedBy"/>
+    public int[] ReportedBy(string silo)
+    {
+        lock (_locations)
+            return _locations.ReportedBy(silo);
     }
 
     /// <summary>Returns the routing information for clients.</summary>
@@ -77,27 +92,49 @@ internal sealed partial class PrimaryMap(
 
     private async Task AskAsync(string silo)
     {
-        int[] primaries = await silos.AskAsync(silo, static there => there.GetReignsAsync(), PollPeriod, LogSilent) ?? [];
-        lock (_primaries)
-            _primaries[silo] = primaries;
+        int[]? primaries = await silos.AskAsync(silo, static there => there.GetReignsAsync(), PollPeriod, LogSilent);
+        string[] relays;
+        lock (_locations)
+        {
+            if (primaries is not null)
+            {
+                _locations.OnAnswer(silo, primaries);
+                return;
+            }
+
+            if (!_locations.OnMiss(silo))
+                return;
+            relays = _locations.Responsive;
+        }
+
+        int[][] seen = await Task.WhenAll(relays.Select(relay => AskRelayAsync(relay, silo)));
+        int found = Array.FindIndex(seen, static shards => shards.Length > 0);
+        lock (_locations)
+            _locations.OnDetour(silo, found < 0 ? null : relays[found], found < 0 ? [] : seen[found]);
+    }
+
+    private async Task<int[]> AskRelayAsync(string relay, string silo)
+    {
+        try
+        {
+            return await silos.AskAsync(relay, there => there.GetReignsOfAsync(silo), PollPeriod, LogSilent) ?? [];
+        }
+        catch (Exception unsupported) when (unsupported is not OutOfMemoryException)
+        {
+            // A silo before version 0.4.0 cannot deserialize the call.
+            LogSilent(relay, unsupported.Message);
+            return [];
+        }
     }
 
     private void Update()
     {
-        lock (_primaries)
+        lock (_locations)
         {
-            IReadOnlyList<string> active = membership.Current.Active;
-            string?[] map = new string?[options.Value.ShardCount];
-            foreach (string gone in _primaries.Keys.Where(silo => !active.Contains(silo)).ToArray())
-                _primaries.Remove(gone);
-            foreach ((string silo, int[] primaries) in _primaries)
-            {
-                foreach (int shard in primaries.Where(shard => shard < map.Length))
-                    map[shard] = silo;
-            }
-
+            (string?[] map, string?[] nextHops) = _locations.Map(membership.Current.Active, options.Value.ShardCount);
             Volatile.Write(ref _siloOfShard, map);
-            transport.SetSilos(map);
+            Volatile.Write(ref _nextHops, nextHops);
+            transport.SetSilos(nextHops);
         }
 
         Updated?.Invoke();

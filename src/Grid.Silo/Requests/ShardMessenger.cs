@@ -62,7 +62,7 @@ internal sealed class ShardMessenger : IShardMessenger
         }
     }
 
-    private RequestConnection? Connection(int shard) => _primaries.SiloOf(shard) is { } silo ? _connections.Find(silo) : null;
+    private RequestConnection? Connection(int shard) => _primaries.NextHopOf(shard) is { } silo ? _connections.Find(silo) : null;
 
     private async Task CallAsync(int shard, byte[] message)
     {
@@ -71,7 +71,7 @@ internal sealed class ShardMessenger : IShardMessenger
         try
         {
             // Replication opens connections only between the silos that share a shard.
-            if (_primaries.SiloOf(shard) is { } silo && _shards.Find(shard) is null)
+            if (_primaries.NextHopOf(shard) is { } silo && _shards.Find(shard) is null)
                 _ = _connections.Want(silo);
             await _grains.GetGrain<IShardReplicationGrain>(shard).ReceiveAsync(message).ConfigureAwait(false);
         }

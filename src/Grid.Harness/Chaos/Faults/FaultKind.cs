@@ -34,4 +34,9 @@ internal enum FaultKind
 
     /// <summary>Drops the packets from one silo to one or all of the others.</summary>
     OneWay,
+
+    /// <summary>
+    /// Partitions two silos from each other, while both reach all others. No quorum suspends either, and transactions must continue.
+    /// </summary>
+    Bridge,
 }

@@ -24,6 +24,7 @@ internal sealed class FaultPlan(int seed, int silos, IReadOnlyList<FaultKind> ki
             FaultKind.FreezeMost => new Fault(kind, order[..((silos / 2) + 1)], Seconds(0.5, 6, rng), false),
             FaultKind.Isolate => new Fault(kind, order[..1], Seconds(0.5, 6, rng), withStore),
             FaultKind.Split => new Fault(kind, order[..(silos / 2)], Seconds(0.5, 6, rng), withStore),
+            FaultKind.Bridge => new Fault(kind, order[..2], Seconds(4, 10, rng), false),
             _ => new Fault(kind, order[..(withStore ? 2 : 1)], Seconds(0.5, 5, rng), false),
         };
     }

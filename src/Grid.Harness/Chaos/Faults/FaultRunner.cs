@@ -41,7 +41,7 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
     /// <summary>Heals a fault: removes its partitions, or resumes and restarts its silos.</summary>
     public async Task RepairAsync(Fault fault)
     {
-        if (fault.Kind is FaultKind.Isolate or FaultKind.Split or FaultKind.OneWay)
+        if (fault.Kind is FaultKind.Isolate or FaultKind.Split or FaultKind.OneWay or FaultKind.Bridge)
         {
             foreach ((int from, int to) in CutsOf(fault))
                 await network.RepairAsync(from, to);
@@ -67,6 +67,8 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
     /// <summary>Returns the directed links that a partition cuts.</summary>
     private IEnumerable<(int From, int To)> CutsOf(Fault fault)
     {
+        if (fault.Kind == FaultKind.Bridge)
+            return [(fault.Silos[0], fault.Silos[1]), (fault.Silos[1], fault.Silos[0])];
         int[] others = [.. Enumerable.Range(0, cluster.Count).Except(fault.Silos)];
         if (fault.Kind == FaultKind.OneWay)
             return (fault.Silos.Count > 1 ? [fault.Silos[1]] : others).Select(to => (fault.Silos[0], to));

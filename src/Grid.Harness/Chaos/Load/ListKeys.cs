@@ -10,7 +10,9 @@ namespace Grid.Harness.Chaos.Load;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ListKeys(string prefix)
 {
-    private const int ActiveLists = 16;
+    /// <summary>The number of lists in use at a time.</summary>
+    public const int ActiveLists = 16;
+
     private const int AppendsPerList = 24;
     private const string StringSuffix = ":string";
 
@@ -46,6 +48,15 @@ internal sealed class ListKeys(string prefix)
                 : ListStep.Append(key, Interlocked.Increment(ref _appends[slot]));
         })];
     }
+
+    /// <summary>Draws a transaction that uses every active list, and therefore shards on all silos. It only reads the strings.</summary>
+    /// <param name="first">The list to use first, which decides the transaction's home.</param>
+    public ListStep[] DrawWide(int first) => [.. Enumerable.Range(first, ActiveLists).Select(position =>
+    {
+        int slot = position % ActiveLists;
+        string key = KeyOf(slot, Volatile.Read(ref _appends[slot]) / AppendsPerList);
+        return IsString(key) ? ListStep.Read(key) : ListStep.Append(key, Interlocked.Increment(ref _appends[slot]));
+    })];
 
     private string KeyOf(int slot, int generation) =>
         string.Create(CultureInfo.InvariantCulture, $"{prefix}:{slot}.{generation}{(slot % 2 == 0 ? StringSuffix : "")}");

@@ -18,6 +18,8 @@ internal sealed class ListLoad : IAsyncDisposable
     /// <summary>The longest time for which a write is assumed to be visible before it is on disk.</summary>
     private const long UnpersistedUs = 2_000_000;
 
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
+
     private readonly PacedCallers _callers = new();
     private readonly ConcurrentQueue<(string Api, ListTransaction Transaction)> _history = [];
     private readonly List<long> _powerFailuresUs = [];
@@ -53,6 +55,38 @@ internal sealed class ListLoad : IAsyncDisposable
 
     /// <summary>Records that most silos have just been killed.</summary>
     public void NotePowerFailure() => _powerFailuresUs.Add(_clock.NowUs);
+
+    /// <summary>
+    /// Waits until transactions on all lists, with every list's shard as the home, have committed through each client and through each
+    /// silo's Redis port.
+    /// </summary>
+    /// <returns>Null, or the callers that could not commit one of them within the timeout.</returns>
+    public async Task<string?> FindStallAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        IEnumerable<Task<string?>> clients = _native.Select((native, client) => CommitAsync($"client {client}", "batch", native.BatchAsync));
+        IEnumerable<Task<string?>> ports = Enumerable.Range(0, _silos).Select(silo => CommitAsync(
+            $"the Redis port of {ChaosCluster.NameOf(silo)}",
+            "multi",
+            steps => RespListCalls.MultiAsync(ChaosCluster.RespEndpointOf(silo), steps)));
+        string[] stalled = [.. (await Task.WhenAll(clients.Concat(ports))).OfType<string>()];
+        return stalled.Length == 0 ? null : $"none committed within {timeout.TotalSeconds} s through {string.Join(", ", stalled)}";
+
+        async Task<string?> CommitAsync(string caller, string api, Func<ListStep[], Task> run)
+        {
+            for (int first = 0; first < ListKeys.ActiveLists; first++)
+            {
+                long deadlineUs = _clock.NowUs + (long)timeout.TotalMicroseconds;
+                while (await RecordAsync(api, _keys.DrawWide(first), run) != HistoryOutcome.Done)
+                {
+                    if (_clock.NowUs > deadlineUs)
+                        return caller;
+                    await Task.Delay(RetryDelay, cancellation);
+                }
+            }
+
+            return null;
+        }
+    }
 
     /// <returns>Null, or a description of hung calls.</returns>
     public Task<string?> StopAsync() => _callers.StopAsync("a transaction on lists");
