@@ -51,23 +51,25 @@ internal static class GridCommand
         }
         catch (GridException failure)
         {
-            await Console.Error.WriteLineAsync($"grid: {failure.Message}");
+            await Console.Error.WriteLineAsync($"grid: {failure.Message}{OutcomeOf(failure)}");
             return ExitCode.Failed;
         }
         catch (Exception failure) when (failure is OrleansException or TimeoutException)
         {
-            await Console.Error.WriteLineAsync($"grid: the cluster is not responding: {failure.Message}");
+            await Console.Error.WriteLineAsync($"grid: the cluster is not responding: {failure.Message.TrimEnd('.')}.{OutcomeOf(failure)}");
             return ExitCode.Unreachable;
         }
         catch (OutputClosedException)
         {
             return ExitCode.BrokenPipe;
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException interrupted)
         {
-            await Console.Error.WriteLineAsync("grid: interrupted.");
+            await Console.Error.WriteLineAsync($"grid: interrupted.{OutcomeOf(interrupted)}");
             return ExitCode.Interrupted;
         }
+
+        string OutcomeOf(Exception failure) => ChangingCommands.DescribeOutcome(parsed.CommandResult.Command, failure);
     }
 
     /// <summary>Creates the root command with all subcommands.</summary>

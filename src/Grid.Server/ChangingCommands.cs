@@ -1,0 +1,54 @@
+using System.CommandLine;
+using Grid.Client;
+
+namespace Grid.Server;
+
+/// <summary>The commands that change the cluster. If one loses its response or is interrupted, the change may still have been made.</summary>
+/// <remarks><c>grid follow</c> determines its outcomes itself.</remarks>
+internal static class ChangingCommands
+{
+    private const string Status = "Check with 'grid status'";
+
+    /// <summary>How to find out the outcome of each command.</summary>
+    public static IReadOnlyDictionary<string, string> Checks { get; } = new Dictionary<string, string>
+    {
+        ["set"] = "Check with 'grid get'",
+        ["incr"] = "Check with 'grid get' before you repeat it",
+        ["del"] = "Check with 'grid get'",
+        ["import"] = "Check with 'grid keyspace list'",
+        ["restore"] = "Run it again with --overwrite",
+        ["index create"] = "Check with 'grid index list'",
+        ["index drop"] = "Check with 'grid index list'",
+        ["keyspace set"] = "Check with 'grid keyspace list'",
+        ["keyspace reset"] = "Check with 'grid keyspace list'",
+        ["user add"] = "Check with 'grid user list'",
+        ["user grant"] = "Check with 'grid user list'",
+        ["user remove"] = "Check with 'grid user list'",
+        ["drop"] = Status,
+        ["drain"] = Status,
+        ["shard move"] = Status,
+        ["shard release"] = "Run it again",
+        ["shard accept-loss"] = Status,
+        ["records move"] = "Check with 'grid records move --look'",
+        ["records renew"] = Status,
+    };
+
+    /// <summary>Returns the sentences to append to a command's error, or an empty string if the failure leaves nothing unknown.</summary>
+    public static string DescribeOutcome(Command command, Exception failure)
+    {
+        string path = PathOf(command);
+        bool isUnknown = failure switch
+        {
+            OrleansException or TimeoutException or OperationCanceledException => true,
+
+            // These exceptions rule out only the failed call, and the index's definition is stored before the command waits for it.
+            GridUnavailableException or GridTimeoutException => path == "index create",
+            _ => false,
+        };
+        return isUnknown && Checks.TryGetValue(path, out string? check) ? $" The command may have taken effect. {check}." : "";
+    }
+
+    /// <summary>Returns the words that select a command, without the program's name.</summary>
+    public static string PathOf(Command command) =>
+        command.Parents.FirstOrDefault() is Command parent and not RootCommand ? $"{PathOf(parent)} {command.Name}" : command.Name;
+}
