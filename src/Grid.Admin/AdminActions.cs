@@ -36,6 +36,7 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger)
         Post(routes, "/accept-loss", context => ActAsync(
             context, AdminJson.Default.LossRequest, static request => Missing(request.Shard), static (grid, request) => grid.AcceptLossAsync(request.Shard!.Value), AdminJson.Default.LossReport));
         MapLinks(routes);
+        MapRecovery(routes);
         return routes;
     }
 
@@ -44,13 +45,20 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger)
 
     private static string? Missing(int? shard) => shard is null ? "shard is missing" : null;
 
-    private async Task<IResult> ActAsync<TRequest, TAnswer>(
+    private Task<IResult> ActAsync<TRequest, TAnswer>(
         HttpContext context,
         JsonTypeInfo<TRequest> read,
         Func<TRequest, string?> check,
         Func<IGridOperatorGrain, TRequest, Task<TAnswer>> act,
         JsonTypeInfo<TAnswer> write,
         TimeSpan? timeout = null)
+        where TRequest : class =>
+        RunAsync(context, read, check, request =>
+            api.AnswerAsync(grid => act(grid, request), write, context.RequestAborted, timeout ?? AdminApi.ActionTime));
+
+    /// <summary>Reads, checks and logs a request, and then runs it.</summary>
+    private async Task<IResult> RunAsync<TRequest>(
+        HttpContext context, JsonTypeInfo<TRequest> read, Func<TRequest, string?> check, Func<TRequest, Task<IResult>> run)
         where TRequest : class
     {
         TRequest? request;
@@ -69,7 +77,7 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger)
             LogUserAction(context.Request.Path, user, request, context.Connection.RemoteIpAddress);
         else
             LogAction(context.Request.Path, request, context.Connection.RemoteIpAddress);
-        return await api.AnswerAsync(grid => act(grid, request), write, context.RequestAborted, timeout ?? AdminApi.ActionTime);
+        return await run(request);
     }
 
     [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "{Path} from {Address}: {Request}")]

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
+using Grid.Silo;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -15,7 +16,9 @@ namespace Grid.Admin;
 /// The load on the cluster is bounded regardless of the number of viewers: one overview request runs at a time and its result is cached for
 /// half a second, and concurrent requests are limited.
 /// </remarks>
-internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster, TimeProvider time, Func<IFollowGrain>? links = null) : IDisposable
+internal sealed class AdminApi(
+    AdminSite site, Func<IGridOperatorGrain?> cluster, TimeProvider time, Func<IFollowGrain>? links = null, GridRecovery? recovery = null)
+    : IDisposable
 {
     private const int MaxRequests = 16;
     private const int EventsMax = 512;
@@ -48,6 +51,9 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
         routes.MapGet("/api/transactions", (CancellationToken gone) =>
             AnswerAsync(static grid => TransactionsAsync(grid, withKeys: false), AdminJson.Default.TransactionReport, gone));
         routes.MapGet("/api/follow", (CancellationToken gone) => AnswerAsync(_ => Links.GetLinksAsync(), AdminJson.Default.FollowStatusArray, gone));
+        routes.MapGet("/api/recovery", () => Json(
+            new RecoveryState(recovery is { IsQuorumLost: true }, site.Actions != ActionAccess.None, site.Actions == ActionAccess.Token),
+            AdminJson.Default.RecoveryState));
         routes.MapGet("/api/shards/{shard:int}", ShardAsync);
     }
 
@@ -57,16 +63,24 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
     /// <param name="ask">The request.</param>
     /// <param name="json">The serialization metadata of the response.</param>
     /// <param name="gone">Canceled when the client disconnects.</param>
-    /// <param name="timeout">The timeout, or null for the default timeout of reads.</param>
-    public async Task<IResult> AnswerAsync<T>(Func<IGridOperatorGrain, Task<T>> ask, JsonTypeInfo<T> json, CancellationToken gone, TimeSpan? timeout = null)
+    /// <param name="timeout">The timeout of an action, or null for a read.</param>
+    public Task<IResult> AnswerAsync<T>(
+        Func<IGridOperatorGrain, Task<T>> ask, JsonTypeInfo<T> json, CancellationToken gone, TimeSpan? timeout = null) =>
+        cluster() is { } grid
+            ? RunAsync(() => ask(grid), json, timeout, gone)
+            : Task.FromResult(Error(StatusCodes.Status503ServiceUnavailable, "the silo has not joined the cluster yet, or has left it"));
+
+    /// <summary>Like <see cref="AnswerAsync"/>, for an action that also works before the silo has joined.</summary>
+    public Task<IResult> RecoverAsync<T>(Func<GridRecovery, Task<T>> act, JsonTypeInfo<T> json, CancellationToken gone) =>
+        RunAsync(() => act(recovery ?? throw new InvalidOperationException("The page has no access to recovery.")), json, ActionTime, gone);
+
+    private async Task<IResult> RunAsync<T>(Func<Task<T>> run, JsonTypeInfo<T> json, TimeSpan? timeout, CancellationToken gone)
     {
-        if (cluster() is not { } grid)
-            return Error(StatusCodes.Status503ServiceUnavailable, "the silo has not joined the cluster yet, or has left it");
         if (!await _requests.WaitAsync(0, CancellationToken.None))
             return Error(StatusCodes.Status429TooManyRequests, $"more than {MaxRequests} concurrent requests");
         try
         {
-            return Json(await ask(grid).WaitAsync(timeout ?? AnswerTime, time, gone), json);
+            return Json(await run().WaitAsync(timeout ?? AnswerTime, time, gone), json);
         }
         catch (ArgumentException wrong)
         {
@@ -79,7 +93,9 @@ internal sealed class AdminApi(AdminSite site, Func<IGridOperatorGrain?> cluster
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException or InvalidOperationException)
         {
-            return Error(StatusCodes.Status503ServiceUnavailable, $"the cluster is not responding: {failure.Message}");
+            bool isUnknown = timeout is not null && failure is not InvalidOperationException;
+            string outcome = isUnknown ? ", so a requested change may or may not have taken effect" : "";
+            return Error(StatusCodes.Status503ServiceUnavailable, $"the cluster is not responding{outcome}: {failure.Message}");
         }
         finally
         {

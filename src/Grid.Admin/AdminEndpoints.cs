@@ -1,6 +1,7 @@
 using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Silo;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,14 +19,15 @@ internal static class AdminEndpoints
     /// <param name="cluster">Returns the operator grain, or null while the cluster is unavailable.</param>
     /// <param name="links">Returns the grain that controls the links, while the cluster is available.</param>
     /// <param name="grid">Returns the silo's client, for the data browser.</param>
+    /// <param name="recovery">Recovers from a permanent loss.</param>
     /// <param name="actionFilter">Decides whether an action may run.</param>
     /// <param name="logger">Logs the actions.</param>
     /// <returns>The route group of the actions.</returns>
     public static RouteGroupBuilder Map(
         IEndpointRouteBuilder routes, AdminSite site, Func<IGridOperatorGrain?> cluster, Func<IFollowGrain> links, Func<IGrid> grid,
-        IEndpointFilter actionFilter, ILogger logger)
+        GridRecovery recovery, IEndpointFilter actionFilter, ILogger logger)
     {
-        AdminApi api = new(site, cluster, TimeProvider.System, links);
+        AdminApi api = new(site, cluster, TimeProvider.System, links, recovery);
         routes.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(api.Dispose);
         AdminAssets.Map(routes);
         api.Map(routes);

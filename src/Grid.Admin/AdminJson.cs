@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Silo;
 
 namespace Grid.Admin;
 
@@ -25,6 +26,10 @@ namespace Grid.Admin;
 [JsonSerializable(typeof(LossRequest))]
 [JsonSerializable(typeof(MoveProgress))]
 [JsonSerializable(typeof(LossReport))]
+[JsonSerializable(typeof(RecoveryState))]
+[JsonSerializable(typeof(RecoveryRequest))]
+[JsonSerializable(typeof(GridRenewalPlan))]
+[JsonSerializable(typeof(IReadOnlyList<GridShardLoss>))]
 [JsonSerializable(typeof(FollowStatus[]))]
 [JsonSerializable(typeof(NewLinkRequest))]
 [JsonSerializable(typeof(LinkRequest))]
@@ -50,3 +55,12 @@ internal sealed record DrainRequest(string Silo, bool Draining);
 
 /// <summary>A request to plan or accept the data loss of a shard.</summary>
 internal sealed record LossRequest(int? Shard);
+
+/// <summary>What the page needs to offer a renewal when the overview is unavailable.</summary>
+internal sealed record RecoveryState(bool IsQuorumLost, bool Actions, bool ActionsNeedToken);
+
+/// <summary>A request for a step of a recovery. Only the step that accepts losses has shards.</summary>
+internal sealed record RecoveryRequest(int[]? Shards)
+{
+    public override string ToString() => Shards is null ? "no arguments" : $"shards {string.Join(", ", Shards)}";
+}

@@ -64,6 +64,7 @@ public static class GridAdminExtensions
                 : null,
             () => services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0),
             services.GetRequiredService<IGrid>,
+            services.GetRequiredService<GridRecovery>(),
             new ApplicationActionFilter(site.Actions),
             services.GetRequiredService<ILogger<AdminActions>>());
         if (options.ActionPolicy is { } policy)

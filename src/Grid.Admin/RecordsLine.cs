@@ -12,6 +12,9 @@ internal sealed record RecordsLine(string Text, string Severity)
     public const string Warn = "warn";
     public const string Bad = "bad";
 
+    /// <summary>The name of <see cref="Severity"/> in the JSON of version 0.2.0.</summary>
+    public string Mood => Severity;
+
     /// <summary>Returns the summary, or null if the cluster does not use embedded clustering.</summary>
     public static RecordsLine? Of(ClusterStatus status)
     {

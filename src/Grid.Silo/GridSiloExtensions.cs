@@ -140,6 +140,9 @@ public static class GridSiloExtensions
             sp.GetRequiredService<CopyDisk>(),
             sp.GetService<VoterStatus>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<Drainer>());
+        services.AddSingleton<SupersededSilo>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<SupersededSilo>());
+        services.AddSingleton(static sp => new GridRecovery(sp));
         services.AddSingleton<RecordsRenewal>();
         services.AddKeyedSingleton<Func<byte[], Task<byte[]>>>(VoterFrameKind.Renewal, static (sp, _) => sp.GetRequiredService<RecordsRenewal>().AnswerAsync);
         services.AddGrainService<GridSiloService>();
@@ -179,6 +182,7 @@ public static class GridSiloExtensions
         DirectSockets.AddTo(services);
         ClientListener.AddTo(services);
         PairListener.AddTo(services);
+        ClientsOnSiloPort.AddTo(services);
         services.AddSingleton<NamedAdministrator>();
         services.AddSingleton<IConfigurationValidator>(static sp => sp.GetRequiredService<NamedAdministrator>());
         services.AddLoop<ClusterUsers>();

@@ -25,6 +25,8 @@ public sealed class AdminPage
         Assert.Equal(("grid", "shop-1"), (overview.GetProperty("cluster").GetString(), overview.GetProperty("servedBy").GetString()));
         Assert.Equal(8, overview.GetProperty("shards").GetArrayLength());
         Assert.Equal(HttpStatusCode.Forbidden, (await http.PostAsJsonAsync("/grid/api/actions/check", new { })).StatusCode);
+        Assert.Equal(HttpStatusCode.Forbidden, (await http.PostAsJsonAsync("/grid/api/actions/renew", new { })).StatusCode);
+        await Recovery.RecoverAsync(host.Services);
     });
 
     private static async Task PrintedProgram(string[] args)

@@ -15,7 +15,7 @@ async function checkAccess(token) {
 }
 
 export function unlock(redraw) {
-  if (!state.overview.actionsNeedToken) {
+  if (!(state.overview ?? state.recovery).actionsNeedToken) {
     show({ title: "Unlock actions", confirm: "Unlock", run: () => checkAccess(null),
       text: "The application checks whether you may move shards, drain silos and accept data loss." }, redraw);
     return;

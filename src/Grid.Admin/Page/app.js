@@ -5,6 +5,7 @@ import { cluster } from "./cluster.js";
 import { keyspace, shard } from "./details.js";
 import { poll, state } from "./data.js";
 import { h, home, render } from "./dom.js";
+import { recovery } from "./recovery.js";
 import { clock, plural, seconds } from "./text.js";
 
 const root = document.getElementById("root");
@@ -24,7 +25,8 @@ function draw() {
 const titleOf = at => at.kind === "shard" ? `Shard ${at.shard}` : at.kind === "keyspace" ? at.name : state.overview?.cluster ?? "Cluster";
 
 function boot() {
-  return h("p", { class: "boot", role: "status" }, state.failedSince ? `This silo has not responded yet: ${state.failure}. Retrying …` : "Loading …");
+  const text = state.failedSince ? `This silo has not responded yet: ${state.failure}. Retrying …` : "Loading …";
+  return [h("p", { key: "boot", class: "boot", role: "status" }, text), recovery(draw), dialog(draw)];
 }
 
 function frame(overview) {
@@ -45,6 +47,7 @@ function frame(overview) {
         ? h("button", { type: "button", id: "lock", onclick: () => (state.unlocked ? lock(draw) : unlock(draw)) }, state.unlocked ? "Lock actions" : "Unlock actions …")
         : h("span", { class: "faint", title: "To enable actions, set Admin:Token for grid serve, or ActionPolicy for MapGridAdmin()" }, "read-only")),
     state.failedSince ? lost(overview) : null,
+    recovery(draw),
     h("main", { key: "main", id: "main", class: state.failedSince ? "stale" : "" },
       at.kind === "shard" ? shard(at.shard, draw) : at.kind === "keyspace" ? keyspace(at.name, browser(at.name, draw), draw) : cluster(overview, draw)),
     h("footer", { key: "footer" }, `${overview.silos.length === 1 ? "1 silo" : `${overview.silos.length} silos`} · ${plural(overview.shards.length, "shard")} · ${overview.replicas + 1} copies per shard · as of ${clock(overview.time)}`),

@@ -76,7 +76,7 @@ function picture(overview, redraw) {
 }
 
 function records(kept) {
-  return kept ? h("p", { key: "records", class: `note ${kept.mood === "good" ? "" : `${kept.mood}-text`}`, id: "records" }, kept.text) : null;
+  return kept ? h("p", { key: "records", class: `note ${kept.severity === "good" ? "" : `${kept.severity}-text`}`, id: "records" }, kept.text) : null;
 }
 
 function legend() {

@@ -6,7 +6,7 @@ const periodMs = 1000, answerMs = 5000, samplesMax = 320, eventsMax = 500;
 
 export const state = {
   overview: null, samples: new Map(), events: [], silent: [], shard: null, keyspace: null, rates: new Map(), keyspaceRates: new Map(),
-  failedSince: null, failure: "", answeredAt: null, token: null, unlocked: false,
+  failedSince: null, failure: "", answeredAt: null, token: null, unlocked: false, recovery: null,
 };
 
 /** Fetches an API path such as /api/overview. Throws an error with the server's message on failure. */
@@ -37,6 +37,10 @@ export async function poll(route, changed, waiting) {
       state.failedSince ??= Date.now();
       state.failure = failure.status ? failure.message : failure.name === "TimeoutError" ? `no response within ${answerMs / 1000} s` : "no connection";
     }
+    changed();
+    // Without a quorum, the overview can fail as a whole.
+    const mayLackQuorum = state.failedSince || state.overview.records?.severity === "bad";
+    state.recovery = mayLackQuorum ? await ask("/api/recovery").catch(() => state.recovery) : null;
     changed();
     const pause = document.hidden ? 5 * periodMs : state.failedSince ? 2 * periodMs : periodMs;
     await new Promise(done => { setTimeout(done, Math.max(100, pause - (performance.now() - began))); waiting(done); });

@@ -55,7 +55,8 @@ internal static class CertificateProbe
         try
         {
             await using Stream encrypted = await security.ConnectAsync(open, $"{gateway}", cancellation).ConfigureAwait(false);
-            rejected = $"silo {gateway} rejects this client's certificate {security.Description}. The silo's log has the reason";
+            rejected = $"silo {gateway} rejects this client's certificate {security.Description}. The silo's log has the reason. " +
+                "A silo port also rejects client certificates, so check that this is the gateway port";
             return await encrypted.ReadAsync(new byte[1], cancellation).ConfigureAwait(false) == 0 ? rejected : null;
         }
         catch (IOException failure)

@@ -18,9 +18,34 @@ namespace Grid.Client.Hosting;
 [Alias("Grid.GatewayGreeting")]
 internal sealed class GatewayPreamble
 {
+    private const string SiloPortMark = "this is a silo port, and ";
+
     /// <summary>The sender's cluster id.</summary>
     [Id(3)]
     public string? ClusterId { get; set; }
+
+    /// <summary>Returns the clause with which a silo port refuses a client, in place of its cluster id.</summary>
+    public static string DescribeSiloPort(int gatewayPort) =>
+        SiloPortMark + (gatewayPort == 0 ? "this silo has no gateway port" : $"clients must use this silo's gateway port, {gatewayPort}");
+
+    /// <summary>Returns the result of <see cref="DescribeSiloPort"/> that Orleans quotes in a connection failure, or null.</summary>
+    public static string? FindSiloPortRefusal(Exception? failure) => failure switch
+    {
+        null => null,
+        AggregateException many => many.InnerExceptions.Select(FindSiloPortRefusal).FirstOrDefault(static found => found is not null),
+        _ => Array.Find(failure.Message.Split('"'), static part => part.StartsWith(SiloPortMark, StringComparison.Ordinal))
+            ?? FindSiloPortRefusal(failure.InnerException),
+    };
+
+    /// <summary>Returns the handshake with its length prefix.</summary>
+    public byte[] ToFrame(Serializer<GatewayPreamble> serializer)
+    {
+        byte[] handshake = serializer.SerializeToArray(this);
+        byte[] frame = new byte[sizeof(int) + handshake.Length];
+        BinaryPrimitives.WriteInt32LittleEndian(frame, handshake.Length);
+        handshake.CopyTo(frame, sizeof(int));
+        return frame;
+    }
 }
 
 /// <summary>
@@ -52,8 +77,8 @@ internal sealed class ClusterQuery(IServiceProvider client)
     public string? CertificateProblem { get; private set; }
 
     /// <summary>
-    /// Returns an exception if the gateways reject the user, belong to another cluster or require encryption (the last as a
-    /// <see cref="GridUnavailableException"/>). Otherwise returns null.
+    /// Returns an exception if the gateways reject the user, belong to another cluster, require encryption or are silo ports (the last
+    /// two as a <see cref="GridUnavailableException"/>). Otherwise returns null.
     /// </summary>
     /// <param name="failure">The connection failure reported by Orleans.</param>
     /// <param name="cancellation">Cancels the probe.</param>
@@ -61,6 +86,15 @@ internal sealed class ClusterQuery(IServiceProvider client)
     {
         if (ClientLogin.RefusalIn(failure) is { } refused)
             return refused;
+        if (GatewayPreamble.FindSiloPortRefusal(failure) is { } wrongPort)
+        {
+            return new GridUnavailableException(
+                $"A silo refused the connection: {wrongPort}. A connection string for both silos and clients has the form " +
+                "'silos=host:11111;gateways=host:30000'.",
+                failure)
+            { IsPermanent = true };
+        }
+
         if (LacksCause(failure))
             return null;
         if (!HungUp(failure))
@@ -124,10 +158,7 @@ internal sealed class ClusterQuery(IServiceProvider client)
     private async Task<string?> AskAsync(IPEndPoint gateway, string ours, CancellationToken cancellation)
     {
         Serializer<GatewayPreamble> serializer = client.GetRequiredService<Serializer<GatewayPreamble>>();
-        byte[] handshake = serializer.SerializeToArray(new GatewayPreamble { ClusterId = ours });
-        byte[] message = new byte[sizeof(int) + handshake.Length];
-        BinaryPrimitives.WriteInt32LittleEndian(message, handshake.Length);
-        handshake.CopyTo(message, sizeof(int));
+        byte[] message = new GatewayPreamble { ClusterId = ours }.ToFrame(serializer);
         byte[] answer = new byte[sizeof(int) + MaxPreambleBytes];
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(WaitLimit);

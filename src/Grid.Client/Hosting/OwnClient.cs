@@ -60,6 +60,8 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
         if (!services.Any(static service => service.ServiceType == typeof(IGatewayListProvider)))
         {
             _where = string.Join(", ", GatewaysOf(target));
+            if (target is { Gateways.Count: 0, Silos.Count: > 0 })
+                _where += " (the default, because the connection string has silos= but no gateways=)";
             services.AddSingleton<IGatewayListProvider>(provider => GatewaysOf(target, provider));
         }
 

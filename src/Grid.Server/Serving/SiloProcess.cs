@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -31,10 +32,13 @@ internal static partial class SiloProcess
         using IHost running = host;
         using DrainSignals signals = started;
         ClusterBootstrap bootstrap = host.Services.GetRequiredService<ClusterBootstrap>();
+        SupersededSilo superseded = host.Services.GetRequiredService<SupersededSilo>();
         Task reported = new ReadyReport(host, settings, Console.Out).RunAsync();
         await host.WaitForShutdownAsync();
         await reported;
         LogStopped(logger, settings.Name);
+        if (superseded.Reason is { } reason)
+            throw new CommandException(ExitCode.Failed, reason);
         return bootstrap.Dismissal is { } dismissal ? throw ServerSettings.Wrong([dismissal]) : ExitCode.Done;
     }
 
@@ -93,6 +97,8 @@ internal static partial class SiloProcess
         catch (Exception failure)
         {
             signals?.Dispose();
+            if (failure is OperationCanceledException && host.Services.GetRequiredService<SupersededSilo>().Reason is { } reason)
+                throw new CommandException(ExitCode.Failed, reason, failure);
             if (failure is CommandException or OperationCanceledException)
                 throw;
             LogStartDetails(logger, failure);

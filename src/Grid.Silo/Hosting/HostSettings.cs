@@ -41,7 +41,14 @@ internal sealed class HostSettings
             Errors.Add($"ConnectionStrings:{_connection} {problem}.");
         CheckTwice(nameof(SiloFactsSettings.ClusterId), Silo.ClusterId, _cluster.ClusterId, "cluster");
         CheckTwice(nameof(SiloFactsSettings.ServiceId), Silo.ServiceId, _cluster.ServiceId, "service");
-        FirstSilo = _cluster.Silos.Count > 0 ? Resolve(_cluster.Silos[0]) : null;
+        FirstSilo = ResolveAny(_cluster.Silos);
+        if (_cluster is { Silos.Count: 0, Gateways.Count: > 0 })
+        {
+            _reader.Warnings.Add(
+                $"ConnectionStrings:{_connection} lists only gateways, which a silo cannot join. To join that cluster, add silos=HOST:PORT " +
+                "with its silo ports.");
+        }
+
         _address = Silo.Address.Length > 0 ? Own(Silo.Address) : FirstSilo is null ? IPAddress.Loopback : Towards(FirstSilo);
 
         // A connection string can name this silo by its default port.
@@ -67,13 +74,13 @@ internal sealed class HostSettings
     /// <summary>The <c>Grid</c> section, before the application's code changes it.</summary>
     public GridOptions Grid { get; }
 
-    /// <summary>The first silo in the connection string, or null.</summary>
+    /// <summary>The first silo in the connection string whose name resolves, or null.</summary>
     public IPEndPoint? FirstSilo { get; }
 
     /// <summary>The silos in the connection string.</summary>
     public IReadOnlyList<HostPort> Silos => _cluster.Silos;
 
-    /// <summary>One sentence for each unknown key.</summary>
+    /// <summary>A message for each setting that has no effect.</summary>
     public IReadOnlyList<string> Warnings => _reader.Warnings;
 
     private List<string> Errors => _reader.Errors;
@@ -133,11 +140,17 @@ internal sealed class HostSettings
             Errors.Add($"Silo:{key} is '{setting}', but ConnectionStrings:{_connection} specifies {part}={connection}. Remove one of them.");
     }
 
-    private IPEndPoint? Resolve(HostPort silo)
+    /// <summary>Container platforms remove the name of a stopped instance, which must not keep the others from starting.</summary>
+    private IPEndPoint? ResolveAny(IReadOnlyList<HostPort> silos)
     {
-        if (HostNames.Resolve(silo.Host) is { } address)
-            return new IPEndPoint(address, silo.Port);
-        Errors.Add($"ConnectionStrings:{_connection} lists the silo {silo}, but the host name '{silo.Host}' cannot be resolved.");
+        foreach (HostPort silo in silos)
+        {
+            if (HostNames.Resolve(silo.Host) is { } address)
+                return new IPEndPoint(address, silo.Port);
+        }
+
+        foreach (HostPort silo in silos)
+            Errors.Add($"ConnectionStrings:{_connection} lists the silo {silo}, but the host name '{silo.Host}' cannot be resolved.");
         return null;
     }
 

@@ -24,6 +24,7 @@ internal sealed partial class HostedStart(
     IOptions<GridSecurityOptions> security,
     IOptions<GridOptions> options,
     ClusterBootstrap bootstrap,
+    SupersededSilo superseded,
     IGrid grid,
     KeyspaceSharding sharding,
     ILogger<HostedStart> logger) : IHostedLifecycleService
@@ -67,7 +68,10 @@ internal sealed partial class HostedStart(
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    /// <summary>Fails the application if the silo has stopped it, so that a process manager does not take that for a normal exit.</summary>
+    /// <exception cref="GridException">The silo's cluster has yielded to another cluster of the same name.</exception>
+    public Task StoppedAsync(CancellationToken cancellationToken) =>
+        superseded.Reason is { } reason ? Task.FromException(new GridException(reason)) : Task.CompletedTask;
 
     private async Task WaitUntilServedAsync(TimeSpan timeout, CancellationToken cancellation)
     {

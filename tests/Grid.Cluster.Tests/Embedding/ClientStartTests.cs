@@ -2,8 +2,11 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client;
+using Grid.Client.Hosting;
+using Grid.Silo.Metadata.Consensus;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Xunit;
 
@@ -63,6 +66,34 @@ public sealed class ClientStartTests(EmbeddedSilo silo) : IClassFixture<Embedded
 
         // The silo logs the rejection after it has notified the client.
         await Until.TrueAsync("the silo's log names its cluster", () => silo.Log.Any(static line => line.EndsWith("was refused: this is cluster 'shop'. Check the client's cluster ID and silo addresses", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_client_that_is_given_a_silo_port_names_the_gateway_port(bool logsIn)
+    {
+        EndpointOptions ports = EmbeddedHost.EndpointsOf(silo.Host);
+        string[] login = logsIn ? ["Security:User=anna", "Security:UserPassword=unused", "Security:AllowInsecure=true"] : [];
+        using IHost client = EmbeddedHost.Build(
+            static builder => builder.AddGridClient(), [$"ConnectionStrings:grid=127.0.0.1:{ports.SiloPort};cluster=shop", .. login]);
+        GridException refusal = await Assert.ThrowsAnyAsync<GridException>(() => client.StartAsync(Token));
+        Assert.Contains($"clients must use this silo's gateway port, {ports.GatewayPort}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_silo_that_is_given_a_gateway_port_names_the_silo_port()
+    {
+        EndpointOptions ports = EmbeddedHost.EndpointsOf(silo.Host);
+        RegisterSettings settings = silo.Host.Services.GetRequiredService<RegisterSettings>() with
+        {
+            Address = new IPEndPoint(IPAddress.Loopback, 1),
+            GatewayPort = 0,
+            Silos = [new HostPort("127.0.0.1", ports.GatewayPort)],
+        };
+        await using RegisterNode joiner = new(settings, new VoterHost(null, NullLogger<VoterHost>.Instance), NullLogger<RegisterNode>.Instance);
+        OrleansConfigurationException refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => joiner.JoinAsync(Token));
+        Assert.Contains($"is the gateway port of the silo whose silo port is {ports.SiloPort}.", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

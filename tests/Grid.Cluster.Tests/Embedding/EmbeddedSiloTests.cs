@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
 using Grid.Silo;
 using Grid.Silo.Copies;
 using Grid.Silo.Hosting;
@@ -78,6 +79,35 @@ public sealed class EmbeddedSiloTests
         using IHost host = EmbeddedHost.Build(static builder => builder.AddGrid(), $"Silo:SiloPort={port}");
         RememberedSilos remembered = new(host.Services.GetRequiredService<RegisterSettings>(), NullLogger.Instance);
         Assert.Equal(remembers, remembered.Place is not null);
+    }
+
+    [Fact]
+    public async Task An_application_whose_cluster_yields_stops_with_an_error_and_the_other_keeps_its_data()
+    {
+        IHost established = await EmbeddedHost.StartSiloAsync();
+        IKeyspace<string, string> data = EmbeddedHost.GridOf(established).GetKeyspace<string, string>("a");
+        await data.SetAsync("key", "kept", cancellationToken: Token);
+        using IHost newcomer = await EmbeddedHost.StartSiloAsync();
+        await EmbeddedHost.GridOf(newcomer).GetKeyspace<string, string>("a").SetAsync("key", "lost", cancellationToken: Token);
+
+        Task running = newcomer.WaitForShutdownAsync(Token);
+        RegisterNode node = established.Services.GetRequiredService<RegisterNode>();
+        HostPort address = new("127.0.0.1", EmbeddedHost.EndpointsOf(newcomer).SiloPort);
+        await Until.AnswersAsync("the clusters have met", async () =>
+            await node.Peers.HandshakeAsync(address, Token) is not null || running.IsCompleted);
+        GridException reason = await Assert.ThrowsAsync<GridException>(() => running.WaitAsync(Until.Limit, Token));
+        Assert.StartsWith("There are two clusters named 'grid'", reason.Message, StringComparison.Ordinal);
+        Assert.NotEmpty(newcomer.Services.GetRequiredService<GridHealth>().Obstacles());
+        Assert.Equal("kept", (await data.GetAsync("key", cancellationToken: Token)).Value);
+        await EmbeddedHost.StopAsync(established);
+    }
+
+    [Fact]
+    public void A_connection_string_without_silos_is_reported()
+    {
+        IConfiguration gateways = new ConfigurationBuilder()
+            .AddInMemoryCollection([new("ConnectionStrings:grid", "gateways=127.0.0.1:1")]).Build();
+        Assert.Contains("lists only gateways", Assert.Single(new HostSettings(gateways).Warnings), StringComparison.Ordinal);
     }
 
     /// <summary>None of the silos listens yet, so with this many the operating system would assign some ports twice.</summary>

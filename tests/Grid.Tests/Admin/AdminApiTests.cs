@@ -20,6 +20,7 @@ public sealed class AdminApiTests
     [InlineData("accept-loss", "{}", "shard is missing")]
     [InlineData("accept-loss", """{ "Shard": 3 }""", "shard is missing")]
     [InlineData("plan-loss", """{ "shard": null }""", "shard is missing")]
+    [InlineData("accept-losses", "{}", "shards is missing")]
     [InlineData("move", """{ "silo": "a" }""", "shard is missing")]
     public async Task An_action_without_a_target_is_rejected(string action, string request, string expected)
     {

@@ -32,6 +32,7 @@ internal static class AdminPages
             () => health.IsStarted && usersKnown.IsCompleted ? silo.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0) : null,
             () => silo.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0),
             silo.GetRequiredService<IGrid>,
+            silo.GetRequiredService<GridRecovery>(),
             new AdminTokenFilter(token, logger),
             logger);
     }

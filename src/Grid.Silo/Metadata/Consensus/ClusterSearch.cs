@@ -13,12 +13,15 @@ namespace Grid.Silo.Metadata.Consensus;
 /// <remarks>
 /// Only the first configured silo bootstraps, and only after a majority of the configured silos report that they know no cluster. This
 /// prevents a silo that lost its state from creating a second cluster. A silo with no configured peers asks the silos that its previous
-/// process knew.
+/// process knew. Before it bootstraps, a silo also leaves a running cluster time to contact it (<see cref="VoterSupervisor"/>).
 /// </remarks>
 internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeers peers, RememberedSilos remembered, ILogger logger)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(10);
+
+    /// <summary>Four periods of the probes that running silos send to a missing first seed.</summary>
+    private static readonly TimeSpan ListenTime = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<Guid, VoterSet> _received = new();
     private volatile bool _isIsolated;
@@ -33,10 +36,13 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     /// </summary>
     public bool IsIsolated => _isIsolated;
 
+    /// <summary>Whether <see cref="Waiting"/> reports a cluster without a quorum, which a renewal can resolve.</summary>
+    public bool WaitsForQuorum { get; private set; }
+
     /// <summary>Records the voter set from another silo's handshake.</summary>
     public void RecordHandshake(VoterHandshake other)
     {
-        if (other.Set is { } set)
+        if (other is { Set: { } set, SupersededBy: null })
             _received.AddOrUpdate(set.Cluster, set, (_, known) => known.Number < set.Number ? set : known);
     }
 
@@ -44,9 +50,11 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     /// <returns>The newest voter set that any silo knows.</returns>
     public async Task<VoterSet> RunAsync(VoterHost own, CancellationToken cancellation)
     {
+        long began = Stopwatch.GetTimestamp();
         while (true)
         {
             (List<IPEndPoint> others, bool isFirst, int silos) = await ResolveAsync(cancellation).ConfigureAwait(false);
+            remembered.IsNeeded = silos == 1;
             string? former = silos == 1 && _received.IsEmpty ? FormerAddress(own) : null;
             _isIsolated = former is not null;
             if (_isIsolated)
@@ -57,7 +65,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
                 continue;
             }
 
-            VoterHandshake?[] handshakes = await Task.WhenAll(others.Select(other => peers.HandshakeAsync(new HostPort(other.Address.ToString(), other.Port), cancellation))).ConfigureAwait(false);
+            VoterHandshake?[] handshakes = await Task.WhenAll(others.Select(other => peers.HandshakeAsync(AddressOf(other), cancellation))).ConfigureAwait(false);
             foreach (VoterHandshake handshake in handshakes.OfType<VoterHandshake>())
                 Check(handshake);
             if (own.Set is { } last)
@@ -67,14 +75,19 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
             if (_received.Values.FirstOrDefault() is { } known)
                 return known;
 
-            int withoutCluster = 1 + handshakes.Count(static handshake => handshake is not null);
+            string[] gateways = [.. others.Select(DescribeGateway).OfType<string>()];
+            if (gateways.Length > 0 && gateways.Length == silos - 1 && !isFirst)
+                throw new OrleansConfigurationException($"This silo cannot find its cluster: {WhyWrongPorts(gateways)}.");
+
+            int withoutCluster = 1 + handshakes.Count(static handshake => handshake is { SupersededBy: null });
             int needed = (silos / 2) + 1;
-            remembered.IsNeeded = others.Count == 0;
-            HostPort? silent = isFirst && withoutCluster >= needed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
-            if (isFirst && withoutCluster >= needed && silent is null && _received.IsEmpty)
+            bool isConfirmed = isFirst && withoutCluster >= needed;
+            HostPort? silent = isConfirmed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
+            bool isUnopposed = isConfirmed && silent is null && _received.IsEmpty;
+            if (isUnopposed && (settings.HasAnyPort || remembered.WasAlone || Stopwatch.GetElapsedTime(began) >= ListenTime))
                 return await BootstrapAsync(own).ConfigureAwait(false);
-            if (_received.IsEmpty && IsLogDue())
-                LogWaiting(Waiting = WhyNot(isFirst, needed - withoutCluster, silent));
+            if (!isUnopposed && _received.IsEmpty && IsLogDue())
+                LogWaiting(Waiting = gateways.Length > 0 ? WhyWrongPorts(gateways) : WhyNot(isFirst, needed - withoutCluster, silent));
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
     }
@@ -86,6 +99,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
         {
             string voters = string.Join(", ", found.Voters.Select(static voter => voter.Address));
             Waiting = $"its metadata is stored by {voters}, and no quorum of these voters is reachable with its state intact";
+            WaitsForQuorum = true;
             LogNoMajority(voters, settings.Address);
         }
 
@@ -97,6 +111,20 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
         own.Set is { } set && (set.Voters.Length > 1 || own.StartedHalted) && set.Find(own.Id) is { } self && self.Address != settings.Address.ToString()
             ? self.Address
             : null;
+
+    private static HostPort AddressOf(IPEndPoint silo) => new(silo.Address.ToString(), silo.Port);
+
+    /// <summary>Names the silo port for a configured endpoint that is a gateway. Returns null for any other endpoint.</summary>
+    private string? DescribeGateway(IPEndPoint listed)
+    {
+        bool isOwn = listed.Address.Equals(settings.Address.Address) && listed.Port == settings.GatewayPort;
+        int? siloPort = isOwn ? settings.Address.Port : peers.FindSiloPortBehind(AddressOf(listed));
+        return siloPort is null ? null : $"{listed} is the gateway port of the silo whose silo port is {siloPort}";
+    }
+
+    private static string WhyWrongPorts(string[] gateways) =>
+        $"{string.Join(", and ", gateways)}. A silo needs silo ports in Clustering:Silos or ConnectionStrings:grid. A connection string " +
+        "for both silos and clients has the form 'silos=host:11111;gateways=host:30000'";
 
     private static string WhyIsolated(string former) =>
         $"this silo's data directory belonged to the silo at {former} in a cluster of several silos, and Clustering:Silos names none of " +
@@ -186,6 +214,6 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     private partial void LogWaiting(string why);
 
     [LoggerMessage(EventId = 2214, Level = LogLevel.Warning,
-        Message = "The cluster metadata is stored by {Voters}, and no quorum of these voters is reachable with its state intact. Start the missing silos. If too many have permanently lost their state, run 'grid records renew --silo {Here}' to rebuild the metadata from what remains")]
+        Message = "The cluster metadata is stored by {Voters}, and no quorum of these voters is reachable with its state intact. Start the missing silos. If too many have permanently lost their state, run 'grid records renew --silo {Here}' to rebuild the metadata from what remains, or use the admin page or GridRecovery on a running silo")]
     private partial void LogNoMajority(string voters, IPEndPoint here);
 }

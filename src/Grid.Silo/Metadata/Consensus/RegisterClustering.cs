@@ -66,6 +66,7 @@ internal static class RegisterClustering
             ClusterId = cluster.ClusterId,
             ServiceId = cluster.ServiceId,
             Address = address,
+            GatewayPort = endpoints.GatewayPort,
             Silos = options.Parse(),
             HasAnyPort = options.HasAnyPort,
             Zone = provider.GetRequiredService<IOptions<GridZoneOptions>>().Value.Zone,

@@ -23,19 +23,19 @@ internal enum WriteEnd
 /// A silo's node of the embedded metadata store: its voter, its connections to other voters, and access to the registers.
 /// </summary>
 /// <remarks>Thread-safe. Responds to other silos as soon as it is created. Reads and writes require it to have joined.</remarks>
-internal sealed partial class RegisterNode : IAsyncDisposable
+internal sealed class RegisterNode : IAsyncDisposable
 {
     private readonly RegisterClient _client;
     private readonly ClusterSearch _search;
-    private readonly ILogger<RegisterNode> _logger;
     private readonly SemaphoreSlim _joining = new(1);
     private readonly CancellationTokenSource _closing = new();
-    private volatile VoterSet? _foreign;
     private volatile bool _isJoined;
 
     public RegisterNode(RegisterSettings settings, VoterHost voter, ILogger<RegisterNode> logger, VoterConnector? connector = null)
     {
-        (Settings, Voter, _logger) = (settings, voter, logger);
+        Settings = settings;
+        Voter = voter;
+        Rivals = new RivalClusters(() => VoterHandshake, logger);
         Peers = new VoterPeers(voter, () => VoterHandshake) { HandshakeReceived = OnHandshakeReceived, Connector = connector };
         Remembered = new RememberedSilos(settings, logger);
         _client = new RegisterClient(Peers, FindVotersAsync, SiloEntropy.Instance);
@@ -72,8 +72,8 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     /// <inheritdoc cref="ClusterSearch.IsIsolated"/>
     public bool IsIsolated => _search.IsIsolated;
 
-    /// <summary>The voter set of another cluster with the same IDs, if one was encountered.</summary>
-    public VoterSet? Foreign => _foreign;
+    /// <summary>The other clusters with the same IDs.</summary>
+    public RivalClusters Rivals { get; }
 
     /// <summary>Whether the silo has started its shutdown. It still serves, but must not be given a vote.</summary>
     public bool IsDraining { get; set; }
@@ -83,6 +83,9 @@ internal sealed partial class RegisterNode : IAsyncDisposable
 
     /// <summary>The reason why joining is taking long, or null.</summary>
     public string? Waiting => _isJoined ? null : _search.Waiting;
+
+    /// <summary>Whether the silo knows its cluster, but has been unable to join for some seconds.</summary>
+    public bool WaitsForQuorum => !_isJoined && _search.WaitsForQuorum;
 
     /// <summary>The voter set to advertise while its successor is not ready for other silos; otherwise null.</summary>
     public VoterSet? Withheld { get; set; }
@@ -101,6 +104,8 @@ internal sealed partial class RegisterNode : IAsyncDisposable
         VotesIn = Voter.Set?.Number ?? 0,
         IsLeaving = IsDraining || IsLeaving,
         Set = Withheld ?? _client.Set ?? Voter.Set,
+        Standing = Rivals.GetStanding(),
+        SupersededBy = Rivals.SupersededBy,
     };
 
     /// <summary>The latest heartbeat time of each silo, in ticks.</summary>
@@ -112,6 +117,7 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     public bool IsOfCluster(VoterHandshake other) => other.ClusterId == Settings.ClusterId && other.ServiceId == Settings.ServiceId;
 
     /// <summary>Finds or bootstraps the cluster, and completes when the metadata is usable.</summary>
+    /// <exception cref="OrleansConfigurationException">The configuration is wrong, or there are two clusters of this name.</exception>
     public async Task JoinAsync(CancellationToken cancellation)
     {
         // The search can take indefinitely, and not every caller passes a cancelable token.
@@ -119,6 +125,7 @@ internal sealed partial class RegisterNode : IAsyncDisposable
         await _joining.WaitAsync(ending.Token).ConfigureAwait(false);
         try
         {
+            SupersededMark.ThrowIfPresent(Settings);
             while (!_isJoined)
             {
                 VoterSet found = await _search.RunAsync(Voter, ending.Token).ConfigureAwait(false);
@@ -202,8 +209,16 @@ internal sealed partial class RegisterNode : IAsyncDisposable
             return false;
         }
 
-        await Peers.FetchHeartbeatsAsync(Set!, cancellation).ConfigureAwait(false);
-        return true;
+        // The voters know the cluster's standing, without which this silo would take its cluster for a new one.
+        VoterSet joined = Set!;
+        IEnumerable<HostPort> voters = joined.Voters.Where(voter => voter.Id != Voter.Id).Select(Peers.AddressOf).OfType<HostPort>();
+        IEnumerable<Task> handshakes = voters.Select(voter => Peers.HandshakeAsync(voter, cancellation));
+        await Task.WhenAll(handshakes.Append(Peers.FetchHeartbeatsAsync(joined, cancellation))).ConfigureAwait(false);
+        Rivals.OnJoined(joined.Cluster);
+        if (Rivals.SupersededBy is not { } winner)
+            return true;
+        Remembered.Keep(winner);
+        throw new OrleansConfigurationException(SupersededMark.Describe(Settings, winner));
     }
 
     /// <summary>Returns the newest voter set of this cluster that the local voter or any known silo reports.</summary>
@@ -230,20 +245,11 @@ internal sealed partial class RegisterNode : IAsyncDisposable
     {
         if (other.Set is not { } set || !IsOfCluster(other))
             return;
+        Rivals.OnHandshake(other);
         if (_client.Set is not { } known)
-        {
             _search.RecordHandshake(other);
-        }
-        else if (known.Cluster != set.Cluster)
-        {
-            if (_foreign?.Cluster != set.Cluster)
-                LogForeign(other.Voter.Address, Settings.ClusterId);
-            _foreign = set;
-        }
-        else if (known.Number < set.Number)
-        {
+        else if (known.Cluster == set.Cluster && known.Number < set.Number)
             _ = FollowAsync(set);
-        }
     }
 
     private async Task FollowAsync(VoterSet set)
@@ -271,8 +277,4 @@ internal sealed partial class RegisterNode : IAsyncDisposable
             throw new TimeoutException($"No quorum of the cluster's metadata voters responded within {AttemptTime.TotalSeconds:0} s: {Successor ?? Set}.");
         }
     }
-
-    [LoggerMessage(EventId = 2215, Level = LogLevel.Error,
-        Message = "The silo at {Address} belongs to another cluster that is also named '{Cluster}' and has its own metadata. One of the clusters was started without listing a silo of the other (Clustering:Silos). Stop the unwanted cluster")]
-    private partial void LogForeign(string address, string cluster);
 }

@@ -13,6 +13,9 @@ internal sealed record RegisterSettings
     /// <summary>The endpoint at which other silos reach this silo.</summary>
     public required IPEndPoint Address { get; init; }
 
+    /// <summary>This silo's port for clients, or 0.</summary>
+    public int GatewayPort { get; init; }
+
     /// <summary>Whether the port was assigned dynamically, so that its next user is probably a different silo.</summary>
     public bool HasAnyPort { get; init; }
 

@@ -12,8 +12,8 @@ internal sealed class RegisterWarnings(RegisterNode node, IClusterMembershipServ
         List<string> warnings = [];
         if (node.Voter.Trouble is { } failureReason)
             warnings.Add($"This silo cannot write the cluster metadata to {node.Settings.Folder}, so it cannot vote: {failureReason}.");
-        if (node.Foreign is { } foreign)
-            warnings.Add($"There is another cluster named '{node.Settings.ClusterId}', whose metadata is stored by {Names(foreign)}. One of the clusters was started without listing a silo of the other (Clustering:Silos).");
+        if (node.Rivals.Foreign is { } foreign)
+            warnings.Add($"This silo has met another cluster named '{node.Settings.ClusterId}', whose metadata was stored by {Names(foreign)}. Make sure that it has stopped, and list several silos in Clustering:Silos on every silo.");
         int silos = membership.CurrentSnapshot.Members.Values.Count(static member => member.Status == SiloStatus.Active);
         if (silos > 1 && node.Set is { Voters.Length: 1 } alone)
             warnings.Add($"Only one silo, {Names(alone)}, stores the cluster metadata. If it fails, shards cannot move or fail over{(node.Voter.IsDurable ? " until it is back" : "")}. With three silos, any one can fail.");

@@ -16,15 +16,19 @@ namespace Grid.Silo.Metadata.Consensus;
 /// Accepts voter requests on the Orleans silo port, so that no extra port is needed and the same protection applies. A connection is a
 /// voter connection if it starts with <see cref="VoterFrame.Opening"/>.
 /// </summary>
-internal sealed partial class VoterConnections(VoterPeers peers, ILogger<VoterConnections> logger)
+internal sealed partial class VoterConnections(VoterPeers peers, RegisterSettings settings, ILogger<VoterConnections> logger)
 {
     private const int AnsweringMax = 256;
 
-    /// <summary>Adds the handler to the silo port.</summary>
+    /// <summary>How long a connection to the gateway may stay silent. The gateway's login allows the same time.</summary>
+    private static readonly TimeSpan OpeningTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Adds the handler to the silo port, and a refusal to the gateway.</summary>
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<VoterConnections>();
         services.HandleSilos<VoterConnections>(Handle);
+        services.HandleClients<VoterConnections>(static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context));
 
         // Where version 0.1.0 accepts voters: before middleware that the application adds later.
         services.Configure<SiloConnectionOptions>(static options => options.ConfigureSiloInboundConnection(static port =>
@@ -70,6 +74,34 @@ internal sealed partial class VoterConnections(VoterPeers peers, ILogger<VoterCo
         {
             LogNonsense(nonsense, context.RemoteEndPoint);
         }
+    }
+
+    /// <summary>Names the silo port to a silo that has this gateway among its seeds.</summary>
+    private async Task RefuseOnGatewayAsync(ConnectionDelegate next, ConnectionContext context)
+    {
+        bool isOurs;
+        try
+        {
+            using CancellationTokenSource deadline = new(OpeningTimeout);
+            isOurs = await IsOursAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
+        }
+        catch (Exception end) when (end is IOException or OperationCanceledException)
+        {
+            return;
+        }
+
+        if (!isOurs)
+        {
+            await next(context).ConfigureAwait(false);
+            return;
+        }
+
+        PooledBuffer refusal = VoterFrame.Begin(0, VoterFrameKind.WrongPort);
+        refusal.WriteUInt32((uint)settings.Address.Port);
+        VoterFrame.End(refusal);
+        context.Transport.Output.Write(refusal.Memory.Span);
+        refusal.Release();
+        await RefusedClients.SendAllAsync(context).ConfigureAwait(false);
     }
 
     /// <summary>Peeks at the first bytes and consumes them only for a voter connection.</summary>

@@ -18,6 +18,9 @@ internal enum VoterFrameKind : byte
 
     /// <summary>A <see cref="RenewalRequest"/> as JSON. The response is a <see cref="RenewalReport"/>.</summary>
     Renewal = 3,
+
+    /// <summary>A gateway's only response, with call number 0: the silo port, as 4 bytes.</summary>
+    WrongPort = 4,
 }
 
 /// <summary>

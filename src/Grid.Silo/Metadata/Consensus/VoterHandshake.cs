@@ -29,6 +29,12 @@ internal sealed record VoterHandshake
 
     /// <summary>The voter set that the silo uses, or null if it has not found its cluster yet.</summary>
     public VoterSet? Set { get; init; }
+
+    /// <summary>The standing of the silo's cluster, or null from a silo before version 0.4.0.</summary>
+    public ClusterStanding? Standing { get; init; }
+
+    /// <summary>A handshake from the cluster of the same name in whose favor this silo is stopping, or null.</summary>
+    public VoterHandshake? SupersededBy { get; init; }
 }
 
 /// <summary>JSON serialization for the embedded metadata store.</summary>

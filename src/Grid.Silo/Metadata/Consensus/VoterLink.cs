@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Sockets;
@@ -39,6 +40,9 @@ internal sealed class VoterLink(HostPort address) : IDisposable
 
     /// <summary>Whether the connection is open.</summary>
     public bool IsOpen => _connection is { IsOver: false };
+
+    /// <summary>The silo port that the address has reported because it is a gateway, or null.</summary>
+    public int? SiloPortBehind => _connection?.SiloPortBehind;
 
     /// <summary>Sends a frame and returns the contents of the response.</summary>
     /// <exception cref="IOException">The connection failed.</exception>
@@ -127,6 +131,8 @@ internal sealed class VoterLink(HostPort address) : IDisposable
 
         public bool IsOver => _end is not null;
 
+        public int? SiloPortBehind { get; private set; }
+
         public void Expect(long call)
         {
             if (_calls.Count >= CallsMax)
@@ -169,6 +175,12 @@ internal sealed class VoterLink(HostPort address) : IDisposable
                 while (await VoterFrame.ReadAsync(buffered, CancellationToken.None).ConfigureAwait(false) is { } frame)
                 {
                     Volatile.Write(ref _receivedAt, Stopwatch.GetTimestamp());
+                    if (frame is { Kind: VoterFrameKind.WrongPort, Contents.Length: sizeof(int) })
+                    {
+                        SiloPortBehind = BinaryPrimitives.ReadInt32LittleEndian(frame.Contents);
+                        throw new IOException($"This is a gateway port; the silo port is {SiloPortBehind}.");
+                    }
+
                     if (_calls.TryGetValue(frame.Call, out TaskCompletionSource<byte[]>? call))
                         call.TrySetResult(frame.Contents);
                 }

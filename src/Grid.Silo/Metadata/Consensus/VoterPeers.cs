@@ -44,6 +44,9 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
     /// <summary>Returns whether the connection to an address is open.</summary>
     public bool IsOpen(HostPort address) => _links.TryGetValue(address, out VoterLink? link) && link.IsOpen;
 
+    /// <summary>Returns the silo port that an address has reported because it is a gateway, or null.</summary>
+    public int? FindSiloPortBehind(HostPort address) => _links.TryGetValue(address, out VoterLink? link) ? link.SiloPortBehind : null;
+
     /// <summary>Returns a voter's last known address, or null if it cannot be parsed.</summary>
     public HostPort? AddressOf(Voter voter) => HostPort.Parse(_addresses.GetValueOrDefault(voter.Id, voter.Address), ConnectionText.SiloPort);
 
@@ -216,7 +219,7 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
     {
         try
         {
-            return JsonSerializer.Deserialize(contents, RegisterJson.Default.VoterHandshake) is { Voter.Address: not null, Set: null or { Voters.IsDefault: false } } handshake
+            return JsonSerializer.Deserialize(contents, RegisterJson.Default.VoterHandshake) is { } handshake && IsComplete(handshake)
                 ? handshake
                 : throw new MalformedException("The handshake does not identify its sender.");
         }
@@ -225,6 +228,10 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
             throw new MalformedException($"The handshake is malformed: {nonsense.Message}");
         }
     }
+
+    private static bool IsComplete(VoterHandshake handshake) =>
+        handshake is { Voter.Address: not null, Set: null or { Voters.IsDefault: false } }
+        && (handshake.SupersededBy is null || IsComplete(handshake.SupersededBy));
 
     private async Task<byte[]?> CallAsync(HostPort address, VoterFrameKind kind, Action<PooledBuffer> write, CancellationToken cancellation)
     {

@@ -26,6 +26,7 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
     private volatile RecordsStatus? _last;
     private volatile bool _wasHealthy;
     private long _began;
+    private long _lastSet;
 
     /// <summary>The result of the last poll, or null before the first.</summary>
     public RecordsStatus? Last => _last;
@@ -35,8 +36,15 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
     /// <summary>The reason why joining is taking long, or null.</summary>
     public string? Waiting => node.Waiting;
 
-    /// <summary>Counts the voters that can vote. A voter that is behind counts, because it is updated on demand.</summary>
-    public static int CountVoting(RecordsStatus records) => records.Keepers.Count(static keeper => keeper.State is Votes or Behind);
+    /// <summary>Whether the last poll, or the last attempt to join, found no quorum of the newest voter set.</summary>
+    public bool IsQuorumLost =>
+        node.WaitsForQuorum || (Volatile.Read(ref _lastSet) == node.Set?.Number && _last is { } last && CountVoting(last) < last.Majority);
+
+    /// <summary>Returns whether a voter can vote. One that is behind can, because it is updated on demand.</summary>
+    public static bool CanVote(RecordKeeper keeper) => keeper.State is Votes or Behind;
+
+    /// <summary>Counts the voters that can vote.</summary>
+    public static int CountVoting(RecordsStatus records) => records.Keepers.Count(CanVote);
 
     /// <summary>
     /// Returns the reason why a rolling restart must wait, or null. Either this silo cannot write metadata to disk, or it has just started
@@ -72,7 +80,9 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
             return null;
         RecordsStatus records = await AskAsync(set, cancellation).ConfigureAwait(false);
         _wasHealthy |= CountVoting(records) == records.Keepers.Count;
-        return _last = records;
+        _last = records;
+        Volatile.Write(ref _lastSet, set.Number);
+        return records;
     }
 
     /// <summary>Polls the voters of the given set.</summary>

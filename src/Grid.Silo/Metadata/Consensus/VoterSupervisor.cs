@@ -69,7 +69,29 @@ internal sealed partial class VoterSupervisor(
     internal static Voter[] Able(IReadOnlyCollection<VoterHandshake> silos) =>
         [.. silos.Except(Duplicates(silos)).Where(static silo => silo is { IsLeaving: false, Trouble: null }).Select(static silo => silo.Voter)];
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override Task RunAsync(CancellationToken stopping) =>
+        node.Settings.Silos is [HostPort first, ..] && first.ToString() != node.Settings.Address.ToString()
+            ? RunConcurrentlyAsync(stopping, SuperviseAsync, ending => WatchFirstSeedAsync(first, ending))
+            : SuperviseAsync(stopping);
+
+    /// <summary>
+    /// Keeps contacting the only silo that can bootstrap, so that it learns of this cluster before it does. An open connection proves
+    /// nothing: the silo may have accepted it before it bootstrapped, or its machine may be gone.
+    /// </summary>
+    internal async Task WatchFirstSeedAsync(HostPort first, CancellationToken stopping)
+    {
+        using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
+        bool isSettled = false;
+        for (int tick = 0; await timer.WaitForNextTickAsync(stopping); tick++)
+        {
+            if (isSettled && node.Peers.IsOpen(first) && tick % SlowProbeInterval != 0)
+                continue;
+            VoterHandshake? seed = await node.Peers.HandshakeAsync(first, stopping);
+            isSettled = seed is not null && (!node.IsOfCluster(seed) || seed.Set?.Cluster == node.Set?.Cluster);
+        }
+    }
+
+    private async Task SuperviseAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         for (int tick = 0; await timer.WaitForNextTickAsync(stopping); tick++)
