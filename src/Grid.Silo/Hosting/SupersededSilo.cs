@@ -82,7 +82,7 @@ internal sealed partial class SupersededSilo(
     }
 
     /// <summary>The handshake names the other cluster, so each member reaches the same verdict.</summary>
-    private Task NotifyMembersAsync(RegisterNode own) => Task.WhenAll(membership.Current.Members
+    private Task<VoterHandshake?[]> NotifyMembersAsync(RegisterNode own) => Task.WhenAll(membership.Current.Members
         .Where(static member => member.Status != SiloStatus.Dead)
         .Select(static member => member.SiloAddress.Endpoint)
         .Where(silo => !silo.Equals(own.Settings.Address))
