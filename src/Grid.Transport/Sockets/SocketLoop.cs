@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net.Sockets;
 
 namespace Grid.Transport.Sockets;
 
@@ -24,15 +23,18 @@ internal sealed class SocketLoop : IDisposable
     private readonly ConcurrentDictionary<long, SocketReader> _sockets = new();
     private readonly Epoll _epoll = new();
     private readonly Lock _lock = new();
+    private readonly LoopLoad _load = new();
+    private readonly Action _onMeasured;
     private readonly Action<Exception> _onFault;
-    private long _lastId;
     private bool _spins;
     private volatile bool _isDisposed;
 
     /// <summary>Starts the thread.</summary>
+    /// <param name="onMeasured">Called on the thread, between reads, when <see cref="Load"/> has a new value.</param>
     /// <param name="onFault">Reports an exception from a deferred write. The loop continues.</param>
-    public SocketLoop(Action<Exception> onFault)
+    public SocketLoop(Action onMeasured, Action<Exception> onFault)
     {
+        _onMeasured = onMeasured;
         _onFault = onFault;
         new Thread(Run) { IsBackground = true, Name = "Grid sockets" }.UnsafeStart();
     }
@@ -43,26 +45,32 @@ internal sealed class SocketLoop : IDisposable
     /// <summary>Gets the number of watched sockets.</summary>
     public int Count => _sockets.Count;
 
-    /// <summary>Watches a connected socket for its reader, unless the loop is disposed.</summary>
-    public void Watch(Socket socket, SocketReader reader)
+    /// <inheritdoc cref="LoopLoad.Current"/>
+    public double Load => _load.Current;
+
+    /// <summary>Watches a socket. Do not call this after <see cref="Dispose"/>.</summary>
+    /// <returns>False if the socket is closed, or the system has reached its limit of watched sockets.</returns>
+    public bool TryAdd(WatchedSocket watched)
     {
-        lock (_lock)
+        _sockets[watched.Id] = watched.Reader;
+        try
         {
-            if (_isDisposed)
-                return;
-            long id = ++_lastId;
-            reader.JoinLoop(() =>
-            {
-                if (_sockets.TryRemove(id, out _))
-                    _epoll.Remove(socket.SafeHandle);
-            });
-            _sockets[id] = reader;
-            if (!_epoll.TryAdd(socket.SafeHandle, id))
-                reader.LeaveLoop();
+            return _epoll.TryAdd(watched.Socket.SafeHandle, watched.Id);
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
         }
     }
 
-    /// <summary>Stops the thread. Sockets that are still open continue without it.</summary>
+    /// <summary>Stops watching a socket. Its reader may still be running on this loop.</summary>
+    public void Remove(WatchedSocket watched)
+    {
+        if (_sockets.TryRemove(watched.Id, out _))
+            _epoll.Remove(watched.Socket.SafeHandle);
+    }
+
+    /// <summary>Stops the thread.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -80,21 +88,23 @@ internal sealed class SocketLoop : IDisposable
         TimeSlice.Request(Slice);
         while (!_isDisposed)
         {
-            for (int events = Wait(); !TryHandle(events); events = 0)
-            {
-                // The next scope performs the writes that the failed one left behind.
-            }
+            long began = Stopwatch.GetTimestamp();
+            int events = Wait(began);
+            bool isMeasured = _load.NoteWait(began, Stopwatch.GetTimestamp());
+
+            // After a failure, the next scope performs the writes that the failed one left behind.
+            while (!TryHandle(events))
+                events = 0;
+            if (isMeasured)
+                ReportLoad();
         }
 
         lock (_lock)
             _epoll.Dispose();
-        foreach (SocketReader reader in _sockets.Values)
-            reader.LeaveLoop();
     }
 
-    private int Wait()
+    private int Wait(long began)
     {
-        long began = Stopwatch.GetTimestamp();
         int events = 0;
         while (_spins && (events = _epoll.Wait(blocks: false)) == 0 && Stopwatch.GetElapsedTime(began) < MaxSpin)
             Thread.Yield();
@@ -103,6 +113,18 @@ internal sealed class SocketLoop : IDisposable
         events = _epoll.Wait(blocks: true);
         _spins = Stopwatch.GetElapsedTime(began) < MaxSpin;
         return events;
+    }
+
+    private void ReportLoad()
+    {
+        try
+        {
+            _onMeasured();
+        }
+        catch (OutOfMemoryException)
+        {
+            // The next measurement tries again.
+        }
     }
 
     private bool TryHandle(int events)

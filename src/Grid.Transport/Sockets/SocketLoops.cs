@@ -1,16 +1,24 @@
 using System.ComponentModel;
+using System.Diagnostics;
 using System.Net.Sockets;
 
 namespace Grid.Transport.Sockets;
 
-/// <summary>The <see cref="SocketLoop"/> instances of one silo. Starts them on demand and balances the sockets among them.</summary>
-/// <remarks>Thread-safe.</remarks>
+/// <summary>The <see cref="SocketLoop"/> instances of one silo. Spreads the sockets over as many as <see cref="LoopCount"/> decides.</summary>
+/// <remarks>Thread-safe. A loop that is no longer needed has no sockets, and sleeps until it is needed again.</remarks>
 /// <param name="maxLoops">The maximum number of loops.</param>
 /// <param name="onFault">Reports an exception from a deferred write.</param>
 internal sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : IDisposable
 {
     private readonly Lock _lock = new();
     private readonly List<SocketLoop> _loops = [];
+    private readonly HashSet<WatchedSocket> _sockets = [];
+    private readonly LoopCount _count = new(maxLoops);
+
+    /// <summary>The number of loops, from the start of the list, that have sockets.</summary>
+    private int _used;
+    private long _resizedAt;
+    private long _lastId;
     private bool _isDisposed;
 
     /// <summary>Assigns a connected socket to the loop with the fewest sockets.</summary>
@@ -21,31 +29,91 @@ internal sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : IDi
         {
             if (_isDisposed || !Epoll.IsSupported)
                 return;
-            if (_loops.Count < maxLoops && _loops.TrueForAll(static loop => loop.Count > 0))
-                TryStartLoop();
-            _loops.MinBy(static loop => loop.Count)?.Watch(socket, reader);
+            if (_used == 0)
+                Resize(1);
+            if (_used == 0)
+                return;
+            WatchedSocket watched = new(++_lastId, socket, reader);
+            reader.JoinLoop(() => Forget(watched));
+            _sockets.Add(watched);
+            Assign(watched, _loops.Take(_used).MinBy(static loop => loop.Count)!);
         }
     }
 
+    /// <summary>Spreads the sockets evenly over a number of loops, or over fewer if no more can be started.</summary>
+    public void Resize(int count)
+    {
+        lock (_lock)
+        {
+            if (_isDisposed)
+                return;
+            StartLoops(count);
+            _used = Math.Min(count, _loops.Count);
+            _resizedAt = Stopwatch.GetTimestamp();
+            int next = 0;
+            foreach (WatchedSocket watched in _sockets.ToArray())
+                Assign(watched, _loops[next++ % _used]);
+        }
+    }
+
+    /// <summary>Stops the loops. Sockets that are still open continue without them.</summary>
     public void Dispose()
     {
         lock (_lock)
         {
             _isDisposed = true;
+            foreach (WatchedSocket watched in _sockets.ToArray())
+                watched.Reader.LeaveLoop();
             foreach (SocketLoop loop in _loops)
                 loop.Dispose();
         }
     }
 
-    private void TryStartLoop()
+    /// <summary>No event is lost in a move, because a loop reports the bytes that are waiting when it starts to watch a socket.</summary>
+    private static void Assign(WatchedSocket watched, SocketLoop loop)
+    {
+        if (watched.Loop == loop)
+            return;
+        watched.Loop?.Remove(watched);
+        watched.Loop = loop;
+        if (!loop.TryAdd(watched))
+            watched.Reader.LeaveLoop();
+    }
+
+    private void Forget(WatchedSocket watched)
+    {
+        lock (_lock)
+        {
+            if (_sockets.Remove(watched))
+                watched.Loop?.Remove(watched);
+        }
+    }
+
+    /// <summary>Called on the thread of a loop when it has measured its load.</summary>
+    private void OnMeasured()
+    {
+        lock (_lock)
+        {
+            // A measurement that began before the last change says little about the current loops.
+            if (_isDisposed || _used == 0 || Stopwatch.GetElapsedTime(_resizedAt) < 2 * LoopLoad.Period)
+                return;
+            double[] loads = [.. _loops.Take(_used).Select(static loop => loop.Load)];
+            int wanted = Math.Min(_count.Next(loads, Stopwatch.GetElapsedTime(0)), Math.Max(_sockets.Count, 1));
+            if (wanted != _used)
+                Resize(wanted);
+        }
+    }
+
+    private void StartLoops(int count)
     {
         try
         {
-            _loops.Add(new SocketLoop(onFault));
+            while (_loops.Count < count)
+                _loops.Add(new SocketLoop(OnMeasured, onFault));
         }
-        catch (Win32Exception)
+        catch (Exception shortage) when (shortage is Win32Exception or OutOfMemoryException)
         {
-            // The process has no file descriptors left. The next socket tries again.
+            // The process has no file descriptors or threads left. The next change tries again.
         }
     }
 }

@@ -117,6 +117,36 @@ public sealed class SocketLoopTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task No_bytes_are_lost_while_sockets_move_between_loops()
+    {
+        byte[] sent = new byte[2000];
+        new Random(1).NextBytes(sent);
+        (SocketConnection Served, SocketConnection Peer)[] pairs = [await ConnectAsync(), await ConnectAsync(), await ConnectAsync()];
+
+        // Each byte waits for the previous one, so no later event can make up for a lost one.
+        Task echoes = Task.WhenAll(pairs.Select(pair => Task.Run(() => SendOneByOneAsync(pair.Served, pair.Peer))));
+        for (int moves = 0; !echoes.IsCompleted; moves++)
+        {
+            _loops.Resize(1 + (moves % 3));
+            await Task.Yield();
+        }
+
+        await echoes;
+
+        async Task SendOneByOneAsync(SocketConnection served, SocketConnection peer)
+        {
+            foreach (byte next in sent)
+            {
+                ValueTask<ReadResult> reading = served.Transport.Input.ReadAsync(_deadline.Token);
+                await SendAsync(peer, [next]);
+                ReadResult read = await reading;
+                Assert.Equal([next], read.Buffer.ToArray());
+                served.Transport.Input.AdvanceTo(read.Buffer.End);
+            }
+        }
+    }
+
+    [Fact]
     public async Task A_canceled_read_loses_no_bytes()
     {
         (SocketConnection served, SocketConnection peer) = await ConnectAsync();
