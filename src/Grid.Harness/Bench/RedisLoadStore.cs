@@ -6,8 +6,8 @@ namespace Grid.Harness.Bench;
 
 /// <summary>Calls a RESP server through StackExchange.Redis, as a .NET application does.</summary>
 /// <param name="server">The connection.</param>
-/// <param name="replicated">Whether a write completes only after a replica has it (<c>WAIT 1</c>).</param>
-internal sealed class RedisLoadStore(IDatabase server, bool replicated) : ILoadStore
+/// <param name="awaitedReplicas">The number of replicas that must have a write before it completes (<c>WAIT</c>).</param>
+internal sealed class RedisLoadStore(IDatabase server, int awaitedReplicas) : ILoadStore
 {
     /// <summary>The timeout of WAIT, which is shorter than the call timeout.</summary>
     private const int WaitMs = 20_000;
@@ -45,8 +45,8 @@ internal sealed class RedisLoadStore(IDatabase server, bool replicated) : ILoadS
     private async ValueTask<LoadOutcome> SetAsync(LoadCaller caller)
     {
         Task<bool> write = server.StringSetAsync(caller.RandomKey(), caller.RandomValue());
-        if (replicated)
-            await WaitForReplicaAsync();
+        if (awaitedReplicas > 0)
+            await WaitForReplicasAsync();
         await write;
         return new(1, 0, 0);
     }
@@ -56,17 +56,17 @@ internal sealed class RedisLoadStore(IDatabase server, bool replicated) : ILoadS
     {
         KeyValuePair<RedisKey, RedisValue>[] entries = Entries(caller.RandomEntries());
         Task<bool> write = server.StringSetAsync(entries);
-        if (replicated)
-            await WaitForReplicaAsync();
+        if (awaitedReplicas > 0)
+            await WaitForReplicasAsync();
         await write;
         return new(entries.Length, 0, 0);
     }
 
     /// <summary>Sends WAIT, which covers all earlier writes on the connection and shares the write's round trip.</summary>
-    private async Task WaitForReplicaAsync()
+    private async Task WaitForReplicasAsync()
     {
-        if ((int)await server.ExecuteAsync("WAIT", 1, WaitMs) < 1)
-            throw new TimeoutException("No replica has the write.");
+        if ((int)await server.ExecuteAsync("WAIT", awaitedReplicas, WaitMs) < awaitedReplicas)
+            throw new TimeoutException("Too few replicas have the write.");
     }
 
     private static RedisKey[] Keys(ReadOnlySpan<ReadOnlyMemory<byte>> keys)

@@ -27,6 +27,9 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
     private readonly int[] _ports = FreePorts.Find(PortsOfSilo * count);
     private readonly LoggedProcess?[] _silos = new LoggedProcess?[count];
 
+    /// <summary>The <c>Production</c> profile without TLS. It also needs a data directory and three <see cref="Keepers"/>.</summary>
+    public static (string, object)[] ProductionSettings => [("Grid:Profile", "Production"), ("Security:AllowInsecure", true)];
+
     /// <summary>The number of silos that are metadata voters. Default: 1.</summary>
     public int Keepers { get; init; } = 1;
 
@@ -35,6 +38,9 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
 
     /// <summary>The IDs of the running processes.</summary>
     public IReadOnlyList<int> Processes => [.. _silos.OfType<LoggedProcess>().Select(static silo => silo.Id)];
+
+    private string Seeds =>
+        string.Join(',', Enumerable.Range(0, Keepers).Select(voter => new IPEndPoint(IPAddress.Loopback, _ports[PortsOfSilo * voter])));
 
     /// <summary>Starts the process of a stopped silo without waiting for it to be ready.</summary>
     public void Begin(int silo) => _silos[silo] = LoggedProcess.Start([.. OwnProgram.Command(), "serve", .. Settings(silo)], TextWriter.Null, folder, ready: " is up: ");
@@ -122,14 +128,14 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
 
     /// <summary>Returns the arguments with which an application hosts a silo itself. It starts without waiting for the others.</summary>
     public string[] EmbeddedSettings(int silo) =>
-        [.. Settings(silo), $"--ConnectionStrings:grid={new IPEndPoint(IPAddress.Loopback, _ports[0])}", "--Silo:StartWaitSeconds=0"];
+        [.. Settings(silo), $"--ConnectionStrings:grid={Seeds}", "--Silo:StartWaitSeconds=0"];
 
     private IEnumerable<string> Settings(int silo)
     {
         (string Key, object Value)[] own =
         [
             ("Clustering:Provider", "Embedded"),
-            ("Clustering:Silos", string.Join(',', Enumerable.Range(0, Keepers).Select(voter => new IPEndPoint(IPAddress.Loopback, _ports[PortsOfSilo * voter])))),
+            ("Clustering:Silos", Seeds),
             ("Silo:ClusterId", ClusterName),
             ("Silo:ServiceId", ClusterName),
             ("Silo:Name", $"silo-{silo}"),

@@ -9,7 +9,7 @@ namespace Grid.Tests.Harness;
 public sealed class PeersOptionsTests
 {
     [Theory]
-    [InlineData(null, "grid,grid-in-memory,grid-external,redis,valkey,garnet")]
+    [InlineData(null, "grid,grid-in-memory,grid-external,redis,valkey,valkey-wait,garnet")]
     [InlineData("redis, grid", "grid,redis")]
     [InlineData("garnet", "garnet")]
     public void Names_choose_and_the_order_stays_that_of_the_table(string? names, string chosen) =>
@@ -72,6 +72,17 @@ public sealed class PeersOptionsTests
     [Fact]
     public void Grid_appears_in_every_row() =>
         Assert.All(PeersRow.All, static row => Assert.Contains(row.Setup, Peer.All.Single(static peer => peer.Name == Peer.Ours).Setups));
+
+    [Theory]
+    [InlineData("production-set-50x1", "grid,redis,valkey,valkey-wait")]
+    [InlineData("production-get-50x1", "grid,redis,valkey")]
+    [InlineData("production-resp-set", "grid,redis,valkey")]
+    [InlineData("production-embedded-set", "grid,grid-external")]
+    public void Production_rows_compare_sets_with_and_without_WAIT(string name, string peers)
+    {
+        PeersRow row = PeersRow.Choose("production").Single(row => row.Name == name);
+        Assert.Equal(peers, string.Join(',', Peer.All.Where(peer => peer.Supports(row)).Select(static peer => peer.Name)));
+    }
 
     [Fact]
     public void A_variable_overrides_the_path_of_a_program()

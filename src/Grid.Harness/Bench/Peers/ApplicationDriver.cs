@@ -12,12 +12,16 @@ internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
 
     private readonly List<AnsweringProcess> _applications = [];
 
-    /// <summary>Starts another application and waits until it is ready.</summary>
+    /// <summary>Starts another application and waits until it is ready. Several can start concurrently.</summary>
     /// <param name="arguments">One of the commands of <see cref="BenchApplication"/>, and its arguments.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="CommandException">The application did not start.</exception>
-    public async Task AddAsync(IEnumerable<string> arguments, CancellationToken cancellation) =>
-        _applications.Add(await GuardAsync(AnsweringProcess.StartAsync("An application", arguments, [], log: null, cancellation)));
+    public async Task AddAsync(IEnumerable<string> arguments, CancellationToken cancellation)
+    {
+        AnsweringProcess application = await GuardAsync(AnsweringProcess.StartAsync("An application", arguments, [], log: null, cancellation));
+        lock (_applications)
+            _applications.Add(application);
+    }
 
     public Task PreloadAsync(PeersRow row, int keys, CancellationToken cancellation) => RunAsync(
         _applications[0], new LoadBenchOptions { Keys = keys, WarmUp = TimeSpan.Zero, Duration = PeersOptions.MinDuration }, cancellation);

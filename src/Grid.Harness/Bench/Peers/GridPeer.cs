@@ -56,14 +56,16 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
     {
         (string, object)[] settings =
         [
-            ("Grid:Replicas", 1),
-
-            // Reject writes that no replica has, which is the equivalent of checking the result of WAIT.
-            ("Grid:MinInSync", setup.Servers > 1 ? 1 : 0),
+            .. setup.IsProduction ? ServedSilos.ProductionSettings : ReplicationSettings(setup),
             ("Grid:DataDirectory", setup.OnDisk ? Path.Combine(folder, "data") : ""),
             ("Grid:ProcedureAssemblies", setup.HasCollections ? typeof(TransferProcedure).Assembly.Location : ""),
         ];
-        GridPeer peer = new(new ServedSilos(setup.Servers, folder, settings) { HasRespPorts = setup.Load == PeersLoad.RespBenchmark }, setup);
+        ServedSilos silos = new(setup.Servers, folder, settings)
+        {
+            Keepers = setup.IsProduction ? setup.Servers : 1,
+            HasRespPorts = setup.Load == PeersLoad.RespBenchmark,
+        };
+        GridPeer peer = new(silos, setup);
         try
         {
             await peer.StartProcessesAsync(isEmbedded, cancellation);
@@ -76,19 +78,28 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
         }
     }
 
+    /// <summary>Rejects writes that no replica has, which is the equivalent of checking the result of WAIT.</summary>
+    private static (string, object)[] ReplicationSettings(PeersSetup setup) =>
+        [("Grid:Replicas", 1), ("Grid:MinInSync", setup.Servers > 1 ? 1 : 0)];
+
+    private async Task StartSiloAsync(int silo, bool isEmbedded, CancellationToken cancellation)
+    {
+        if (isEmbedded)
+        {
+            await _applications.AddAsync([BenchApplication.EmbeddedCommand, .. silos.EmbeddedSettings(silo)], cancellation);
+            return;
+        }
+
+        silos.Begin(silo);
+        await silos.UntilUpAsync(silo, cancellation);
+    }
+
     private async Task StartProcessesAsync(bool isEmbedded, CancellationToken cancellation)
     {
-        for (int silo = 0; silo < setup.Servers; silo++)
-        {
-            if (isEmbedded)
-            {
-                await _applications.AddAsync([BenchApplication.EmbeddedCommand, .. silos.EmbeddedSettings(silo)], cancellation);
-                continue;
-            }
-
-            silos.Begin(silo);
-            await silos.UntilUpAsync(silo, cancellation);
-        }
+        // Voters start only together.
+        await Task.WhenAll(Enumerable.Range(0, silos.Keepers).Select(silo => StartSiloAsync(silo, isEmbedded, cancellation)));
+        for (int silo = silos.Keepers; silo < setup.Servers; silo++)
+            await StartSiloAsync(silo, isEmbedded, cancellation);
 
         await ConnectAsync(1, cancellation);
         await silos.UntilHealthyAsync(_clients[0].Operator, cancellation);

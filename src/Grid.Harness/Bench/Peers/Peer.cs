@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Grid.Client;
 using Grid.Harness.Processes;
 
 namespace Grid.Harness.Bench.Peers;
@@ -28,6 +29,7 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
             [
                 PeersSetup.One, PeersSetup.Three, PeersSetup.Replicated, PeersSetup.ReplicatedOnDisk, PeersSetup.Persisted,
                 PeersSetup.Collections, PeersSetup.Resp, PeersSetup.RespThree, PeersSetup.Embedded, PeersSetup.EmbeddedThree,
+                PeersSetup.Production, PeersSetup.ProductionResp, PeersSetup.ProductionEmbedded,
             ],
             GridPeer.StartAsync),
 
@@ -36,38 +38,59 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
             static (_, folder, cancellation) => GridPeer.StartAsync(PeersSetup.Replicated, folder, cancellation)),
 
         // The baseline for embedded silos: the same application as a client of standalone silos.
-        new("grid-external", null, [PeersSetup.Embedded, PeersSetup.EmbeddedThree], GridPeer.StartStandaloneAsync),
+        new("grid-external", null, [PeersSetup.Embedded, PeersSetup.EmbeddedThree, PeersSetup.ProductionEmbedded],
+            GridPeer.StartStandaloneAsync),
         Redis("redis", "redis-server"),
         Redis("valkey", "valkey-server"),
+
+        // In the production rows, valkey acknowledges a write before any replica has it, and this peer after both have it.
+        new("valkey-wait", "valkey-server", [PeersSetup.Production],
+            static (setup, folder, cancellation) => RedisPeer.StartAsync(
+                "valkey-server", RedisArguments, setup, awaitedReplicas: 2, folder, cancellation),
+            UsesJit: false)
+        {
+            IsOnlyForSets = true,
+        },
 
         // Garnet has no WAIT command, so a client cannot learn that a replica has a write.
         new("garnet", "garnet-server", [PeersSetup.One, PeersSetup.Persisted, PeersSetup.Collections, PeersSetup.Resp],
             static (setup, folder, cancellation) => RedisPeer.StartAsync(
-                "garnet-server", setup.HasCollections ? GarnetArgumentsWithLua : GarnetArguments, setup, folder, cancellation)),
+                "garnet-server", setup.HasCollections ? GarnetArgumentsWithLua : GarnetArguments, setup, awaitedReplicas: 0, folder, cancellation)),
     ];
+
+    /// <summary>Whether the server differs from another one only in how it acknowledges sets.</summary>
+    public bool IsOnlyForSets { get; init; }
+
+    /// <summary>Returns whether the server takes part in a row.</summary>
+    public bool Supports(PeersRow row) => Setups.Contains(row.Setup) && (row.IsSet || !IsOnlyForSets);
 
     private static Peer Redis(string name, string program) => new(
         name,
         program,
-        [PeersSetup.One, PeersSetup.Replicated, PeersSetup.Persisted, PeersSetup.Collections, PeersSetup.Resp],
-        (setup, folder, cancellation) => RedisPeer.StartAsync(program, RedisArguments, setup, folder, cancellation),
+        [
+            PeersSetup.One, PeersSetup.Replicated, PeersSetup.Persisted, PeersSetup.Collections, PeersSetup.Resp,
+            PeersSetup.Production, PeersSetup.ProductionResp,
+        ],
+        (setup, folder, cancellation) => RedisPeer.StartAsync(
+            program, RedisArguments, setup, awaitedReplicas: setup == PeersSetup.Replicated ? 1 : 0, folder, cancellation),
         UsesJit: false);
 
-    private static string[] RedisArguments(IPEndPoint at, string folder, bool onDisk) =>
+    private static string[] RedisArguments(IPEndPoint at, string folder, PeersSetup setup) =>
     [
-        .. RedisServer.Arguments(at, folder), "--appendonly", onDisk ? "yes" : "no", "--appendfsync", "always",
+        .. RedisServer.Arguments(at, folder), "--appendonly", setup.OnDisk ? "yes" : "no",
+        "--appendfsync", setup.Durability == Durability.Persisted ? "always" : "everysec",
         "--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0", "--client-output-buffer-limit", "replica 0 0 0",
     ];
 
     /// <summary>Gives Garnet enough memory for the data. On disk, it acknowledges a write after flushing its log.</summary>
-    private static string[] GarnetArguments(IPEndPoint at, string folder, bool onDisk) =>
+    private static string[] GarnetArguments(IPEndPoint at, string folder, PeersSetup setup) =>
     [
         "--port", at.Port.ToString(CultureInfo.InvariantCulture), "--bind", at.Address.ToString(), "-m", "4g", "-i", "256m",
         "--checkpointdir", folder,
-        .. onDisk ? (string[])["--aof", "--aof-commit-freq", "0", "--aof-commit-wait", "--device-type", "RandomAccess"] : [],
+        .. setup.OnDisk ? (string[])["--aof", "--aof-commit-freq", "0", "--aof-commit-wait", "--device-type", "RandomAccess"] : [],
     ];
 
     /// <summary>Garnet runs a script atomically only in transaction mode.</summary>
-    private static string[] GarnetArgumentsWithLua(IPEndPoint at, string folder, bool onDisk) =>
-        [.. GarnetArguments(at, folder, onDisk), "--lua", "--lua-transaction-mode"];
+    private static string[] GarnetArgumentsWithLua(IPEndPoint at, string folder, PeersSetup setup) =>
+        [.. GarnetArguments(at, folder, setup), "--lua", "--lua-transaction-mode"];
 }

@@ -27,7 +27,7 @@ internal sealed class PeersBench(PeersOptions options, Action<string> progress)
         List<PeerRunner> runners = [];
         try
         {
-            foreach (Peer peer in options.Peers.Where(peer => peer.Setups.Contains(setup)))
+            foreach (Peer peer in options.Peers.Where(peer => rows.Any(peer.Supports)))
             {
                 progress($"starting and warming up {peer.Name}");
                 runners.Add(new PeerRunner(options, peer));
@@ -36,7 +36,7 @@ internal sealed class PeersBench(PeersOptions options, Action<string> progress)
             }
 
             foreach (PeersRow row in rows)
-                await MeasureRowAsync(row, runners, cancellation);
+                await MeasureRowAsync(row, runners.FindAll(runner => runner.Peer.Supports(row)), cancellation);
         }
         finally
         {

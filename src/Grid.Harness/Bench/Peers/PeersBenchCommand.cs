@@ -11,7 +11,7 @@ internal static class PeersBenchCommand
     public static Command Create()
     {
         PeersOptions defaults = new();
-        Option<string?> rows = new("--rows") { Description = $"The rows to measure, separated by commas: {string.Join(", ", PeersRow.All.Select(static row => row.Name))}, or the groups collections, resp and embedded. Default: all rows outside these groups.", HelpName = "NAME,..." };
+        Option<string?> rows = new("--rows") { Description = $"The rows to measure, separated by commas: {string.Join(", ", PeersRow.All.Select(static row => row.Name))}, or the groups production, collections, resp and embedded. Default: all rows outside these groups.", HelpName = "NAME,..." };
         Option<string?> peers = new("--peers") { Description = $"The servers to measure: {string.Join(", ", Peer.All.Select(static peer => peer.Name))}. Default: all that are installed.", HelpName = "NAME,..." };
         Option<int> rounds = new("--rounds") { Description = "The number of rounds. The report shows their median and range.", DefaultValueFactory = _ => defaults.Rounds };
         Option<double> seconds = new("--seconds", "-t")
@@ -36,7 +36,7 @@ internal static class PeersBenchCommand
         bench.SetAction((parsed, cancellation) => RunErrors.ReportedAsync(async () =>
         {
             IReadOnlyList<Peer> wanted = PeersOptions.Choose("--peers", parsed.GetValue(peers), Peer.All, static peer => peer.Name);
-            string[] missing = [.. wanted.Select(static peer => peer.Program).OfType<string>().Where(static program => InstalledProgram.Find(program) is null)];
+            string[] missing = [.. wanted.Select(static peer => peer.Program).OfType<string>().Distinct().Where(static program => InstalledProgram.Find(program) is null)];
             PeersOptions standard = PeersOptions.For(PeersRow.Choose(parsed.GetValue(rows)));
             PeersOptions options = standard with
             {
@@ -47,7 +47,7 @@ internal static class PeersBenchCommand
                 Keys = parsed.GetResult(keys) is null ? standard.Keys : parsed.GetValue(keys),
             };
             ReportMissing(missing, areNamed: parsed.GetValue(peers) is not null);
-            if (!options.Peers.Any(peer => options.Rows.Any(row => peer.Setups.Contains(row.Setup))))
+            if (!options.Peers.Any(peer => options.Rows.Any(peer.Supports)))
                 throw new CommandException(ExitCode.Usage, "none of the selected servers supports any of the selected rows. Change --peers or --rows.");
             if (options.Rows.Any(static row => row.Command is not null))
                 _ = RespBenchmarkDriver.FindProgram();

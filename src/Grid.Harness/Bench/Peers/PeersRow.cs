@@ -62,6 +62,17 @@ internal sealed record PeersRow(
         new("embedded-set-1x1", "embedded set, 1 x 1", PeersSetup.Embedded, Sets, 1, 1),
         new("embedded-get-three", "embedded get, three silos, 3 x 256", PeersSetup.EmbeddedThree, Gets, 3, 256),
         new("embedded-set-three", "embedded replicated set, three silos, 3 x 256", PeersSetup.EmbeddedThree, Sets, 3, 256),
+        InProduction("set", Sets, 1, 1),
+        InProduction("set", Sets, 50, 1),
+        InProduction("set", Sets, 10, 25),
+        InProduction("set", Sets, 1, 256),
+        InProduction("get", Gets, 1, 1),
+        InProduction("get", Gets, 50, 1),
+        InProduction("get", Gets, 10, 25),
+        new("production-resp-get", "three copies, Redis port GET, 50 x 16", PeersSetup.ProductionResp, Gets, 50, 16) { Command = "get" },
+        new("production-resp-set", "three copies, Redis port SET, 50 x 16", PeersSetup.ProductionResp, Sets, 50, 16) { Command = "set" },
+        new("production-embedded-get", "three copies, embedded get, 3 x 256", PeersSetup.ProductionEmbedded, Gets, 3, 256),
+        new("production-embedded-set", "three copies, embedded set, 3 x 256", PeersSetup.ProductionEmbedded, Sets, 3, 256),
     ];
 
     /// <summary>The rows that run unless others are named.</summary>
@@ -70,6 +81,7 @@ internal sealed record PeersRow(
     /// <summary>The name for <c>--rows</c> that selects this row and similar ones, or null for a default row.</summary>
     public string? Group => Setup switch
     {
+        { IsProduction: true } => "production",
         { HasCollections: true } => "collections",
         { Load: PeersLoad.RespBenchmark } => "resp",
         { Load: PeersLoad.Applications } => "embedded",
@@ -87,6 +99,9 @@ internal sealed record PeersRow(
 
     /// <inheritdoc cref="LoadBenchOptions.ScattersKeys"/>
     public bool ScattersKeys { get; init; }
+
+    /// <summary>Whether the row's calls are sets of single keys.</summary>
+    public bool IsSet => Mix == Sets;
 
     /// <summary>Whether a higher figure is better.</summary>
     public bool MoreIsBetter => Figure == PeersFigure.Rate;
@@ -117,6 +132,14 @@ internal sealed record PeersRow(
             .SelectMany(static name => All.Where(row => row.Group == name).Select(static row => row.Name).DefaultIfEmpty(name));
         return PeersOptions.Choose("--rows", string.Join(',', expanded), All, static row => row.Name);
     }
+
+    private static PeersRow InProduction(string call, LoadMix mix, int clients, int outstanding) => new(
+        $"production-{call}-{clients}x{outstanding}",
+        $"three copies, {call}, {clients} x {outstanding}",
+        PeersSetup.Production,
+        mix,
+        clients,
+        outstanding);
 
     private static PeersRow OnRespPort(string name, string command, PeersSetup setup, int pipeline)
     {

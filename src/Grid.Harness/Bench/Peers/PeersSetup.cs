@@ -38,6 +38,21 @@ internal sealed record PeersSetup(int Servers, bool OnDisk, Durability Durabilit
     /// <summary>Three instances of an application, and three silos.</summary>
     public static PeersSetup EmbeddedThree { get; } = Three with { Load = PeersLoad.Applications };
 
+    /// <summary>
+    /// Three servers that each have all data, in memory and on disk. Grid runs with its <c>Production</c> profile, and acknowledges a write
+    /// after both replicas have it.
+    /// </summary>
+    public static PeersSetup Production { get; } = new(3, true, Durability.Replicated) { IsProduction = true };
+
+    /// <summary>Like <see cref="Production"/>, but called through the Redis port of the first server.</summary>
+    public static PeersSetup ProductionResp { get; } = Production with { Load = PeersLoad.RespBenchmark };
+
+    /// <summary>Like <see cref="Production"/>, with three instances of an application.</summary>
+    public static PeersSetup ProductionEmbedded { get; } = Production with { Load = PeersLoad.Applications };
+
+    /// <summary>Whether this is <see cref="Production"/> or one of its variants.</summary>
+    public bool IsProduction { get; init; }
+
     /// <summary>The source of the load.</summary>
     public PeersLoad Load { get; init; }
 

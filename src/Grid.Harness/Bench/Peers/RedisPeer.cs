@@ -8,8 +8,8 @@ using StackExchange.Redis;
 
 namespace Grid.Harness.Bench.Peers;
 
-/// <summary>A RESP server on loopback, optionally with a replica, and its StackExchange.Redis clients in this process.</summary>
-internal sealed class RedisPeer(IPEndPoint primary) : IPeerServer
+/// <summary>A RESP server on loopback, optionally with replicas, and its StackExchange.Redis clients in this process.</summary>
+internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeerServer
 {
     /// <summary>The connections of a single client that sends WAIT. The command blocks its connection, so one would serialize all callers.</summary>
     private const int WaitingConnections = 64;
@@ -32,31 +32,40 @@ internal sealed class RedisPeer(IPEndPoint primary) : IPeerServer
 
     public IReadOnlyList<int> Processes => [.. _servers.Select(static server => server.Id)];
 
-    /// <summary>Starts the server. If the setup has a replica, also starts it and waits until it is in sync.</summary>
+    /// <summary>Starts the server. If the setup has replicas, also starts them and waits until they are in sync.</summary>
     /// <param name="program">The name of the executable.</param>
-    /// <param name="arguments">Returns the arguments for an endpoint, a data directory, and whether writes are persisted.</param>
+    /// <param name="arguments">Returns the arguments for an endpoint, a data directory and the setup.</param>
     /// <param name="setup">The servers to start.</param>
+    /// <param name="awaitedReplicas">The number of replicas that must have a write before it completes.</param>
     /// <param name="folder">The directory for the files of all processes.</param>
     /// <param name="cancellation">Cancels the start.</param>
     public static async Task<IPeerServer> StartAsync(
-        string program, Func<IPEndPoint, string, bool, string[]> arguments, PeersSetup setup, string folder, CancellationToken cancellation)
+        string program,
+        Func<IPEndPoint, string, PeersSetup, string[]> arguments,
+        PeersSetup setup,
+        int awaitedReplicas,
+        string folder,
+        CancellationToken cancellation)
     {
         string path = InstalledProgram.Find(program) ?? throw new CommandException(ExitCode.Failed, $"{program} is not installed.");
         IPEndPoint[] endpoints = [.. FreePorts.Find(setup.Servers).Select(static port => new IPEndPoint(IPAddress.Loopback, port))];
-        RedisPeer peer = new(endpoints[0]) { Driver = setup.Load == PeersLoad.RespBenchmark ? new RespBenchmarkDriver(endpoints[0]) : null };
+        RedisPeer peer = new(endpoints[0], awaitedReplicas)
+        {
+            Driver = setup.Load == PeersLoad.RespBenchmark ? new RespBenchmarkDriver(endpoints[0]) : null,
+        };
         try
         {
             foreach (IPEndPoint at in endpoints)
             {
                 string home = Directory.CreateDirectory(Path.Combine(folder, $"{program}-{peer._servers.Count}")).FullName;
                 string[] replicaOf = peer._servers.Count == 0 ? [] : ["--replicaof", .. endpoints[0].ToString().Split(':')];
-                string[] command = [path, .. arguments(at, home, setup.OnDisk), .. replicaOf];
+                string[] command = [path, .. arguments(at, home, setup), .. replicaOf];
                 peer._servers.Add(await RedisServer.StartAsync(command, at, home, TextWriter.Null, cancellation));
             }
 
             await peer.ConnectAsync(1, cancellation);
             if (setup.Servers > 1)
-                await WaitForReplicaAsync(peer._connections[0].GetDatabase(), program, cancellation);
+                await WaitForReplicasAsync(peer._connections[0].GetDatabase(), setup.Servers - 1, program, cancellation);
             peer.Version = await VersionAsync(peer._connections[0].GetServer(endpoints[0]));
             return peer;
         }
@@ -69,15 +78,15 @@ internal sealed class RedisPeer(IPEndPoint primary) : IPeerServer
 
     public async Task<ILoadStore> ConnectAsync(int clients, CancellationToken cancellation)
     {
-        bool replicated = _servers.Count > 1;
-        int connections = replicated && clients == 1 ? WaitingConnections : clients;
+        int connections = awaitedReplicas > 0 && clients == 1 ? WaitingConnections : clients;
         while (_connections.Count < connections)
         {
             ConfigurationOptions options = new() { EndPoints = { primary }, AllowAdmin = true, ConnectTimeout = CallMs, AsyncTimeout = CallMs };
             _connections.Add(await ConnectionMultiplexer.ConnectAsync(options).WaitAsync(cancellation));
         }
 
-        return new ClientGroup([.. _connections.Take(connections).Select(connection => new RedisLoadStore(connection.GetDatabase(), replicated))]);
+        IEnumerable<IDatabase> databases = _connections.Take(connections).Select(static connection => connection.GetDatabase());
+        return new ClientGroup([.. databases.Select(database => new RedisLoadStore(database, awaitedReplicas))]);
     }
 
     public async Task<ILoadStore> ConnectAsync(int clients, CollectionWorkload workload, CancellationToken cancellation)
@@ -94,13 +103,13 @@ internal sealed class RedisPeer(IPEndPoint primary) : IPeerServer
             await server.DisposeAsync();
     }
 
-    private static async Task WaitForReplicaAsync(IDatabase database, string program, CancellationToken cancellation)
+    private static async Task WaitForReplicasAsync(IDatabase database, int replicas, string program, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
-        while ((int)await database.ExecuteAsync("WAIT", 1, AttachWaitMs).WaitAsync(cancellation) < 1)
+        while ((int)await database.ExecuteAsync("WAIT", replicas, AttachWaitMs).WaitAsync(cancellation) < replicas)
         {
             if (Stopwatch.GetElapsedTime(began) > AttachLimit)
-                throw new CommandException(ExitCode.Failed, $"the {program} replica did not sync within {AttachLimit.TotalSeconds} s.");
+                throw new CommandException(ExitCode.Failed, $"the {program} replicas did not sync within {AttachLimit.TotalSeconds} s.");
         }
     }
 
