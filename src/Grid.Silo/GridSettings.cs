@@ -1,4 +1,6 @@
 using Grid.Formats.Operations;
+using Grid.Replication.Primary;
+using Grid.Replication.Replica;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.Options;
 
@@ -15,6 +17,7 @@ public sealed class GridSettings
 
     private readonly Lock _lock = new();
     private GridOptions _current;
+    private EngineOptions? _engine;
 
     /// <summary>Initializes the settings from the host's options.</summary>
     public GridSettings(IOptions<GridOptions> options)
@@ -28,6 +31,28 @@ public sealed class GridSettings
 
     /// <summary>Gets the current settings. Do not modify the returned instance.</summary>
     public GridOptions Current => Volatile.Read(ref _current);
+
+    /// <summary>The current settings of primaries. All shards share the instance, so that it stays in the CPU's cache.</summary>
+    internal PrimaryOptions PrimaryOptions => Engine.Primary;
+
+    /// <summary>The current settings of replicas, which all shards share too.</summary>
+    internal ReplicaOptions ReplicaOptions => Engine.Replica;
+
+    private EngineOptions Engine
+    {
+        get
+        {
+            GridOptions current = Current;
+            EngineOptions? engine = Volatile.Read(ref _engine);
+            if (engine?.Source != current)
+            {
+                engine = new EngineOptions(current, current.ToPrimaryOptions(), current.ToReplicaOptions());
+                Volatile.Write(ref _engine, engine);
+            }
+
+            return engine;
+        }
+    }
 
     /// <summary>Changes this silo's settings. If any setting is invalid, nothing is changed.</summary>
     /// <param name="change">Modifies a copy of the current settings.</param>
@@ -92,4 +117,6 @@ public sealed class GridSettings
         if (failures.Count > 0)
             throw new AggregateException("The settings were changed, but some components of the silo failed to apply them.", failures);
     }
+
+    private sealed record EngineOptions(GridOptions Source, PrimaryOptions Primary, ReplicaOptions Replica);
 }

@@ -10,6 +10,8 @@ internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoc
 
     private long _markOffset = firstOffset;
     private int _markPosition;
+    private long _previousOffset = firstOffset;
+    private int _previousPosition;
     private List<int>? _marks;
 
     public ArraySegment<byte> Buffer { get; } = buffer;
@@ -31,17 +33,23 @@ internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoc
     public bool Contains(long offset) => offset >= FirstOffset && offset < FirstOffset + Count;
 
     /// <summary>
-    /// Returns the byte position of <paramref name="offset"/>. A sequential reader continues from the last position, and others use the
-    /// index.
+    /// Returns the byte position of <paramref name="offset"/>. A sequential reader continues from the last position, and one that follows
+    /// it, as a primary's second link does, from the position before that. Others use the index.
     /// </summary>
     public int Seek(long offset)
     {
+        if (offset == _previousOffset)
+            return _previousPosition;
         long behindMark = offset - _markOffset;
         return behindMark is >= 0 and <= MarkEvery ? Walk(_markPosition, (int)behindMark) : PositionOf(offset);
     }
 
     public void Remember(long offset, int position)
     {
+        if (offset == _markOffset)
+            return;
+        _previousOffset = _markOffset;
+        _previousPosition = _markPosition;
         _markOffset = offset;
         _markPosition = position;
     }
@@ -59,7 +67,8 @@ internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoc
     /// <summary>Discards the indexed positions after a truncation.</summary>
     public void ForgetBeyond()
     {
-        Remember(FirstOffset, 0);
+        _markOffset = _previousOffset = FirstOffset;
+        _markPosition = _previousPosition = 0;
         if (_marks is not null && _marks.Count > (Count / MarkEvery) + 1)
             _marks.RemoveRange((Count / MarkEvery) + 1, _marks.Count - (Count / MarkEvery) - 1);
     }

@@ -8,6 +8,9 @@ namespace Grid.Replication.Records;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CopyName(string Silo, Guid CopyId)
 {
+    /// <summary>The silo's address and generation, which changes when the silo restarts.</summary>
+    public string Silo { get; init; } = SiloNames.Share(Silo);
+
     /// <inheritdoc/>
     public override string ToString() => $"{Silo}/{CopyId.ToString()[..8]}";
 }

@@ -84,9 +84,13 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             return;
         long bytesMax = Volatile.Read(ref _backlogBytes) / 2;
         ShardCopy copy = hosted.Copy;
+
+        // The size is only a hint without the lock, which most ticks then do not need.
+        if (copy.Log.Bytes <= bytesMax)
+            return;
         bool isFarBehind;
         lock (copy.Gate)
-            isFarBehind = copy.Persisted > 0 && copy.Log.Bytes > bytesMax && copy.Log.BytesFrom(copy.Persisted + 1) > bytesMax;
+            isFarBehind = copy.Persisted > 0 && copy.Log.BytesFrom(copy.Persisted + 1) > bytesMax;
         if (isFarBehind)
             Persist(hosted);
     }

@@ -125,7 +125,7 @@ internal sealed partial class ShardGrain(
             (primary, request, now) =>
             {
                 _snapshots!.OnAttach(call.Silo, call.TraceParent);
-                _streams!.OnAttach(call.Silo, call.Attach, takesPairCalls: isDual && call.TakesPairCalls);
+                _streams!.OnAttach(request.Copy.Silo, call.Attach, takesPairCalls: isDual && call.TakesPairCalls);
                 answer = primary.OnAttach(request, now);
             },
             call.ToRequest());
@@ -168,7 +168,7 @@ internal sealed partial class ShardGrain(
             Post(() => _host?.Reconfigure(CurrentOptions));
     }
 
-    private PrimaryOptions CurrentOptions() => settings.Current.ToPrimaryOptions();
+    private PrimaryOptions CurrentOptions() => settings.PrimaryOptions;
 
     private void OnTick()
     {
