@@ -7,13 +7,13 @@ namespace Grid.Replication.Pairs;
 /// <remarks>
 /// The items do not change after the call starts. They can be read without the queue's lock until the outcome is reported.
 /// </remarks>
-internal sealed class PairCall(PairLane lane, TimeSpan beganAt)
+internal sealed class PairCall(PairLane lane)
 {
     private int _live;
     private bool _isOver;
 
     /// <summary>The time when the call started.</summary>
-    public TimeSpan BeganAt => beganAt;
+    public TimeSpan BeganAt { get; set; }
 
     /// <summary>The items, each with its link.</summary>
     public List<(PairLink Link, PooledBuffer Item)> Items { get; } = [];
@@ -33,6 +33,18 @@ internal sealed class PairCall(PairLane lane, TimeSpan beganAt)
     /// <summary>Returns whether another item of this size fits. The first item always does.</summary>
     public bool HasCapacityFor(int bytes) =>
         Items.Count == 0 || (Items.Count < lane.CallItemsMax && bytes <= lane.ItemBytesMax && Bytes + bytes <= lane.CallBytesMax);
+
+    /// <summary>Returns an answered call to its lane for reuse. Nothing may refer to it anymore.</summary>
+    public void Recycle()
+    {
+        Items.Clear();
+        Links.Clear();
+        Bytes = 0;
+        HasWrites = false;
+        _live = 0;
+        _isOver = false;
+        lane.Spare = this;
+    }
 
     /// <summary>Adds a link with as many of its items as fit.</summary>
     internal void Take(PairLink link)

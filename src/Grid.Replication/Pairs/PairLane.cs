@@ -22,6 +22,9 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     /// <summary>The number of calls in flight or waiting to be retried.</summary>
     public int CallsOut => _out.Count;
 
+    /// <summary>An empty call that the next <see cref="TryBegin"/> reuses.</summary>
+    public PairCall? Spare { get; set; }
+
     /// <summary>Queues a link that has an item to send.</summary>
     public void Enter(PairLink link) => _ready.Enqueue(link);
 
@@ -34,7 +37,9 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     {
         if (!MayBegin(now))
             return null;
-        PairCall call = new(this, now);
+        PairCall call = Spare ?? new PairCall(this);
+        Spare = null;
+        call.BeganAt = now;
         while (TryPeek(out PairLink? link, out PooledBuffer? next) && call.HasCapacityFor(next.Length))
         {
             _ready.Dequeue();

@@ -158,6 +158,7 @@ internal sealed class HostedCopy(ShardCopy copy)
 
     /// <summary>Like the other overload, with an argument instead of a closure.</summary>
     public T Use<TArgument, T>(TArgument argument, Func<ShardCopy, TArgument, T> use)
+        where TArgument : allows ref struct
     {
         while (true)
         {

@@ -1,5 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Replication.Pairs;
+using Grid.Transport;
 
 namespace Grid.Silo.Pairs;
 
@@ -7,12 +8,13 @@ namespace Grid.Silo.Pairs;
 /// <remarks>
 /// Thread-safe. Never waits or invokes callbacks under its lock. It has no timer: new items, responses and retry delays drive it.
 /// </remarks>
-/// <param name="carry">Sends a call and returns whether it was answered. It must have a timeout and must not throw.</param>
+/// <param name="carry">
+/// Starts a call without blocking or throwing. It must end in <see cref="OnAnswered"/> or <see cref="OnFailed"/> within a timeout.
+/// </param>
 /// <param name="time">The clock.</param>
 /// <param name="isOver">Returns whether this silo has stopped, which ends retries.</param>
-/// <param name="flush">Called when items may be queued. It must call <see cref="Flush"/> immediately or soon.</param>
-/// <param name="isDirect">Returns whether a call only writes to a connection, so that it can be sent inline.</param>
-internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider time, Func<bool> isOver, Action flush, Func<bool> isDirect) : IThreadPoolWorkItem
+/// <param name="flush">Flushed when items may be queued. It must call <see cref="Flush"/> immediately or soon.</param>
+internal sealed class PairLine(Action<PairLine, PairCall> carry, TimeProvider time, Func<bool> isOver, IFlushable flush) : IThreadPoolWorkItem
 {
     /// <summary>The round trip of a larger call says more about its own size than about the network's queues.</summary>
     private const int MaxProbeBytes = 64 << 10;
@@ -76,16 +78,7 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
         bool begins;
         lock (_lock)
             begins = Begins();
-        if (!begins)
-            return;
-        if (!isDirect() || ExecutionContext.IsFlowSuppressed())
-        {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-            return;
-        }
-
-        // Do not flow the first request's execution context into this and later calls.
-        using (ExecutionContext.SuppressFlow())
+        if (begins)
             Execute();
     }
 
@@ -100,42 +93,50 @@ internal sealed class PairLine(Func<PairCall, Task<bool>> carry, TimeProvider ti
     public void Execute()
     {
         while (Take() is { } call)
-            _ = CarryAsync(call);
+            carry(this, call);
     }
 
-    private async Task CarryAsync(PairCall call)
+    /// <summary>Ends a call whose items have arrived. The caller must not use it afterward.</summary>
+    public void OnAnswered(PairCall call)
     {
-        if (await carry(call).ConfigureAwait(false))
+        TimeSpan now = Now;
+        lock (_lock)
         {
-            TimeSpan now = Now;
-            lock (_lock)
-            {
-                if (call.Bytes <= MaxProbeBytes)
-                    _pacer.OnAnswered(now - call.BeganAt, call.HasWrites, now);
-                _queue.OnAnswered(call);
-            }
-        }
-        else
-        {
-            await RepeatAsync(call).ConfigureAwait(false);
+            if (call.Bytes <= MaxProbeBytes)
+                _pacer.OnAnswered(now - call.BeganAt, call.HasWrites, now);
+            _queue.OnAnswered(call);
+            call.Recycle();
         }
 
-        Volatile.Write(ref _hasNew, true);
-        flush();
+        SendMore();
     }
+
+    /// <summary>Ends a call that failed or has an unknown outcome. Its items are sent again after a delay.</summary>
+    public void OnFailed(PairCall call) => _ = RepeatAsync(call);
 
     private async Task RepeatAsync(PairCall call)
     {
         TimeSpan? pause;
         lock (_lock)
             pause = _queue.OnFailed(call);
-        if (pause is null)
-            return;
-        await Task.Delay(pause.Value, time).ConfigureAwait(false);
-        if (isOver())
-            return;
-        lock (_lock)
-            _queue.Repeat(call);
+        if (pause is not null)
+        {
+            await Task.Delay(pause.Value, time).ConfigureAwait(false);
+            if (isOver())
+                return;
+            lock (_lock)
+                _queue.Repeat(call);
+        }
+
+        SendMore();
+    }
+
+    /// <summary>A reading thread first handles its other connections, so that their writes share the next call.</summary>
+    private void SendMore()
+    {
+        Volatile.Write(ref _hasNew, true);
+        if (!FlushScope.TryDefer(flush))
+            flush.Flush();
     }
 
     /// <summary>Returns whether the caller must start sending, and makes it the only sender. Called under the lock.</summary>

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts;
+using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
@@ -8,18 +9,29 @@ namespace Grid.Silo.Pairs;
 /// <summary>Delivers the items of one call to this silo's replicas and collects their acknowledgements.</summary>
 internal sealed class PairReceiver(CopyHost host)
 {
-    /// <summary>The largest call that is processed inline, in bytes: a few tenths of a millisecond of work.</summary>
-    private const int BytesAtOnceMax = 256 << 10;
-
     /// <summary>
-    /// Processes items and takes over their references. Large calls run on the thread pool, so that they do not delay later calls.
+    /// The largest call that is processed inline, in bytes: a few tenths of a millisecond of work. Larger calls run on the thread pool, so
+    /// that they do not delay later calls.
     /// </summary>
+    public const int MaxInlineBytes = 256 << 10;
+
+    /// <summary>Processes the items of a frame where they were received, and replaces the contents of <paramref name="results"/>.</summary>
+    /// <exception cref="MalformedException">The payload is malformed. The items before the error have been processed.</exception>
+    public void Take(ReadOnlySpan<byte> payload, PairResults results)
+    {
+        results.Clear();
+        PairItemReader reader = new(payload);
+        while (reader.TryRead(out int shard, out ReadOnlySpan<byte> item))
+            Deliver(shard, item, results);
+    }
+
+    /// <summary>Processes the items of a grain call and takes over their references.</summary>
     public ValueTask<PairAnswer> TakeAsync(BatchBundle items)
     {
         long bytes = 0;
         for (int i = 0; i < items.Count; i++)
             bytes += items[i].Blob.Length;
-        return bytes <= BytesAtOnceMax ? new ValueTask<PairAnswer>(Take(items)) : new ValueTask<PairAnswer>(Task.Run(() => Take(items)));
+        return bytes <= MaxInlineBytes ? new ValueTask<PairAnswer>(Take(items)) : new ValueTask<PairAnswer>(Task.Run(() => Take(items)));
     }
 
     /// <inheritdoc cref="ICommandReceiver.TakeSnapshotItemAsync"/>
@@ -28,23 +40,18 @@ internal sealed class PairReceiver(CopyHost host)
 
     private PairAnswer Take(BatchBundle items)
     {
-        List<AcknowledgeCall> acknowledgements = [];
-        List<int> absent = [];
-        int from = 0;
-        while (from < items.Count)
-        {
-            int shard = items[from].Place;
-            int to = from + 1;
-            while (to < items.Count && items[to].Place == shard)
-                to++;
-            if (host.Find(shard) is not { Commands: { } replica } hosted || !replica.TryTake(hosted, items, from, to, out AcknowledgeCall? acknowledgement))
-                absent.Add(shard);
-            else if (acknowledgement is { } newest)
-                acknowledgements.Add(newest);
-            from = to;
-        }
-
+        PairResults results = new();
+        for (int i = 0; i < items.Count; i++)
+            Deliver(items[i].Place, items[i].Blob.Span, results);
         items.ReleaseReceived();
-        return new PairAnswer([.. acknowledgements], [.. absent]) { TakesConnections = true };
+        return results.ToAnswer();
+    }
+
+    private void Deliver(int shard, ReadOnlySpan<byte> item, PairResults results)
+    {
+        if (host.Find(shard) is not { Commands: { } replica } hosted || !replica.TryTake(hosted, item, out AcknowledgeCall? reported))
+            results.AddAbsent(shard);
+        else if (reported is { } acknowledgement)
+            results.Add(acknowledgement);
     }
 }

@@ -1,4 +1,3 @@
-using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Silo.Requests;
 using Grid.Transport;
@@ -21,10 +20,18 @@ internal sealed partial class ServedSilo(
     ILogger logger)
     : ServedBatches(context, ThreadPoolWorkQueue.Instance, front.Batches, transport.Plain)
 {
+    private const int AnswerBytes = 4096;
+
+    // Used by the reading thread only.
+    private readonly PairResults _results = new();
+    private readonly PooledBuffer _answer = PooledBuffer.Rent(AnswerBytes);
+
     protected override void Handle(in Frame request)
     {
-        if (request.Kind == FrameKind.Replicate)
-            _ = ReplicateAsync(request.Id, PairFrames.ReadItems(request.Payload));
+        if (request.Kind == FrameKind.Replicate && request.Payload.Length <= PairReceiver.MaxInlineBytes)
+            Replicate(request.Id, request.Payload, _results, _answer);
+        else if (request.Kind == FrameKind.Replicate)
+            ReplicateOnPool(request.Id, request.Keep());
         else if (request.Kind == FrameKind.SnapshotItem)
             _ = TakeSnapshotItemAsync(request.Id, PairFrames.ReadShard(request.Payload), request.Keep());
         else if (request.Kind == FrameKind.ShardMessage)
@@ -35,12 +42,14 @@ internal sealed partial class ServedSilo(
 
     protected override void OnBatchesRead(int batches) => front.CountRead(batches);
 
-    /// <summary>The sender limits its calls in flight, so they need no limit here.</summary>
-    private async Task ReplicateAsync(int id, BatchBundle items)
+    private void Replicate(int id, ReadOnlySpan<byte> payload, PairResults results, PooledBuffer answer)
     {
         try
         {
-            Reply(id, PairFrames.WriteAnswer(await replicas.TakeAsync(items).ConfigureAwait(false)).HandOver());
+            replicas.Take(payload, results);
+            answer.Truncate(0);
+            PairFrames.WriteAnswer(results, answer);
+            Reply(id, answer.Span);
         }
         catch (Exception internalError)
         {
@@ -48,6 +57,16 @@ internal sealed partial class ServedSilo(
             Fail(id, internalError.Message);
         }
     }
+
+    /// <summary>The sender limits its calls in flight, so they need no limit here.</summary>
+    private void ReplicateOnPool(int id, PooledBuffer payload) => _ = Task.Run(() =>
+    {
+        PooledBuffer answer = PooledBuffer.Rent(AnswerBytes);
+        using (FlushScope.Begin())
+            Replicate(id, payload.Span, new PairResults(), answer);
+        answer.Release();
+        payload.ReleaseReceived();
+    });
 
     /// <summary>The sender limits the items in flight for each shard.</summary>
     private async Task TakeSnapshotItemAsync(int id, int shard, PooledBuffer payload)

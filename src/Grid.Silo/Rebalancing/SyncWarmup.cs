@@ -76,9 +76,7 @@ internal sealed partial class SyncWarmup(
             await Task.WhenAll(connections.Want(silo), connections.ForSnapshots(silo)?.Attempt ?? Task.CompletedTask).ConfigureAwait(false);
             if (connections.Find(silo) is not { } connection)
                 return;
-            PooledBuffer empty = PairFrames.WriteItems(new BatchBundle(0));
-            connection.TrySend(FrameKind.Replicate, empty, IgnoredReply.Instance, inline: true);
-            empty.Release();
+            connection.TrySend(FrameKind.Replicate, new PairItems([]), IgnoredReply.Instance);
             await calls.CallServiceAsync(silo).ConfigureAwait(false);
         }
         catch (Exception failure)

@@ -106,7 +106,7 @@ internal sealed partial class ReplicaGrain(
     }
 
     private void OnSettingsChanged(GridOptions changed) => _ = Task.Factory.StartNew(
-        () => Run((replica, now) => replica.Reconfigure(changed.ToReplicaOptions(), now)),
+        () => Run((replica, now) => replica.Reconfigure(settings.ReplicaOptions, now)),
         CancellationToken.None,
         TaskCreationOptions.DenyChildAttach,
         _turns);
@@ -157,7 +157,7 @@ internal sealed partial class ReplicaGrain(
             hosted.Replica?.Dispose();
             hosted.Persisted = OnPersisted;
             hosted.Commands = this;
-            _replica = hosted.Replica = new ShardReplica(copy, copy.TakeOwnership(), host.NextAttachBase(), settings.Current.ToReplicaOptions(), SiloEntropy.Instance, this);
+            _replica = hosted.Replica = new ShardReplica(copy, copy.TakeOwnership(), host.NextAttachBase(), settings.ReplicaOptions, SiloEntropy.Instance, this);
             _hosted = hosted;
             return true;
         });
@@ -178,11 +178,13 @@ internal sealed partial class ReplicaGrain(
     /// Delivers one event to the state machine under the current copy's lock, on any thread. Effects that need the grain's turn are
     /// executed on the next tick.
     /// </summary>
-    private StepOutcome Step<T>(HostedCopy hosted, T argument, Action<ShardReplica, T, Instant> step) => hosted.Use(
-        (Grain: this, Hosted: hosted, Argument: argument, Step: step),
-        static (copy, call) => call.Grain.StepLocked(call.Hosted, copy, call.Argument, call.Step));
+    private StepOutcome Step<T>(HostedCopy hosted, T argument, Action<ShardReplica, T, Instant> step)
+        where T : allows ref struct => hosted.Use(
+            new PendingStep<T> { Grain = this, Hosted = hosted, Argument = argument, Step = step },
+            static (copy, call) => call.Grain.StepLocked(call.Hosted, copy, call.Argument, call.Step));
 
     private StepOutcome StepLocked<T>(HostedCopy hosted, ShardCopy copy, T argument, Action<ShardReplica, T, Instant> step)
+        where T : allows ref struct
     {
         if (_replica is not { } replica || !IsAt(hosted, copy, replica))
             return default;
@@ -207,16 +209,9 @@ internal sealed partial class ReplicaGrain(
         !hosted.IsFreed && hosted.Replica == replica && copy == replica.Copy && copy.IsOwnedBy(replica.OwnerToken);
 
     /// <inheritdoc/>
-    bool ICommandReceiver.TryTake(HostedCopy hosted, BatchBundle items, int from, int to, out AcknowledgeCall? acknowledgement)
+    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out AcknowledgeCall? acknowledgement)
     {
-        (bool taken, Acknowledgement? pending) = Step(
-            hosted,
-            (Items: items, From: from, To: to),
-            static (replica, run, now) =>
-            {
-                for (int i = run.From; i < run.To; i++)
-                    replica.OnCommand(run.Items[i].Blob.Span, now);
-            });
+        (bool taken, Acknowledgement? pending) = Step(hosted, item, static (replica, item, now) => replica.OnCommand(item, now));
         acknowledgement = pending is { } newest ? AcknowledgeCall.From(newest) with { Silo = "" } : null;
         return taken;
     }
@@ -259,6 +254,18 @@ internal sealed partial class ReplicaGrain(
         if (_base is { } received)
             EndBase(received);
         _dismissed = false;
+    }
+
+    private readonly ref struct PendingStep<T>
+        where T : allows ref struct
+    {
+        public required ReplicaGrain Grain { get; init; }
+
+        public required HostedCopy Hosted { get; init; }
+
+        public required T Argument { get; init; }
+
+        public required Action<ShardReplica, T, Instant> Step { get; init; }
     }
 
     private readonly record struct StepOutcome(bool OwnsCopy, Acknowledgement? Acknowledgement);

@@ -91,6 +91,18 @@ internal sealed class RequestConnection : IRequestChannel
         return true;
     }
 
+    /// <summary>Encodes a request in the output buffer and writes it on the calling thread. The receiver is called exactly once.</summary>
+    /// <returns>False if the request is too large or the connection is closed or full, and nothing was sent.</returns>
+    public bool TrySend<T>(FrameKind kind, T request, IReplyReceiver receiver)
+        where T : IFramePayload
+    {
+        if (_isLeaving || request.MaxBytes > Frame.MaxRequestBytes || !_requests.TryAdd(receiver, out int id))
+            return false;
+        if (_writer.Encode(kind, id, request))
+            _writer.Flush();
+        return true;
+    }
+
     /// <summary>Sends a copy of a message that has no reply. It never writes on the calling thread, so it may be called under a lock.</summary>
     /// <returns>False if the message is too large, or the connection is not open or not keeping up.</returns>
     public bool TryPost(FrameKind kind, int id, ReadOnlySpan<byte> message)

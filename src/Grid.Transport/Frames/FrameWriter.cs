@@ -73,6 +73,26 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
         }
     }
 
+    /// <summary>Appends a frame whose payload is encoded in place.</summary>
+    /// <returns>True if the caller must arrange a flush.</returns>
+    public bool Encode<T>(FrameKind kind, int id, T payload)
+        where T : IFramePayload
+    {
+        lock (_lock)
+        {
+            if (_hasFailed)
+                return false;
+            PooledBuffer open = Reserve(Frame.HeaderBytes + payload.MaxBytes);
+            int start = open.Length;
+            open.Advance(Frame.HeaderBytes);
+            payload.WriteTo(open);
+            int frameBytes = open.Length - start;
+            Frame.WriteHeader(open.WritableSpan[start..], kind, id, frameBytes - Frame.HeaderBytes);
+            _waitingBytes += frameBytes;
+            return TakeFlush();
+        }
+    }
+
     /// <summary>Starts writing the waiting frames on the calling thread, unless a write is in progress.</summary>
     public void Flush() => _ = WriteAsync();
 
@@ -94,13 +114,21 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
 
     private void AppendHeader(FrameKind kind, int id, int payloadBytes, ReadOnlySpan<byte> copied)
     {
-        if (_open is not { Length: < MaxBufferBytes })
-            _waiting.Add(_open = PooledBuffer.Rent(_bufferBytes));
-        Span<byte> frame = _open.GetSpan(Frame.HeaderBytes + copied.Length);
+        PooledBuffer open = Reserve(Frame.HeaderBytes + copied.Length);
+        Span<byte> frame = open.GetSpan();
         Frame.WriteHeader(frame, kind, id, payloadBytes);
         copied.CopyTo(frame[Frame.HeaderBytes..]);
-        _open.Advance(Frame.HeaderBytes + copied.Length);
+        open.Advance(Frame.HeaderBytes + copied.Length);
         _waitingBytes += Frame.HeaderBytes + payloadBytes;
+    }
+
+    /// <summary>Returns the buffer for the next frame, with enough capacity that writing the frame cannot fail halfway.</summary>
+    private PooledBuffer Reserve(int bytes)
+    {
+        if (_open is not { Length: < MaxBufferBytes })
+            _waiting.Add(_open = PooledBuffer.Rent(Math.Max(_bufferBytes, bytes)));
+        _open.GetSpan(bytes);
+        return _open;
     }
 
     private bool TakeFlush()

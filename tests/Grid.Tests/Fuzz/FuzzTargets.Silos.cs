@@ -16,6 +16,7 @@ using Grid.Silo.Pairs;
 using Grid.Silo.Security;
 using Grid.Streams.Items;
 using Grid.Tests.Replication.Rigs;
+using Grid.Tests.Silo;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Serialization;
@@ -27,10 +28,10 @@ internal static partial class FuzzTargets
 {
     private static Dictionary<string, FuzzTarget> BetweenSilos() => new()
     {
-        ["answers of replicas"] = new([PairAnswer()], static input => Expect<MalformedException>(() => PairFrames.ReadAnswer(input))),
+        ["answers of replicas"] = new([PairAnswer()], static input => Expect<MalformedException>(() => PairFrames.ReadAnswer(input, new PairResults()))),
         ["items for replicas"] = new(
-            [PairFrames.WriteItems(Bundle(Batches)).Span.ToArray()],
-            static input => Expect<MalformedException>(() => PairFrames.ReadItems(input).ReleaseReceived())),
+            [PairCodec.WriteItems([.. Batches.Index()])],
+            static input => Expect<MalformedException>(() => PairCodec.ReadItems(input))),
 
         // A replica treats an item that no primary would send as a bug, reports it and restarts. Only valid checksums let an input get that
         // far.
@@ -44,7 +45,7 @@ internal static partial class FuzzTargets
     private static byte[] PairAnswer()
     {
         AcknowledgeCall reported = new(3, "", Guid.Empty, 1, 2, 3, 4, 5, 6);
-        return PairFrames.WriteAnswer(new PairAnswer([reported, reported with { Shard = 300 }], [7, 200])).Span.ToArray();
+        return PairCodec.WriteAnswer([reported, reported with { Shard = 300 }], [7, 200]);
     }
 
     /// <summary>Returns length-prefixed command stream items: a snapshot, then uncompressed and compressed mutations.</summary>

@@ -139,6 +139,7 @@ internal sealed class PairNetwork(int seed)
     {
         _inFlight.ExceptWith(call.Links);
         _queue.OnAnswered(call);
+        call.Recycle();
     }
 
     private void Failed(PairCall call)

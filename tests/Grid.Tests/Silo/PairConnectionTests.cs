@@ -238,29 +238,48 @@ public sealed class PairConnectionTests : IDisposable
     public void A_response_round_trips_and_a_corrupt_one_is_rejected()
     {
         AcknowledgeCall reported = new(4095, "", Guid.NewGuid(), 1, long.MaxValue, 3, 4, 5, -6) { PersistedBefore = 7, Memory = 2 };
-        PairAnswer answer = PairFrames.ReadAnswer(PairFrames.WriteAnswer(new PairAnswer([reported, reported with { Shard = 0 }], [5, 300])).Span);
-        Assert.Equal([reported, reported with { Shard = 0 }], answer.Acknowledgements);
-        Assert.Equal([5, 300], answer.Absent);
+        PairResults answer = new();
+        answer.AddAbsent(9);
+        PairFrames.ReadAnswer(PairCodec.WriteAnswer([reported, reported with { Shard = 0 }], [5, 300]), answer);
+        Assert.Equal([reported, reported with { Shard = 0 }], answer.Acknowledgements.ToArray());
+        Assert.Equal([5, 300], answer.Absent.ToArray());
 
-        byte[] bytes = PairFrames.WriteAnswer(new PairAnswer([reported], [5])).Span.ToArray();
+        byte[] bytes = PairCodec.WriteAnswer([reported], [5]);
         for (int length = 0; length < bytes.Length; length++)
-            Assert.Throws<MalformedException>(() => PairFrames.ReadAnswer(bytes.AsSpan(0, length)));
-        Assert.Throws<MalformedException>(() => PairFrames.ReadAnswer([0xFF, 0xFF, 0xFF, 0xFF, 7]));
+            Assert.Throws<MalformedException>(() => PairFrames.ReadAnswer(bytes.AsSpan(0, length), answer));
+        Assert.Throws<MalformedException>(() => PairFrames.ReadAnswer([0xFF, 0xFF, 0xFF, 0xFF, 7], answer));
     }
 
     [Fact]
     public void The_layout_of_items_is_stable()
     {
-        BatchBundle items = new(2);
-        items.Add(5, Frame.Copy([0xAA, 0xBB]));
-        items.Add(300, Frame.Copy([]));
-        byte[] bytes = PairFrames.WriteItems(items).Span.ToArray();
+        byte[] bytes = PairCodec.WriteItems([(5, [0xAA, 0xBB]), (300, [])]);
         Assert.Equal("02" + "05" + "02AABB" + "AC02" + "00", Convert.ToHexString(bytes));
 
-        BatchBundle read = PairFrames.ReadItems(bytes);
-        Assert.Equal([(5, 2), (300, 0)], Enumerable.Range(0, read.Count).Select(i => (read[i].Place, read[i].Blob.Length)));
+        Assert.Equal([(5, "AABB"), (300, "")], PairCodec.ReadItems(bytes));
         for (int length = 0; length < bytes.Length; length++)
-            Assert.Throws<MalformedException>(() => PairFrames.ReadItems(bytes.AsSpan(0, length)));
+            Assert.Throws<MalformedException>(() => PairCodec.ReadItems(bytes.AsSpan(0, length)));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(PairReceiver.MaxInlineBytes)]
+    public async Task A_frame_is_answered_with_the_newest_acknowledgement_of_each_replica(int itemBytes)
+    {
+        _host.GetOrCreate(1).Commands = _host.GetOrCreate(2).Commands = new CountingReceiver();
+        await ConnectAsync();
+        byte[] frame = PairCodec.WriteItems([(1, new byte[itemBytes]), (1, [0]), (3, [0]), (3, [0]), (2, [0])]);
+
+        // The second frame shows that nothing is left of the first response.
+        for (int before = 0; before <= 3; before += 3)
+        {
+            ReplyTask reply = new();
+            Assert.True(_connections.Find(Other)!.TrySend(FrameKind.Replicate, Frame.Copy(frame), reply, inline: true));
+            PairResults answer = new();
+            PairFrames.ReadAnswer((await reply.Task.WaitAsync(Limit, Ending)).Span, answer);
+            Assert.Equal([(1, before + 2L), (2, before + 3L)], answer.Acknowledgements.ToArray().Select(static one => (one.Shard, one.Offset)));
+            Assert.Equal([3], answer.Absent.ToArray());
+        }
     }
 
     private static PooledBuffer Item(byte value, int length) => QueueBench.Item(value, length);
@@ -287,11 +306,25 @@ public sealed class PairConnectionTests : IDisposable
         return reply.Task;
     }
 
+    /// <summary>Acknowledges the number of items that it has received.</summary>
+    private sealed class CountingReceiver : ICommandReceiver
+    {
+        private long _items;
+
+        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out AcknowledgeCall? acknowledgement)
+        {
+            acknowledgement = new AcknowledgeCall { Shard = hosted.Shard, Offset = ++_items };
+            return true;
+        }
+
+        public Task<bool> TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start) => throw new NotSupportedException();
+    }
+
     private sealed class SnapshotReceiver : ICommandReceiver
     {
         public List<(int First, int Length)> Items { get; } = [];
 
-        public bool TryTake(HostedCopy hosted, BatchBundle items, int from, int to, out AcknowledgeCall? acknowledgement) =>
+        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out AcknowledgeCall? acknowledgement) =>
             throw new NotSupportedException();
 
         public Task<bool> TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start)
