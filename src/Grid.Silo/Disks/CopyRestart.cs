@@ -4,6 +4,7 @@ using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Silo.Copies;
 using Grid.Silo.Events;
+using Grid.Silo.Files;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
@@ -99,6 +100,9 @@ internal sealed partial class CopyRestart(
         try
         {
             _folder = FileFolder.Open(folder);
+
+            // Versions before 0.4.0 created the silo's directory and its files for all users to read.
+            PrivateFiles.Restrict(Path.GetDirectoryName(folder)!);
             _heldSinceMs = time.NowMs;
             disk.CheckHistory();
             _journal = CopyJournal.Open(_folder, new JournalOptions

@@ -33,7 +33,8 @@ internal sealed class FileFolder : IDiskFolder, IDisposable
     {
         string full = System.IO.Path.GetFullPath(path);
         DiskFlush.CreateDirectory(full);
-        FileFolder folder = new(full, new FileStream(System.IO.Path.Combine(full, HeldFile), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+        string held = System.IO.Path.Combine(full, HeldFile);
+        FileFolder folder = new(full, PrivateFiles.Open(held, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
         try
         {
             folder.Flush();
@@ -119,5 +120,6 @@ internal sealed class FileFolder : IDiskFolder, IDisposable
 
     private string PathOf(string name) => System.IO.Path.Combine(CheckedPath(), name);
 
-    private static DiskFile Make(string path, bool isLog) => new(File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read | FileShare.Delete), isLog);
+    private static DiskFile Make(string path, bool isLog) =>
+        new(PrivateFiles.OpenHandle(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read | FileShare.Delete), isLog);
 }

@@ -59,13 +59,13 @@ internal static partial class DiskFlush
             throw Failure(path, error);
     }
 
-    /// <summary>Creates a directory and its parents if necessary, and blocks until the path to it is on disk.</summary>
+    /// <summary>Creates a private directory and its parents if necessary, and blocks until the path to it is on disk.</summary>
     /// <remarks>Also flushes parents that already exist, because their creator may not have flushed them.</remarks>
     /// <exception cref="IOException">The directory cannot be created, or a flush failed.</exception>
     /// <exception cref="UnauthorizedAccessException">The process may not create the directory.</exception>
     public static void CreateDirectory(string path)
     {
-        DirectoryInfo created = Directory.CreateDirectory(path);
+        DirectoryInfo created = PrivateFiles.CreateDirectory(path);
         ulong device = FileStatus.Of(created.FullName).Device;
         for (DirectoryInfo? parent = created.Parent; parent is not null && FileStatus.Of(parent.FullName).Device == device; parent = parent.Parent)
         {

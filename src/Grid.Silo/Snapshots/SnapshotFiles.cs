@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Grid.Silo.Files;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -41,7 +42,7 @@ internal sealed partial class SnapshotFiles : IDisposable
             RemoveLeftovers();
 
         // Create the directory every time, so that cleaning the temporary directory does not break all later syncs.
-        Directory.CreateDirectory(_folder);
+        PrivateFiles.CreateDirectory(_folder);
         if (isFirst)
             _held = Hold(_folder, FileMode.Create);
         return Path.Combine(_folder, string.Create(CultureInfo.InvariantCulture, $"shard-{shard:D4}-{snapshotId:x16}.{(compressed ? "vcs" : "rdb")}"));
@@ -84,7 +85,8 @@ internal sealed partial class SnapshotFiles : IDisposable
     [GeneratedRegex(@"^(\d+(\.\d+){3}|\[.+\])-\d+--?\d+-\d+$")]
     private static partial Regex FolderName();
 
-    private static FileStream Hold(string folder, FileMode mode) => new(Path.Combine(folder, HeldFile), mode, FileAccess.ReadWrite, FileShare.None);
+    private static FileStream Hold(string folder, FileMode mode) =>
+        PrivateFiles.Open(Path.Combine(folder, HeldFile), mode, FileAccess.ReadWrite, FileShare.None);
 
     private static bool IsHeld(string folder)
     {

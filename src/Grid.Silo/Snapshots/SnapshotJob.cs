@@ -4,6 +4,7 @@ using Grid.Formats.Lz4;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
+using Grid.Silo.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Grid.Silo.Snapshots;
@@ -62,7 +63,7 @@ internal sealed class SnapshotJob : IDisposable
     {
         _file = _setting.Files.PathOf(_setting.Shard, Plan.SnapshotId, Plan.Announcement.Compressed);
         using SafeFileHandle file =
-            File.OpenHandle(_file, FileMode.Create, FileAccess.Write, FileShare.Read | FileShare.Delete, FileOptions.Asynchronous);
+            PrivateFiles.OpenHandle(_file, FileMode.Create, FileAccess.Write, FileShare.Read | FileShare.Delete, FileOptions.Asynchronous);
 
         // The links of the members that will read the file are not known yet.
         using SnapshotProducer producer = NewProducer(tuner: null);

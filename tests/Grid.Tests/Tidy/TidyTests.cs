@@ -32,6 +32,17 @@ public sealed partial class TidyTests
     }
 
     [Fact]
+    public void Files_with_data_are_created_only_through_PrivateFiles()
+    {
+        string[] folders = ["src/Grid.Silo/", "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/"];
+        IEnumerable<string> creations = Sources()
+            .Where(file => folders.Any(folder => Shown(file).StartsWith(folder, StringComparison.Ordinal)))
+            .Where(static file => Path.GetFileName(file) != "PrivateFiles.cs")
+            .SelectMany(static file => FileCreation().Matches(File.ReadAllText(file)).Select(match => $"{Shown(file)}: {match.Value}"));
+        Assert.Empty(creations);
+    }
+
+    [Fact]
     public void The_pure_layers_use_no_clock_tasks_or_random_numbers()
     {
         List<string> found = [];
@@ -184,6 +195,10 @@ public sealed partial class TidyTests
 
     [GeneratedRegex(@"\bDateTime(Offset)?\.(Utc)?Now\b|\bStopwatch\b|\bTask\.(Delay|Run)\b|\bRandom\.Shared\b|\bnew Random\b|\bThread\.(Sleep|Start)\b|\bnew Thread\b|\bThreadPool\b|\bEnvironment\.TickCount(64)?\b|\bGuid\.NewGuid\b")]
     private static partial Regex Impure();
+
+    [GeneratedRegex(@"\b(Directory\.CreateDirectory|File\.(Create|Write|Append|OpenWrite|Copy)\w*)\(" +
+        @"|(\bFile\.Open\w*|new FileStream\w*|FileStream\w* \w+ = new)\b[^;]*FileMode\.(Create|OpenOrCreate|Append)")]
+    private static partial Regex FileCreation();
 
     [GeneratedRegex(@"\.(Log(Trace|Debug|Information|Warning|Error|Critical)|Log)\((LogLevel|exception|\$?"")")]
     private static partial Regex LogCall();

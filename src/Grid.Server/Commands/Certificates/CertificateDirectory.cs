@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Grid.Client.Security;
+using Grid.Silo.Files;
 
 namespace Grid.Server.Commands.Certificates;
 
@@ -18,7 +19,6 @@ internal sealed class CertificateDirectory(string location, TimeProvider time)
 
     private const string Authority = "ca";
     private const int MaxNameLength = 64;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Certificates are backdated, so that a machine whose clock is behind accepts them.</summary>
     private static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);
@@ -138,13 +138,15 @@ internal sealed class CertificateDirectory(string location, TimeProvider time)
     private static void Write(string file, string pem, bool isSecret = false, bool overwrite = false)
     {
         string temporary = $"{file}.{Guid.NewGuid():N}.tmp";
-        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.WriteThrough };
-        if (isSecret && !OperatingSystem.IsWindows())
-            options.UnixCreateMode = OwnerOnly;
         try
         {
-            using (FileStream stream = new(temporary, options))
+            using (FileStream stream = isSecret
+                ? PrivateFiles.Open(temporary, FileMode.CreateNew, FileAccess.Write, FileShare.Read, FileOptions.WriteThrough)
+                : new FileStream(temporary, FileMode.CreateNew, FileAccess.Write, FileShare.Read, bufferSize: 0, FileOptions.WriteThrough))
+            {
                 stream.Write(Encoding.ASCII.GetBytes($"{pem}\n"));
+            }
+
             File.Move(temporary, file, overwrite);
         }
         finally

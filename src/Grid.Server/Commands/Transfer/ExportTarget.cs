@@ -70,10 +70,7 @@ internal sealed class ExportTarget
     {
         // Process IDs repeat across containers, so the temporary name is random.
         string temporary = $"{_path}.{Guid.NewGuid().ToString("N")[..12]}.tmp";
-        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0, Options = FileOptions.Asynchronous };
-        if (File.Exists(_path) && !OperatingSystem.IsWindows())
-            options.UnixCreateMode = File.GetUnixFileMode(_path);
-        await using FileStream stream = new(temporary, options);
+        await using FileStream stream = PrivateFiles.CreateReplacement(temporary, _path, FileOptions.Asynchronous);
         bool whole = false;
         try
         {

@@ -156,7 +156,7 @@ internal sealed class VoterDisk : IDisposable
             string path = Path.Combine(_folder, Names[i]);
             _files[i]?.Dispose();
             DiskFlush.CreateDirectory(_folder);
-            _files[i] = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            _files[i] = PrivateFiles.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             DiskFlush.FlushDirectory(_folder);
             _paths[i] = new PathInUse(path);
         }

@@ -46,7 +46,7 @@ internal sealed class UserCopy(string? file)
         {
             if (file is null || state.Version <= _kept)
                 return;
-            AtomicFile.Write(file, JsonSerializer.Serialize(state), isSecret: true);
+            AtomicFile.Write(file, JsonSerializer.Serialize(state));
             _kept = state.Version;
         }
     }
