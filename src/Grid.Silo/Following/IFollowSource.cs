@@ -9,6 +9,9 @@ internal interface IFollowSource
     /// <summary>The URL schemes that select this kind, in lowercase.</summary>
     IReadOnlyCollection<string> Schemes { get; }
 
+    /// <summary>The options that only say where the source is. A link keeps its positions when they change, as for a new URL.</summary>
+    IReadOnlyCollection<string> AddressOptions => [];
+
     /// <summary>Connects to a source and reports whether and how it can be followed. It changes nothing, and rejects unknown options.</summary>
     /// <param name="link">The link to be created. Its keyspaces and options are as the operator gave them.</param>
     /// <param name="cancellation">Ends the check.</param>

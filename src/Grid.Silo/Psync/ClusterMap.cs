@@ -45,6 +45,12 @@ internal sealed record ClusterMap(SourcePrimary[] Primaries, SourceAddress[] Nod
 {
     private const int FirstSlotField = 8;
 
+    /// <summary>The nodes without slots that have not been declared failed, which are those that can be promoted.</summary>
+    public SourceAddress[] Standbys { get; private init; } = [];
+
+    /// <summary>Whether the node that was asked has slots itself.</summary>
+    public bool ServesSlots { get; private init; }
+
     public static async Task<ClusterMap> ReadAsync(SourceConnection connection, bool usesTls, CancellationToken cancellation) =>
         Parse((await connection.CallAsync(["CLUSTER", "NODES"], cancellation).ConfigureAwait(false)).Text, connection.Address, usesTls);
 
@@ -54,7 +60,11 @@ internal sealed record ClusterMap(SourcePrimary[] Primaries, SourceAddress[] Nod
     /// <param name="usesTls">Whether to prefer host names to addresses, because certificates usually have names.</param>
     public static ClusterMap Parse(string text, SourceAddress asked, bool usesTls)
     {
-        (List<SourcePrimary> primaries, List<SourceAddress> nodes, bool isResharding) = ([], [], false);
+        List<SourcePrimary> primaries = [];
+        List<SourceAddress> nodes = [];
+        List<SourceAddress> standbys = [];
+        bool isResharding = false;
+        bool servesSlots = false;
         foreach (string[] fields in text.Split('\n', StringSplitOptions.TrimEntries).Select(static line => line.Split(' ')))
         {
             if (fields.Length < FirstSlotField)
@@ -72,8 +82,17 @@ internal sealed record ClusterMap(SourcePrimary[] Primaries, SourceAddress[] Nod
                 nodes.Add(address);
             if (ranges.Length > 0)
                 primaries.Add(new SourcePrimary(address, string.Join(' ', ranges)));
+
+            string[] flags = fields[2].Split(',');
+            servesSlots |= ranges.Length > 0 && flags.Contains("myself");
+            if (ranges.Length == 0 && address.Port != 0 && !flags.Contains("fail"))
+                standbys.Add(address);
         }
 
-        return new ClusterMap([.. primaries.OrderBy(static primary => primary.Slots, StringComparer.Ordinal)], [.. nodes], isResharding);
+        return new ClusterMap([.. primaries.OrderBy(static primary => primary.Slots, StringComparer.Ordinal)], [.. nodes], isResharding)
+        {
+            Standbys = [.. standbys],
+            ServesSlots = servesSlots,
+        };
     }
 }

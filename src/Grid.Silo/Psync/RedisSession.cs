@@ -13,6 +13,7 @@ internal abstract class RedisSession(IFollowTarget target, string credentialsDir
     /// <summary>How long no client may write before the source counts as drained.</summary>
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(1);
 
+    private readonly TaskCompletionSource<SourceLayout> _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<SourceLayout> _complete = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     protected IFollowTarget Target => target;
@@ -26,7 +27,8 @@ internal abstract class RedisSession(IFollowTarget target, string credentialsDir
     {
         try
         {
-            await FollowAsync(new SourceSettings(target.Link, credentialsDirectory), cancellation).ConfigureAwait(false);
+            SourceSettings settings = new(target.Link, credentialsDirectory);
+            await ConcurrentWork.RunAsync([token => FollowAsync(settings, token), WatchPeersAsync], cancellation).ConfigureAwait(false);
         }
         catch (ResyncException)
         {
@@ -39,8 +41,13 @@ internal abstract class RedisSession(IFollowTarget target, string credentialsDir
         }
     }
 
-    public async Task<FollowComparison> VerifyAsync(CancellationToken cancellation) =>
-        await CompareAsync(await _complete.Task.WaitAsync(cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);
+    public async Task<FollowComparison> VerifyAsync(CancellationToken cancellation)
+    {
+        SourceLayout layout = await _complete.Task.WaitAsync(cancellation).ConfigureAwait(false);
+        FollowComparison result = await CompareAsync(layout, cancellation).ConfigureAwait(false);
+        string[] unasked = await SourcePeers.ConfirmAsync(layout, time, cancellation).ConfigureAwait(false);
+        return result with { Details = [.. result.Details, .. unasked] };
+    }
 
     public async Task<string[]> DrainAsync(PromoteRequest request, CancellationToken cancellation)
     {
@@ -55,7 +62,10 @@ internal abstract class RedisSession(IFollowTarget target, string credentialsDir
             (string quiet, SourceInfo[] infos) = await MarkAsync(layout, cancellation).ConfigureAwait(false);
             if (quiet != before)
                 continue;
-            string[] notes = await CatchUpAsync(layout, infos, cancellation).ConfigureAwait(false);
+            string[] caughtUp = await CatchUpAsync(layout, infos, cancellation).ConfigureAwait(false);
+
+            // A primary is also quiet when its clients have moved to a promoted replica.
+            string[] notes = [.. caughtUp, .. await SourcePeers.ConfirmAsync(layout, time, cancellation).ConfigureAwait(false)];
             if ((await MarkAsync(layout, cancellation).ConfigureAwait(false)).Mark != quiet)
                 continue;
             return infos.All(static info => info.IsPrimary)
@@ -87,6 +97,11 @@ internal abstract class RedisSession(IFollowTarget target, string credentialsDir
         string state = owner + string.Join(',', layout.Nodes.Select(static node => node.ToString()).Order(StringComparer.Ordinal));
         if (state != stored)
             await target.SaveStateAsync(state, cancellation).ConfigureAwait(false);
+
+        // The layout of a cluster is the view of one node.
+        if (layout.Primaries[0].IsInCluster)
+            await SourcePeers.ConfirmAsync(layout, time, cancellation).ConfigureAwait(false);
+        _found.SetResult(layout);
         return layout;
     }
 
@@ -105,6 +120,12 @@ internal abstract class RedisSession(IFollowTarget target, string credentialsDir
         if (!target.Link.IsComplete)
             await target.CompleteSyncAsync(cancellation).ConfigureAwait(false);
         _complete.SetResult(layout);
+    }
+
+    private async Task WatchPeersAsync(CancellationToken cancellation)
+    {
+        using SourcePeers peers = new(await _found.Task.WaitAsync(cancellation).ConfigureAwait(false), time);
+        await peers.WatchAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Returns text that changes with every write of a client, and the state of each primary.</summary>

@@ -14,6 +14,8 @@ internal sealed class RedisSource(IServiceProvider services, GridSettings settin
 {
     public IReadOnlyCollection<string> Schemes { get; } = ["redis", "rediss", "valkey", "valkeys"];
 
+    public IReadOnlyCollection<string> AddressOptions { get; } = [SourceSettings.NodesOption];
+
     public async Task<FollowCheck> CheckAsync(FollowLink link, CancellationToken cancellation)
     {
         string? mode = link.Options.GetValueOrDefault(SourceSettings.ModeOption);

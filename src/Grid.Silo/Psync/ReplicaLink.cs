@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.Globalization;
 using System.IO.Pipelines;
 using Grid.Silo.Following;
@@ -6,6 +7,10 @@ using Grid.Silo.Following;
 namespace Grid.Silo.Psync;
 
 /// <summary>The connection on which a primary of the source sends its snapshot and its commands to Grid, as to a replica.</summary>
+/// <remarks>
+/// The server must behave as if this replica did not exist, because it can never promote it. The link therefore announces no port,
+/// acknowledges no offset, and disconnects when <see cref="ReplicaGuard"/> finds that its presence matters.
+/// </remarks>
 internal sealed class ReplicaLink : IDisposable
 {
     /// <summary>The size of the spool. When it is full, the link stops reading, and the source buffers up to its own limit.</summary>
@@ -16,6 +21,15 @@ internal sealed class ReplicaLink : IDisposable
     /// <summary>Valkey sends a snapshot in the newest format that the replica's version can read. Redis rejects the option.</summary>
     private const string ValkeyVersion = "9.0.0";
 
+    /// <summary>In <c>CLUSTER SETSLOT</c>, Valkey waits for the acknowledgements of all replicas that are newer than this.</summary>
+    private const string UnawaitedVersion = "7.2.0";
+
+    /// <summary>How long a server that shuts down is kept waiting, so that Grid gets its last writes.</summary>
+    private static readonly TimeSpan MaxShutdownDelay = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan GuardInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan GuardRetryInterval = TimeSpan.FromSeconds(1);
+
     /// <summary>The default of <c>repl-timeout</c>. A primary sends something at least every 10 s.</summary>
     private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(60);
 
@@ -24,16 +38,18 @@ internal sealed class ReplicaLink : IDisposable
         pauseWriterThreshold: MaxSpooledBytes, resumeWriterThreshold: MaxSpooledBytes - (1 << 20), minimumSegmentSize: SegmentBytes,
         useSynchronizationContext: false));
 
+    private readonly CancellationTokenSource _disposed = new();
+    private object[] _acknowledgement = ["REPLCONF", "ACK", 0];
+    private long _applied = -1;
     private SequencePosition? _returned;
     private IOException? _failure;
 
-    private ReplicaLink(SourceConnection connection, string id, long? snapshotOffset) =>
-        (_connection, ReplicationId, SnapshotOffset) = (connection, id, snapshotOffset);
+    private ReplicaLink(SourceConnection connection) => _connection = connection;
 
-    public string ReplicationId { get; }
+    public string ReplicationId { get; private set; } = "";
 
     /// <summary>The offset of the snapshot that precedes the commands, or null if the primary continues at the requested offset.</summary>
-    public long? SnapshotOffset { get; }
+    public long? SnapshotOffset { get; private set; }
 
     /// <summary>Performs the handshake.</summary>
     /// <param name="layout">The source.</param>
@@ -44,32 +60,17 @@ internal sealed class ReplicaLink : IDisposable
     public static async Task<ReplicaLink> OpenAsync(
         SourceLayout layout, SourcePrimary primary, Func<SourceInfo, long?> resumeOffset, CancellationToken cancellation)
     {
-        SourceConnection connection = await layout.ConnectAsync(primary, cancellation).ConfigureAwait(false);
+        ReplicaLink link = new(await layout.ConnectAsync(primary, cancellation).ConfigureAwait(false));
         try
         {
-            await layout.ConfirmAsync(connection, cancellation).ConfigureAwait(false);
-            SourceInfo info = await SourceInfo.ReadAsync(connection, "replication", cancellation).ConfigureAwait(false);
-
-            // Without a listening port, Sentinel cannot reach this replica, and so never promotes it.
-            await connection.TryCallAsync(["REPLCONF", "capa", "eof", "capa", "psync2", "capa", "lz4"], cancellation).ConfigureAwait(false);
-            await connection.TryCallAsync(["REPLCONF", "version", ValkeyVersion], cancellation).ConfigureAwait(false);
-            connection.Timeout = SilenceTimeout;
-            object[] request = resumeOffset(info) is { } applied ? ["PSYNC", info.ReplicationId, applied + 1] : ["PSYNC", "?", -1];
-            SourceReply reply = await connection.TryCallAsync(request, cancellation).ConfigureAwait(false);
-            return reply.Text.Split(' ') switch
-            {
-                ["FULLRESYNC", var id, var offset] => new ReplicaLink(connection, id, long.Parse(offset, CultureInfo.InvariantCulture)),
-
-                // Another ID means a failover after INFO, which may have lost changes that some shards have applied.
-                ["CONTINUE", var id] when id == info.ReplicationId => new ReplicaLink(connection, id, snapshotOffset: null),
-                ["NOPERM", ..] or ["ERR", "unknown", "command", ..] => throw new FollowException(
-                    $"{primary.Address} refused PSYNC: {reply.Text.TrimEnd('.', ' ')}. Allow it, or follow with --option mode=scan."),
-                _ => throw new IOException($"{primary.Address} cannot serve a replica now: {reply.Text}"),
-            };
+            await link.AttachAsync(layout, primary, resumeOffset, cancellation).ConfigureAwait(false);
+            return link;
         }
-        catch
+        catch (Exception failure)
         {
-            connection.Dispose();
+            link.Dispose();
+            if (failure is IOException && link._failure is { } reason)
+                throw reason;
             throw;
         }
     }
@@ -118,14 +119,93 @@ internal sealed class ReplicaLink : IDisposable
         return _spool.Reader.TryRead(out ReadResult result) ? Take(result.Buffer) : default;
     }
 
-    /// <summary>Reports the offset up to which the stream is committed. Calls must not overlap.</summary>
+    /// <summary>Records the offset up to which the stream is committed, and sends a heartbeat without it. Calls must not overlap.</summary>
     public Task AcknowledgeAsync(long offset, CancellationToken cancellation)
     {
-        _connection.Send("REPLCONF", "ACK", offset);
+        Volatile.Write(ref _applied, offset);
+        _connection.Send(_acknowledgement);
         return _connection.FlushAsync(cancellation);
     }
 
-    public void Dispose() => _connection.Dispose();
+    public void Dispose()
+    {
+        _disposed.Cancel();
+        _connection.Dispose();
+    }
+
+    private async Task AttachAsync(
+        SourceLayout layout, SourcePrimary primary, Func<SourceInfo, long?> resumeOffset, CancellationToken cancellation)
+    {
+        await layout.ConfirmAsync(_connection, cancellation).ConfigureAwait(false);
+        SourceInfo info = await SourceInfo.ReadAsync(_connection, "default", cancellation).ConfigureAwait(false);
+        ReplicaGuard guard = new();
+        if (await guard.FindObstacleAsync(_connection, info, isAttached: false, cancellation).ConfigureAwait(false) is { } obstacle)
+            throw new IOException(obstacle);
+
+        await _connection.TryCallAsync(["REPLCONF", "capa", "eof", "capa", "psync2", "capa", "lz4"], cancellation).ConfigureAwait(false);
+        SourceReply version = await _connection.TryCallAsync(["REPLCONF", "version", ValkeyVersion], cancellation).ConfigureAwait(false);
+
+        // The format of the snapshot is settled by the first heartbeat. An option gets no reply if an acknowledgement follows it.
+        if (!version.IsError && primary.IsInCluster)
+            _acknowledgement = ["REPLCONF", "version", UnawaitedVersion, "ACK", 0];
+
+        // The server lists Grid as a replica from the request on, and can take long to reply.
+        _connection.Timeout = SilenceTimeout;
+        _ = GuardAsync(layout, primary, guard, _disposed.Token);
+        object[] request = resumeOffset(info) is { } applied ? ["PSYNC", info.ReplicationId, applied + 1] : ["PSYNC", "?", -1];
+        SourceReply reply = await _connection.TryCallAsync(request, cancellation).ConfigureAwait(false);
+        switch (reply.Text.Split(' '))
+        {
+            case ["FULLRESYNC", var id, var offset]:
+                ReplicationId = id;
+                SnapshotOffset = long.Parse(offset, CultureInfo.InvariantCulture);
+                break;
+
+            // Another ID means a failover after INFO, which may have lost changes that some shards have applied.
+            case ["CONTINUE", var id] when id == info.ReplicationId:
+                ReplicationId = id;
+                break;
+            case ["NOPERM", ..] or ["ERR", "unknown", "command", ..]:
+                throw new FollowException(
+                    $"{primary.Address} refused PSYNC: {reply.Text.TrimEnd('.', ' ')}. Allow it, or follow with --option mode=scan.");
+            default:
+                throw new IOException($"{primary.Address} cannot serve a replica now: {reply.Text}");
+        }
+    }
+
+    /// <summary>Closes the link when the server must not have it, or returns when the link is disposed.</summary>
+    private async Task GuardAsync(SourceLayout layout, SourcePrimary primary, ReplicaGuard guard, CancellationToken disposed)
+    {
+        while (!disposed.IsCancellationRequested)
+        {
+            try
+            {
+                using SourceConnection connection = await layout.ConnectAsync(primary, disposed).ConfigureAwait(false);
+                Close(new IOException(await WaitForObstacleAsync(connection, guard, disposed).ConfigureAwait(false)));
+                return;
+            }
+            catch (Exception failure) when (failure is IOException or OperationCanceledException)
+            {
+                // A server that is busy with a script refuses INFO, which must not cost a snapshot that is being loaded.
+                await Task.Delay(GuardRetryInterval, disposed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private async Task<string> WaitForObstacleAsync(SourceConnection connection, ReplicaGuard guard, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            await Task.Delay(GuardInterval, cancellation).ConfigureAwait(false);
+            SourceInfo info = await SourceInfo.ReadAsync(connection, "default", cancellation).ConfigureAwait(false);
+            if (await guard.FindObstacleAsync(connection, info, isAttached: true, cancellation).ConfigureAwait(false) is not { } obstacle)
+                continue;
+            long began = Stopwatch.GetTimestamp();
+            while (info.IsShuttingDown && Volatile.Read(ref _applied) < info.Offset && Stopwatch.GetElapsedTime(began) < MaxShutdownDelay)
+                await Task.Delay(GuardInterval, cancellation).ConfigureAwait(false);
+            return obstacle;
+        }
+    }
 
     private ReadOnlyMemory<byte> Take(ReadOnlySequence<byte> spooled)
     {

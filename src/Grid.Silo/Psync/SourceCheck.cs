@@ -38,6 +38,9 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
                 await CheckReplicationAsync(connection, info, cancellation).ConfigureAwait(false);
             if (Mode == SourceSettings.ScanMode)
                 await CheckNotificationsAsync(connection, cancellation).ConfigureAwait(false);
+            else
+                await CheckWriteQuorumAsync(connection, info, cancellation).ConfigureAwait(false);
+            CheckReplicasAreListed(primary, info);
             await CheckCommandsAsync(connection, info, cancellation).ConfigureAwait(false);
             foreach (int database in info.Databases)
                 await CheckDatabaseAsync(connection, database, cancellation).ConfigureAwait(false);
@@ -45,8 +48,58 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
                 _warnings.Add($"The source has the modules {string.Join(", ", info.Modules)}. The link stops at their first key or write.");
         }
 
+        SourceAddress[] others = [.. layout.Settings.Seeds.Union(layout.Others).Except(layout.Primaries.Select(static one => one.Address))];
+        IOException?[] failures = await Task.WhenAll(others.Select(other => TryOtherAsync(other, cancellation))).ConfigureAwait(false);
+        foreach (IOException failure in failures.OfType<IOException>())
+        {
+            if (failure is SourceRefusedException)
+                _problems.Add($"Grid could not follow a failover to another server of the source: {failure.Message}");
+            else
+                _warnings.Add($"Grid could not check another server of the source: {failure.Message}");
+        }
+
         string shape = layout.Primaries[0].IsInCluster ? $"cluster of {layout.Primaries.Length} primaries" : "standalone";
         return new FollowCheck { Description = $"{product}, {shape}", Problems = [.. _problems], Warnings = [.. _warnings] };
+    }
+
+    /// <summary>Returns why the link could not use a server after its promotion, or null. Users are not replicated.</summary>
+    private async Task<IOException?> TryOtherAsync(SourceAddress address, CancellationToken cancellation)
+    {
+        try
+        {
+            using SourceConnection other = await SourceConnection.OpenAsync(layout.Settings, address, cancellation).ConfigureAwait(false);
+            other.DemandDataServer(await SourceInfo.ReadAsync(other, "default", cancellation).ConfigureAwait(false));
+            if (Mode == SourceSettings.PsyncMode)
+                await other.CallAsync(["REPLCONF", "capa", "psync2"], cancellation).ConfigureAwait(false);
+            return null;
+        }
+        catch (IOException failure)
+        {
+            return failure;
+        }
+    }
+
+    private void CheckReplicasAreListed(SourcePrimary primary, SourceInfo info)
+    {
+        if (!primary.IsInCluster && info.Replicas.Count(static replica => replica.CanBePromoted) > layout.Others.Length)
+        {
+            _warnings.Add($"{primary.Address} has replicas that --option {SourceSettings.NodesOption} does not list. Grid cannot notice " +
+                "when one of them is promoted.");
+        }
+    }
+
+    private async Task CheckWriteQuorumAsync(SourceConnection connection, SourceInfo info, CancellationToken cancellation)
+    {
+        if (!info.HasWriteQuorum)
+            return;
+        if (await WriteQuorum.ReadAsync(connection, cancellation).ConfigureAwait(false) is null)
+        {
+            _warnings.Add("The source has min-replicas-to-write, and Grid cannot read its value. If it is above 1, give the user " +
+                "+config|get, or Grid can count as one of those replicas.");
+        }
+
+        if (await new ReplicaGuard().FindObstacleAsync(connection, info, isAttached: false, cancellation).ConfigureAwait(false) is { } found)
+            _warnings.Add(found);
     }
 
     private async Task CheckReplicationAsync(SourceConnection connection, SourceInfo info, CancellationToken cancellation)

@@ -12,6 +12,9 @@ using Grid.Silo.Following;
 
 namespace Grid.Silo.Psync;
 
+/// <summary>A server of the source is up, but the link cannot use it until its settings or those of the link change.</summary>
+internal sealed class SourceRefusedException(string message, Exception? cause = null) : IOException(message, cause);
+
 /// <summary>An authenticated connection to one server of the source. One reader and one writer can use it concurrently.</summary>
 /// <remarks>Every failure is an <see cref="IOException"/> that names the server, after which the connection is unusable.</remarks>
 internal sealed class SourceConnection : IDisposable
@@ -57,9 +60,15 @@ internal sealed class SourceConnection : IDisposable
             {
                 object[] login = user.Length == 0 ? ["AUTH", password] : ["AUTH", user, password];
 
-                // The rest of the error can repeat the arguments.
                 if (await connection.TryCallAsync(login, cancellation).ConfigureAwait(false) is { IsError: true } refusal)
-                    throw new IOException($"{address} rejected the user or password ({refusal.Text.Split(' ')[0]}).");
+                {
+                    // A Sentinel has its own users, and often none.
+                    SourceReply info = await connection.TryCallAsync(["INFO", "default"], cancellation).ConfigureAwait(false);
+                    connection.DemandDataServer(new SourceInfo(info.Text));
+
+                    // The rest of the error can repeat the arguments.
+                    throw new SourceRefusedException($"{address} rejected the user or password ({refusal.Text.Split(' ')[0]}).");
+                }
             }
 
             return connection;
@@ -69,6 +78,16 @@ internal sealed class SourceConnection : IDisposable
             connection.Dispose();
             throw;
         }
+    }
+
+    /// <exception cref="SourceRefusedException">The server is a Sentinel.</exception>
+    public void DemandDataServer(SourceInfo info)
+    {
+        if (!info.IsSentinel)
+            return;
+        string monitored = info.MonitoredPrimaries.Any() ? $" It monitors {string.Join(", ", info.MonitoredPrimaries)}." : "";
+        throw new SourceRefusedException($"{Address} is a Sentinel, which has no data.{monitored} Use the primary's address in the URL, " +
+            $"and list its replicas with --option {SourceSettings.NodesOption}=HOST:PORT,HOST:PORT.");
     }
 
     /// <summary>Buffers a command whose words are byte arrays, strings or numbers.</summary>
@@ -109,13 +128,19 @@ internal sealed class SourceConnection : IDisposable
         Require(words[0], await TryCallAsync(words, cancellation).ConfigureAwait(false));
 
     /// <summary>Returns a reply unless it is an error.</summary>
-    public SourceReply Require(object command, SourceReply reply) =>
-        !reply.IsError ? reply : throw new IOException($"{Address} refused {command}: {reply.Text.TrimEnd('.')}." + reply.Text.Split(' ')[0] switch
+    public SourceReply Require(object command, SourceReply reply)
+    {
+        if (!reply.IsError)
+            return reply;
+        string message = $"{Address} refused {command}: {reply.Text.TrimEnd('.')}.";
+        throw reply.Text.Split(' ')[0] switch
         {
-            "NOAUTH" => " Add --source-password-file, and --source-user for an ACL user.",
-            "NOPERM" => " Grant it with ACL SETUSER.",
-            _ => "",
-        });
+            "NOAUTH" => new SourceRefusedException($"{message} Add --source-password-file, and --source-user for an ACL user."),
+            "NOPERM" => new SourceRefusedException($"{message} Grant it with ACL SETUSER."),
+            "DENIED" => new SourceRefusedException(message),
+            _ => new IOException(message),
+        };
+    }
 
     public ValueTask<SourceReply> ReadReplyAsync(CancellationToken cancellation)
     {
@@ -162,7 +187,8 @@ internal sealed class SourceConnection : IDisposable
             string advice = !isHandshake ? ""
                 : failure is AuthenticationException ? " Check the host name, --source-ca and --source-cert."
                 : " If it does not use TLS, use a redis:// URL.";
-            throw new IOException($"Failed to connect to {address}: {reason}.{advice}", failure);
+            string message = $"Failed to connect to {address}: {reason}.{advice}";
+            throw failure is AuthenticationException ? new SourceRefusedException(message, failure) : new IOException(message, failure);
         }
     }
 
@@ -294,5 +320,5 @@ internal sealed class SourceConnection : IDisposable
         }
     }
 
-    private IOException NotRedis() => new($"{Address} does not speak the Redis protocol. If it uses TLS, use a rediss:// URL.");
+    private SourceRefusedException NotRedis() => new($"{Address} does not speak the Redis protocol. If it uses TLS, use a rediss:// URL.");
 }

@@ -7,6 +7,9 @@ namespace Grid.Silo.Psync;
 /// <param name="Version">The version of the server that was asked.</param>
 internal sealed record SourceLayout(SourceSettings Settings, SourcePrimary[] Primaries, SourceAddress[] Nodes, Version Version)
 {
+    /// <summary>The servers that are not followed, but can be promoted: the other listed addresses, or a cluster's replicas.</summary>
+    public SourceAddress[] Others { get; init; } = [];
+
     /// <summary>Asks the link's servers where the data is.</summary>
     /// <param name="settings">The link's settings.</param>
     /// <param name="knownNodes">The nodes of an earlier layout.</param>
@@ -17,7 +20,7 @@ internal sealed record SourceLayout(SourceSettings Settings, SourcePrimary[] Pri
     public static async Task<SourceLayout> FindAsync(
         SourceSettings settings, IEnumerable<SourceAddress> knownNodes, Func<SourceInfo, bool> hasHistory, CancellationToken cancellation)
     {
-        List<(SourceAddress Address, SourceInfo Info)> candidates = [];
+        List<Server> servers = [];
         IOException? firstFailure = null;
         foreach (SourceAddress address in settings.Seeds.Union(knownNodes))
         {
@@ -25,10 +28,11 @@ internal sealed record SourceLayout(SourceSettings Settings, SourcePrimary[] Pri
             {
                 using SourceConnection connection = await SourceConnection.OpenAsync(settings, address, cancellation).ConfigureAwait(false);
                 SourceInfo info = await SourceInfo.ReadAsync(connection, "default", cancellation).ConfigureAwait(false);
+                connection.DemandDataServer(info);
                 if (info.IsCluster)
                     return Of(settings, info, await ClusterMap.ReadAsync(connection, settings.UsesTls, cancellation).ConfigureAwait(false));
-                if (info.IsPrimary || settings.Seeds.Count == 1)
-                    candidates.Add((address, info));
+                if (!servers.Exists(known => known.Info.IsSameServer(info)))
+                    servers.Add(new Server(address, info));
             }
             catch (IOException failure)
             {
@@ -36,14 +40,17 @@ internal sealed record SourceLayout(SourceSettings Settings, SourcePrimary[] Pri
             }
         }
 
-        if (candidates.Count > 1 && candidates.FindAll(candidate => hasHistory(candidate.Info)) is [_] continuing)
-            candidates = continuing;
-        return candidates switch
+        Server followed = Choose(servers.FindAll(server => server.Info.IsPrimary || settings.Seeds.Count == 1), hasHistory)
+            ?? throw firstFailure ?? new IOException($"None of {string.Join(", ", settings.Seeds)} is a primary.");
+        foreach (Server other in servers)
         {
-            [var only] => new SourceLayout(settings, [new SourcePrimary(only.Address, Slots: "")], [], only.Info.Version),
-            [] => throw firstFailure ?? new IOException($"None of {string.Join(", ", settings.Seeds)} is a primary."),
-            _ => throw new IOException(
-                $"{string.Join(" and ", candidates.Select(static one => one.Address))} are all primaries. Make all but one a replica."),
+            if (SourcePeers.FindConflict(followed.Address, followed.Info, other.Address, other.Info) is { } conflict)
+                throw new IOException(conflict);
+        }
+
+        return new SourceLayout(settings, [new SourcePrimary(followed.Address, Slots: "")], [], followed.Info.Version)
+        {
+            Others = [.. settings.Seeds.Except([followed.Address])],
         };
     }
 
@@ -62,7 +69,18 @@ internal sealed record SourceLayout(SourceSettings Settings, SourcePrimary[] Pri
         }
     }
 
-    private static SourceLayout Of(SourceSettings settings, SourceInfo info, ClusterMap map) => new(settings, Stable(map), map.Nodes, info.Version);
+    private static Server? Choose(List<Server> candidates, Func<SourceInfo, bool> hasHistory)
+    {
+        if (candidates.Count <= 1)
+            return candidates.FirstOrDefault();
+        return candidates.FindAll(candidate => hasHistory(candidate.Info)) is [var continuing]
+            ? continuing
+            : throw new IOException($"{string.Join(" and ", candidates.Select(static one => one.Address))} are all primaries. " +
+                "Make those that clients no longer use replicas of the other, or shut them down.");
+    }
+
+    private static SourceLayout Of(SourceSettings settings, SourceInfo info, ClusterMap map) =>
+        new(settings, Stable(map), map.Nodes, info.Version) { Others = map.Standbys };
 
     private static SourcePrimary[] Stable(ClusterMap map) => map switch
     {
@@ -70,4 +88,6 @@ internal sealed record SourceLayout(SourceSettings Settings, SourcePrimary[] Pri
         { Primaries: [] } => throw new IOException("No node of the source has slots."),
         _ => map.Primaries,
     };
+
+    private sealed record Server(SourceAddress Address, SourceInfo Info);
 }

@@ -26,6 +26,8 @@ internal sealed class RedisServer : IAsyncDisposable
 
     public string Directory { get; }
 
+    public bool HasExited => _process.HasExited;
+
     /// <summary>Returns true, or skips the calling test if redis-server is not installed.</summary>
     public static bool IsInstalled => Tool.NeedAll("redis-server");
 

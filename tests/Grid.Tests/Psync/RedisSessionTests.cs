@@ -77,10 +77,11 @@ public sealed class RedisSessionTests
         foreach (string password in (string[])["hunter2", "rotated"])
         {
             await File.WriteAllTextAsync(credentials.File("old-redis/password"), password, Token);
-            Assert.DoesNotContain("hunter2", (await Assert.ThrowsAsync<IOException>(() => RunAsync(rig, credentials.Root))).Message);
+            Exception refusal = await Assert.ThrowsAsync<SourceRefusedException>(() => RunAsync(rig, credentials.Root));
+            Assert.DoesNotContain("hunter2", refusal.Message);
         }
 
-        Assert.Equal(["AUTH ann hunter2", "AUTH ann rotated"], source.Commands);
+        Assert.Equal(["AUTH ann hunter2", "INFO default", "AUTH ann rotated", "INFO default"], source.Commands);
         Assert.Single(rig.Target.Link.Secrets);
     }
 
@@ -92,7 +93,7 @@ public sealed class RedisSessionTests
     {
         using ScriptedServer source = new(("INFO", reply));
         using LinkRig rig = await StartAsync(source);
-        Assert.Contains(advice, (await Assert.ThrowsAsync<IOException>(() => RunAsync(rig))).Message);
+        Assert.Contains(advice, (await Assert.ThrowsAsync<SourceRefusedException>(() => RunAsync(rig))).Message);
     }
 
     [Fact]

@@ -10,7 +10,7 @@ using Xunit;
 namespace Grid.Cluster.Tests.Resp.Following;
 
 /// <summary>Follows real servers. To use Valkey, set GRID_REDIS_SERVER to its path.</summary>
-public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, IDisposable
+public sealed partial class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, IDisposable
 {
     private const string Unreplicated = "redis.set_repl(redis.REPL_NONE); redis.call(unpack(ARGV))";
 
@@ -44,7 +44,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
 
         await writing;
         first.Call("FUNCTION", "LOAD", "#!lua name=two\nredis.register_function('two', function() return 2 end)");
-        await UntilAsync(Name, "both replicas have acknowledged", _ => first.Call("WAIT", 2, 100) is 2L);
+        await UntilAppliedAsync(Name, first);
 
         // Grid could otherwise get an expiry that the promoted replica lacks, and would need a full sync.
         first.Call("CLIENT", "PAUSE", 600_000, "WRITE");
@@ -53,7 +53,7 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         first.Kill();
         proxy.Cut(second.Port);
         await writer.WriteAsync(second.Port, steps: 100);
-        await UntilAsync(Name, "the link has resumed", _ => second.Call("WAIT", 1, 100) is 1L);
+        await UntilAppliedAsync(Name, second);
 
         writing = writer.WriteAsync(second.Port, steps: 150);
         Assert.Empty((await Links.VerifyLinkAsync(Name)).Details);
@@ -116,14 +116,15 @@ public sealed class RedisSourceTests(RespSilo silo) : IClassFixture<RespSilo>, I
         return server;
     }
 
-    private async Task FollowAsync(string name, int port, string[]? databases = null, string login = "", string mode = "psync")
+    private async Task FollowAsync(
+        string name, int port, string[]? databases = null, string login = "", string mode = "psync", string nodes = "")
     {
         FollowCheck check = await Links.FollowAsync(new FollowRequest
         {
             Name = name,
             Source = $"redis://{login}127.0.0.1:{port}",
             Keyspaces = databases ?? [],
-            Options = new() { ["mode"] = mode },
+            Options = new() { ["mode"] = mode, ["nodes"] = nodes },
         });
         Assert.Empty(check.Problems);
         await UntilAsync(name, "the link is streaming", static link => link.State == FollowState.Streaming);
