@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Contracts.Operator;
+using Grid.Silo.Following;
 using Microsoft.AspNetCore.Routing;
 
 namespace Grid.Admin;
@@ -18,15 +19,19 @@ internal sealed partial class AdminActions
             context,
             AdminJson.Default.NewLinkRequest,
             static request => string.IsNullOrEmpty(request.Source) ? "source is missing" : request.HasNull ? "a value is null" : null,
-            (_, request) => api.Links.FollowAsync(request.ToFollowRequest()),
+            (_, request) => RequestsTo(api.Links).FollowAsync(request.ToFollowRequest()),
             AdminJson.Default.FollowCheck,
             LinkActionTime));
         PostForLink(routes, "/follow/verify", static (links, request) => links.VerifyLinkAsync(request.Name), AdminJson.Default.FollowComparison);
         PostForLink(
-            routes, "/follow/promote", static (links, request) => links.PromoteLinkAsync(request.Name, request.ToPromoteRequest()),
+            routes, "/follow/promote", static (links, request) => RequestsTo(links).PromoteAsync(request.Name, request.ToPromoteRequest()),
             AdminJson.Default.FollowOutcome);
-        PostForLink(routes, "/follow/stop", static (links, request) => links.StopLinkAsync(request.Name, request.Force), AdminJson.Default.FollowOutcome);
+        PostForLink(
+            routes, "/follow/stop", static (links, request) => RequestsTo(links).StopAsync(request.Name, request.Force),
+            AdminJson.Default.FollowOutcome);
     }
+
+    private static LinkRequests RequestsTo(IFollowGrain links) => new(links, TimeProvider.System);
 
     private void PostForLink<T>(IEndpointRouteBuilder routes, string path, Func<IFollowGrain, LinkRequest, Task<T>> act, JsonTypeInfo<T> json) =>
         Post(routes, path, context => ActAsync(

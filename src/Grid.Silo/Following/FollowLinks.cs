@@ -7,8 +7,14 @@ using Grid.Silo.Metadata;
 namespace Grid.Silo.Following;
 
 /// <summary>Reads and changes the links in the metadata store. Thread-safe.</summary>
+/// <remarks>Only the links that it returns to a run have their secrets in plain text.</remarks>
 internal sealed class FollowLinks(
-    ClusterKeyspaces keyspaces, IRoutingParticipants cluster, ClusterFormat format, SiloMembership membership, TimeProvider time) : IRunLinks
+    ClusterKeyspaces keyspaces,
+    IRoutingParticipants cluster,
+    ClusterFormat format,
+    LinkEncryption encryption,
+    SiloMembership membership,
+    TimeProvider time) : IRunLinks
 {
     private const int MaxLinks = 16;
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(60);
@@ -40,19 +46,31 @@ internal sealed class FollowLinks(
     /// <summary>Returns why a link cannot be added to those that this silo knows, or null. A pending link with its name is no obstacle.</summary>
     public string? FindConflict(FollowLink link) => FindConflict(keyspaces.State, link);
 
+    /// <inheritdoc cref="LinkEncryption.EncryptAsync"/>
+    public Task<FollowLink> EncryptAsync(FollowLink link) => encryption.EncryptAsync(link);
+
     /// <summary>Adds a link with a new token, and returns when every silo rejects writes to its keyspaces.</summary>
-    /// <exception cref="GridException">The link was not added, or a silo did not confirm it.</exception>
+    /// <exception cref="GridIndeterminateException">The link may have been added, or a silo did not confirm it.</exception>
+    /// <exception cref="GridException">The link was not added.</exception>
     public async Task<FollowLink> AddAsync(FollowLink link)
     {
         if (await format.RaiseAsync(FormatLevels.Extended).ConfigureAwait(false) is { } refusal)
             throw new GridException($"Following needs format level {FormatLevels.Extended}, but {refusal.Reason}.");
-        FollowLink added = link with { Token = NewToken(), Run = 0, Silo = "" };
+        FollowLink added = await EncryptAsync(link).ConfigureAwait(false) with { Token = NewToken(), Run = 0, Silo = "" };
 
         // A write whose outcome was unknown can come back as a conflict with itself.
-        await keyspaces.ChangeLinkAsync(link.Name, state => state.FindLink(link.Name) is { } stored && stored.Token == added.Token ? stored
+        await DecideAsync(link.Name, state => state.FindLink(link.Name) is { } stored && stored.Token == added.Token ? stored
             : FindConflict(state, added) is { } conflict ? throw new GridException(conflict)
             : added).ConfigureAwait(false);
-        await ConfirmAsync(CancellationToken.None).ConfigureAwait(false);
+        try
+        {
+            await ConfirmAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (GridUnavailableException silence)
+        {
+            throw new GridIndeterminateException(silence.Message, silence);
+        }
+
         return added;
     }
 
@@ -80,23 +98,31 @@ internal sealed class FollowLinks(
     /// <summary>Changes a link and gives it a new run number, which ends its current run.</summary>
     /// <param name="known">The link, in any version.</param>
     /// <param name="change">Returns the new link or null to remove it, or throws. It is called again after a conflict.</param>
+    /// <exception cref="GridIndeterminateException">The change may have been stored.</exception>
     /// <exception cref="GridException">The link has been removed or replaced.</exception>
     public Task<FollowLink?> InterruptAsync(FollowLink known, Func<FollowLink, FollowLink?> change) =>
-        keyspaces.ChangeLinkAsync(known.Name, state => state.FindLink(known.Name) is { } stored && stored.Token == known.Token
+        DecideAsync(known.Name, state => state.FindLink(known.Name) is { } stored && stored.Token == known.Token
             ? change(stored) is { } next ? next with { Run = state.Version } : null
             : throw new GridException($"Link '{known.Name}' has ended."));
 
     /// <summary>Starts a run on this silo, and returns the link with its number.</summary>
     /// <exception cref="GridException">The link has ended, belongs to another silo, or waits for an operator.</exception>
-    public async Task<FollowLink> BeginRunAsync(FollowLink known) =>
-        (await InterruptAsync(known, stored => RunsHere(stored) && stored.NeedsRunner
+    public async Task<FollowLink> BeginRunAsync(FollowLink known)
+    {
+        FollowLink? run = await InterruptAsync(known, stored => RunsHere(stored) && stored.NeedsRunner
             ? stored with { Silo = membership.Local }
-            : throw Superseded(known)).ConfigureAwait(false))!;
+            : throw Superseded(known)).ConfigureAwait(false);
+        return await encryption.DecryptAsync(run!).ConfigureAwait(false);
+    }
 
-    public Task<FollowLink?> ChangeInRunAsync(FollowLink run, Func<FollowLink, FollowLink?> change) =>
-        keyspaces.ChangeLinkAsync(run.Name, state => state.FindLink(run.Name) is { } stored && (stored.Token, stored.Run) == (run.Token, run.Run)
-            ? change(stored)
-            : throw Superseded(run));
+    public async Task<FollowLink?> ChangeInRunAsync(FollowLink run, Func<FollowLink, FollowLink?> change)
+    {
+        FollowLink? changed = await keyspaces.ChangeLinkAsync(run.Name, state =>
+            state.FindLink(run.Name) is { } stored && (stored.Token, stored.Run) == (run.Token, run.Run)
+                ? change(stored)
+                : throw Superseded(run)).ConfigureAwait(false);
+        return changed is null ? null : await encryption.DecryptAsync(changed).ConfigureAwait(false);
+    }
 
     public async Task ConfirmAsync(CancellationToken cancellation)
     {
@@ -114,6 +140,26 @@ internal sealed class FollowLinks(
     {
         long[] counts = await Task.WhenAll(link.Keyspaces.Select(cluster.CountAsync)).ConfigureAwait(false);
         return [.. link.Keyspaces.Where((_, index) => counts[index] > 0)];
+    }
+
+    /// <summary>Changes a link, and throws <see cref="GridIndeterminateException"/> for every failure that follows a write.</summary>
+    /// <remarks>A write can time out and still be applied, or be applied and come back as a conflict with itself.</remarks>
+    private async Task<FollowLink?> DecideAsync(string name, Func<KeyspacesState, FollowLink?> change)
+    {
+        bool hasWritten = false;
+        try
+        {
+            return await keyspaces.ChangeLinkAsync(name, state =>
+            {
+                FollowLink? next = change(state);
+                hasWritten = true;
+                return next;
+            }).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (hasWritten)
+        {
+            throw new GridIndeterminateException($"The metadata store did not confirm a change of link '{name}': {failure.Message}");
+        }
     }
 
     private static GridException Superseded(FollowLink run) => new($"Link '{run.Name}' has ended, or another run has taken it over.");

@@ -16,6 +16,7 @@ internal static class FollowServices
         services.AddSingleton<FollowLinks>();
         services.AddSingleton<FollowSources>();
         services.AddSingleton<FollowSetup>();
+        services.AddLoop<LinkEncryption>();
         services.AddLoop<FollowRunners>();
     }
 

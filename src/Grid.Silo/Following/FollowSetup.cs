@@ -37,7 +37,8 @@ internal sealed class FollowSetup(FollowLinks links, FollowSources sources, Time
         DemandName(request.Name, "link");
         if (request.Options.Keys.Any(static option => option.Contains("password", StringComparison.OrdinalIgnoreCase)))
             throw FollowSources.MisplacedPassword();
-        if (request.Source.Length + request.Secrets.Concat(request.Options).Sum(static pair => (long)pair.Value.Length) > MaxSettingsLength)
+        long settingsLength = request.Secrets.Concat(request.Options).Sum(static pair => (long)pair.Value.Length);
+        if (request.Source.Length + request.Id.Length + settingsLength > MaxSettingsLength)
             throw new GridException($"A link's URL, options and certificates can have at most {MaxSettingsLength >> 10} KiB.");
         Dictionary<string, string> secrets = new(request.Secrets);
         return new FollowLink
@@ -82,21 +83,25 @@ internal sealed class FollowSetup(FollowLinks links, FollowSources sources, Time
         }
     }
 
-    /// <summary>Keeps the positions, so that the link can resume, unless its options change.</summary>
+    /// <summary>Keeps the positions, so that the link can resume, unless options other than addresses change.</summary>
     private async Task<string?> UpdateAsync(FollowLink existing, FollowLink link, FollowRequest request)
     {
-        if (sources.Of(existing.Source) != sources.Of(link.Source) || !existing.Keyspaces.ToHashSet().SetEquals(link.Keyspaces))
+        IFollowSource source = sources.Of(link.Source);
+        if (sources.Of(existing.Source) != source || !existing.Keyspaces.ToHashSet().SetEquals(link.Keyspaces))
             return $"Link '{link.Name}' exists with other keyspaces or another kind of source. Choose another --name, or stop that link first.";
-        bool keepsOptions = existing.Options.ToHashSet().SetEquals(link.Options);
-        if ((existing.Source != link.Source || !keepsOptions) && !request.Replace)
+        KeyValuePair<string, string>[] changed = [.. existing.Options.Except(link.Options), .. link.Options.Except(existing.Options)];
+        bool keepsPositions = Array.TrueForAll(changed, option => source.AddressOptions.Contains(option.Key));
+        if ((existing.Source != link.Source || changed.Length > 0) && !request.Replace)
             return $"Link '{link.Name}' follows {existing.Source}. Another source or other options can replace its contents. To allow that, add --replace.";
         if (!request.IsDryRun)
         {
+            FollowLink encrypted = await links.EncryptAsync(link).ConfigureAwait(false);
             await links.InterruptAsync(existing, stored => stored.Phase is FollowPhase.Following or FollowPhase.Failed
-                ? link with
+                ? encrypted with
                 {
-                    Token = keepsOptions ? stored.Token : FollowLinks.NewToken(),
-                    SourceState = keepsOptions ? stored.SourceState : "",
+                    RequestId = request.Id,
+                    Token = keepsPositions ? stored.Token : FollowLinks.NewToken(),
+                    SourceState = keepsPositions ? stored.SourceState : "",
                     IsComplete = stored.IsComplete,
                     IsRepairing = stored.IsRepairing,
                     SyncNumber = stored.SyncNumber,
@@ -118,7 +123,7 @@ internal sealed class FollowSetup(FollowLinks links, FollowSources sources, Time
         FollowLink pending = await links.AddAsync(link with { Phase = FollowPhase.Pending, IsComplete = true }).ConfigureAwait(false);
         string? loss = await FindUnconsentedLossAsync(link, request).ConfigureAwait(false);
         await links.InterruptAsync(pending, stored => stored.Phase != FollowPhase.Pending ? stored
-            : loss is null ? stored with { Phase = FollowPhase.Following, IsComplete = false }
+            : loss is null ? stored with { Phase = FollowPhase.Following, IsComplete = false, RequestId = request.Id }
             : null).ConfigureAwait(false);
         return loss;
     }

@@ -117,9 +117,9 @@ internal sealed class LinkControl(LinkRunner runner, FollowLinks links, TimeProv
         catch (Exception failure)
         {
             // The cause is left out, because its message may have a secret.
-            string reason = failure is not OperationCanceledException ? FollowSources.Describe(failure, link)
+            string reason = failure is not OperationCanceledException ? FollowSources.Describe(failure, running.Target.Link)
                 : overdue.IsCancellationRequested ? $"It did not finish within {timeout.TotalSeconds} s."
-                : "The connection to its source was interrupted.";
+                : runner.Progress.StatusOf(link, "").Error ?? "The connection to its source was interrupted.";
             throw new GridException($"Link '{link.Name}' cannot {action}. {reason}{hint}");
         }
         finally

@@ -20,9 +20,15 @@ internal static class LinkCredentials
     /// <param name="secrets">The stored secrets, which take precedence.</param>
     /// <param name="directory">The value of <see cref="GridSecurityOptions.CredentialsDirectory"/>.</param>
     /// <exception cref="FollowException">The secrets are invalid.</exception>
-    /// <exception cref="IOException">This silo lacks the files.</exception>
+    /// <exception cref="IOException">This silo lacks the files, or could not decrypt the secrets.</exception>
     public static Dictionary<string, string> Resolve(Dictionary<string, string> secrets, string directory)
     {
+        if (secrets.ContainsKey(LinkKeys.Encrypted))
+        {
+            throw new IOException("No running silo has the key to the link's credentials. Start a silo that has its data directory, or " +
+                "repeat 'grid follow' with the credentials.");
+        }
+
         if (secrets.Keys.Any(static key => key != FollowSecrets.Credentials && !Array.Exists(Files, file => file.Secret == key)))
             throw new FollowException($"The secrets of a link are {string.Join(", ", Files.Select(static file => file.Secret))} and credentials.");
         if (!secrets.TryGetValue(FollowSecrets.Credentials, out string? name))

@@ -42,6 +42,7 @@ internal sealed class LinkProgress(TimeProvider time)
         Options = new Dictionary<string, string>(link.Options),
         IsReadable = link.IsComplete || link.Phase == FollowPhase.Promoted,
         SyncNumber = link.SyncNumber,
+        RequestId = link.RequestId,
         State = link.Phase switch
         {
             FollowPhase.Following => FollowState.Connecting,

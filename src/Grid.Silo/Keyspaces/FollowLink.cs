@@ -41,7 +41,7 @@ internal sealed record FollowLink
     /// <summary>The options that the source's check returned.</summary>
     [Id(4)] public Dictionary<string, string> Options { get; set; } = [];
 
-    /// <summary>Credentials and certificates. They must not appear in any message.</summary>
+    /// <summary>Credentials and certificates, which are stored encrypted from format level 4. They must not appear in any message.</summary>
     [Id(5)] public Dictionary<string, string> Secrets { get; set; } = [];
 
     [Id(6)] public FollowPhase Phase { get; set; }
@@ -69,6 +69,9 @@ internal sealed record FollowLink
 
     /// <summary>Increases with each sync, also from one link to the next with the same name.</summary>
     [Id(14)] public long SyncNumber { get; set; }
+
+    /// <summary>The ID of the request that started or last updated the link. A silo of 0.3.0 drops it when it changes a link.</summary>
+    [Id(15)] public string? RequestId { get; set; }
 
     /// <summary>False while the link waits for an operator.</summary>
     internal bool NeedsRunner => Phase is not (FollowPhase.Failed or FollowPhase.Pending);

@@ -28,6 +28,7 @@ internal sealed class SourceSwitch(FollowLinks links, RegionConnector connector)
             Dictionary<string, string> options = new() { [RegionSource.DataIdOption] = request.DataId! };
             frozen = frozen with { Source = reverse, Secrets = request.ReverseSecrets, Options = options };
             await CheckReverseAsync(frozen, request.DataId!);
+            frozen = await links.EncryptAsync(frozen);
         }
 
         if (Find(request.Attempt) is not { } earlier || !IsFrozen(earlier))

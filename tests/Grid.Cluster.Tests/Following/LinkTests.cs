@@ -46,6 +46,13 @@ public sealed class LinkTests
         Assert.False(await data.ExistsAsync("old", cancellationToken: Token));
         await AssertRejectedAsync("READONLY", async () => await data.SetAsync("0", 1, cancellationToken: Token));
 
+        // The credentials are stored encrypted, and those that 0.3.0 has left in plain text are encrypted in the background.
+        ClusterKeyspaces store = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<ClusterKeyspaces>();
+        Assert.DoesNotContain(Password, Assert.Single(store.State.FindLink(status.Name)!.Secrets).Value, StringComparison.Ordinal);
+        Dictionary<string, string> plain = new() { [FollowSecrets.Password] = Password };
+        await store.ChangeLinkAsync(status.Name, state => state.FindLink(status.Name)! with { Secrets = plain });
+        await Until.TrueAsync("the link is encrypted", () => store.State.FindLink(status.Name)!.Secrets.ContainsKey(LinkKeys.Encrypted));
+
         InProcessSiloHandle runner = cluster.Silos.Single(silo => silo.SiloAddress.ToParsableString() == status.Silo);
         (links, data) = Connect(cluster, cluster.Silos.First(silo => silo != runner));
         await cluster.KillAsync(runner);
@@ -92,7 +99,7 @@ public sealed class LinkTests
 
         public Task<FollowCheck> CheckAsync(FollowLink link, CancellationToken cancellation) => Task.FromResult(new FollowCheck { Keyspaces = [Followed] });
 
-        public IFollowSession Open(IFollowTarget target) => IsUp
+        public IFollowSession Open(IFollowTarget target) => IsUp && target.Link.Secrets[FollowSecrets.Password] == Password
             ? new Session(this, target)
             : throw new IOException($"{target.Link.Secrets[FollowSecrets.Password]} was not accepted.");
 

@@ -51,6 +51,9 @@ internal sealed class FollowRequest
     [Id(5)] public bool Replace { get; init; }
 
     [Id(6)] public bool IsDryRun { get; init; }
+
+    /// <summary>Lets the caller recognize the effect of this request in the status if the reply is lost.</summary>
+    [Id(7)] public string Id { get; init; } = Guid.NewGuid().ToString("N");
 }
 
 /// <summary>The names of a link's secrets. Certificates and keys are PEM text, because silos cannot read the operator's files.</summary>
@@ -181,4 +184,7 @@ public sealed record FollowStatus
 
     /// <summary>Gets a number that changes whenever a sync makes the keyspaces incomplete.</summary>
     [Id(11)] internal long SyncNumber { get; init; }
+
+    /// <summary>Gets the ID of the request that started or last updated the link, or null if that is unknown.</summary>
+    [Id(12)] internal string? RequestId { get; init; }
 }

@@ -4,6 +4,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;
+using Grid.Silo.Following;
 
 namespace Grid.Server.Commands.Following;
 
@@ -46,7 +47,15 @@ internal static class FollowCommand
                 IsDryRun = parsed.GetValue(dryRun),
             };
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
-            return Announce(await (await FollowCalls.OpenAsync(cluster, cancellation)).FollowAsync(request).WaitAsync(cancellation), request);
+            LinkRequests requests = RequestsTo(await FollowCalls.OpenAsync(cluster, cancellation));
+            try
+            {
+                return Announce(await requests.FollowAsync(request).WaitAsync(cancellation), request);
+            }
+            catch (OperationCanceledException) when (cancellation.IsCancellationRequested && !request.IsDryRun)
+            {
+                throw Interrupted("request");
+            }
         });
         return follow;
     }
@@ -102,7 +111,7 @@ internal static class FollowCommand
             };
             if (request is { Reverse: null, ReverseSecrets.Count: > 0 })
                 throw new CommandException(ExitCode.Usage, "the credentials for the reverse link need --reverse URL.");
-            return Announce(await grain.PromoteLinkAsync(link, request), $"Promoted link '{link}'.");
+            return Announce(await RequestsTo(grain).PromoteAsync(link, request), $"Promoted link '{link}'.");
         });
     }
 
@@ -111,7 +120,7 @@ internal static class FollowCommand
         Option<bool> force = new("--force") { Description = "Stop even if the sync is incomplete, and keep the entries that have arrived." };
         Command stop = new("stop", "Remove a link without contacting its source. Its keyspaces keep their entries and become writable.") { force };
         return OnLink(stop, "removal", async (grain, link, parsed) =>
-            Announce(await grain.StopLinkAsync(link, parsed.GetValue(force)), $"Stopped link '{link}'."));
+            Announce(await RequestsTo(grain).StopAsync(link, parsed.GetValue(force)), $"Stopped link '{link}'."));
     }
 
     /// <summary>Completes a command that acts on one link.</summary>
@@ -137,11 +146,16 @@ internal static class FollowCommand
             }
             catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
             {
-                throw new CommandException(ExitCode.Interrupted, $"interrupted, but the {action} continues on the silo. See 'grid follow status'.");
+                throw Interrupted(action);
             }
         });
         return command;
     }
+
+    private static LinkRequests RequestsTo(IFollowGrain grain) => new(grain, TimeProvider.System);
+
+    private static CommandException Interrupted(string action) =>
+        new(ExitCode.Interrupted, $"interrupted, but the {action} may continue on the silo. See 'grid follow status'.");
 
     private static Dictionary<string, string> ParseOptions(string[] options)
     {
