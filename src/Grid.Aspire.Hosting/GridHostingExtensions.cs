@@ -9,10 +9,10 @@ namespace Aspire.Hosting;
 public static class GridHostingExtensions
 {
     private const int MaxSilos = 100;
-    private const string Http = "http";
 
     /// <summary>
-    /// Adds a grid whose silos run on this machine as processes of the <c>grid</c> command (<c>dotnet tool install -g Grid.Server</c>).
+    /// Adds a grid whose silos run on this machine as processes of the server in this package. A published application has a container
+    /// with a volume for each silo.
     /// </summary>
     /// <remarks>
     /// <c>WaitFor</c> waits until the grid serves requests. Variables set with <c>WithEnvironment</c>, such as
@@ -27,7 +27,7 @@ public static class GridHostingExtensions
     /// <param name="port">
     /// The gateway port of the first silo. The other silos use the following ports, and each silo port is 100 higher than its gateway port.
     /// </param>
-    /// <param name="command">The name or path of the executable.</param>
+    /// <param name="command">The name or path of an executable to run instead of the server in this package.</param>
     /// <exception cref="ArgumentException">An argument is empty or out of range.</exception>
     public static IResourceBuilder<GridResource> AddGrid(
         this IDistributedApplicationBuilder builder, [ResourceName] string name, int silos = 1, int port = 30000, string command = "grid")
@@ -41,16 +41,24 @@ public static class GridHostingExtensions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, ushort.MaxValue - MaxSilos - silos);
 
         SiloPorts[] ports = [.. Enumerable.Range(port, silos).Select(static gateway => new SiloPorts(gateway, gateway + MaxSilos))];
-        GridResource grid = new(name, command, builder.AppHostDirectory, ports);
-        IResourceBuilder<GridResource> first = builder.AddResource(grid).AsSilo(grid, 0);
-        List<EndpointReference> endpoints = [first.GetEndpoint(Http)];
+        ServerProgram program = ServerProgram.Find(builder, command);
+        GridResource grid = new(name, program.Command, builder.AppHostDirectory, ports);
+        if (builder.ExecutionContext.IsPublishMode)
+            return builder.AddResource(grid).AsContainers(program);
+
+        IResourceBuilder<GridResource> first = builder.AddResource(grid).AsSilo(grid, program, 0);
+
+        // Another executable may be of a version that lacks the setting.
+        if (program.Directory is not null)
+            first.WithEnvironment(GridResource.RemindersVariable, "true");
+        List<EndpointReference> endpoints = [first.GetEndpoint(GridResource.HttpEndpoint)];
         for (int i = 1; i < silos; i++)
         {
             IResourceBuilder<GridSiloResource> silo = builder.AddResource(new GridSiloResource($"{name}-{i + 1}", grid))
                 .WithParentRelationship(grid)
-                .WithEnvironment(context => CopyEnvironmentAsync(grid, context))
-                .AsSilo(grid, i);
-            endpoints.Add(silo.GetEndpoint(Http));
+                .WithEnvironment(grid.CopyEnvironmentAsync)
+                .AsSilo(grid, program, i);
+            endpoints.Add(silo.GetEndpoint(GridResource.HttpEndpoint));
             silo.WithReadinessCheck([endpoints[i]]);
         }
 
@@ -61,7 +69,7 @@ public static class GridHostingExtensions
     /// <summary>Opens a port for Redis clients on every silo, and adds a resource with their connection string.</summary>
     /// <param name="grid">The grid.</param>
     /// <param name="name">The name of the resource and the connection string, as for <c>AddRedis</c>.</param>
-    /// <param name="port">The port of the first silo. The other silos use the following ports.</param>
+    /// <param name="port">The port of the first silo. The other silos use the following ports, and containers the same one.</param>
     /// <exception cref="ArgumentException">An argument is empty or out of range.</exception>
     public static IResourceBuilder<GridRespResource> AddRespPort(this IResourceBuilder<GridResource> grid, [ResourceName] string name, int port = 6379)
     {
@@ -71,15 +79,42 @@ public static class GridHostingExtensions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, ushort.MaxValue + 1 - grid.Resource.Silos.Count);
 
         IDistributedApplicationBuilder builder = grid.ApplicationBuilder;
-        ExecutableResource[] silos = [grid.Resource, .. builder.Resources.OfType<GridSiloResource>().Where(silo => silo.Parent == grid.Resource)];
+        foreach (ContainerResource container in grid.Resource.Containers)
+        {
+            builder.CreateResourceBuilder(container)
+                .WithEndpoint(targetPort: port, scheme: "tcp", name: GridResource.RespEndpoint)
+                .WithArgs("--resp-port", Text(port), "--Grid:RespAddress=0.0.0.0");
+        }
+
+        ExecutableResource[] silos = builder.ExecutionContext.IsPublishMode
+            ? []
+            : [grid.Resource, .. builder.Resources.OfType<GridSiloResource>().Where(silo => silo.Parent == grid.Resource)];
         foreach ((int index, ExecutableResource silo) in silos.Index())
         {
             builder.CreateResourceBuilder(silo)
-                .WithEndpoint(port: port + index, targetPort: port + index, scheme: "tcp", name: "resp", isProxied: false)
+                .WithEndpoint(port: port + index, targetPort: port + index, scheme: "tcp", name: GridResource.RespEndpoint, isProxied: false)
                 .WithArgs("--resp-port", Text(port + index));
         }
 
         return builder.AddResource(new GridRespResource(name, grid.Resource, port));
+    }
+
+    /// <summary>Makes a published application use an existing image for the silos, instead of building one from this package.</summary>
+    /// <param name="grid">The grid.</param>
+    /// <param name="image">The image with its registry and tag, such as <c>registry.example.com/grid:0.4.0</c>.</param>
+    /// <exception cref="ArgumentException"><paramref name="image"/> is empty.</exception>
+    public static IResourceBuilder<GridResource> PublishWithImage(this IResourceBuilder<GridResource> grid, string image)
+    {
+        ArgumentNullException.ThrowIfNull(grid);
+        ArgumentException.ThrowIfNullOrEmpty(image);
+        foreach (ContainerResource container in grid.Resource.Containers)
+        {
+            foreach (DockerfileBuildAnnotation build in container.Annotations.OfType<DockerfileBuildAnnotation>().ToArray())
+                container.Annotations.Remove(build);
+            grid.ApplicationBuilder.CreateResourceBuilder(container).WithImage(image);
+        }
+
+        return grid;
     }
 
     private static IResourceBuilder<T> WithReadinessCheck<T>(this IResourceBuilder<T> resource, IReadOnlyList<EndpointReference> silos)
@@ -90,23 +125,24 @@ public static class GridHostingExtensions
         return resource.WithHealthCheck(key);
     }
 
-    private static IResourceBuilder<T> AsSilo<T>(this IResourceBuilder<T> silo, GridResource grid, int index)
+    private static IResourceBuilder<T> AsSilo<T>(this IResourceBuilder<T> silo, GridResource grid, ServerProgram program, int index)
         where T : ExecutableResource
     {
         SiloPorts ports = grid.Silos[index];
         return silo
-            .WithEndpoint(port: ports.GatewayPort, targetPort: ports.GatewayPort, scheme: "tcp", name: "gateway", isProxied: false)
-            .WithEndpoint(port: ports.SiloPort, targetPort: ports.SiloPort, scheme: "tcp", name: "silo", isProxied: false)
-            .WithHttpEndpoint(name: Http)
-            .WithUrlForEndpoint(Http, static url => url.DisplayText = "Admin page")
+            .WithEndpoint(ports.GatewayPort, ports.GatewayPort, scheme: "tcp", name: GridResource.GatewayEndpoint, isProxied: false)
+            .WithEndpoint(ports.SiloPort, ports.SiloPort, scheme: "tcp", name: GridResource.SiloEndpoint, isProxied: false)
+            .WithHttpEndpoint(name: GridResource.HttpEndpoint)
+            .WithUrlForEndpoint(GridResource.HttpEndpoint, static url => url.DisplayText = "Admin page")
             .WithOtlpExporter()
+            .WithArgs(program.Arguments)
             .WithArgs(context =>
             {
                 context.Args.Add("serve");
                 Add("--name", silo.Resource.Name);
                 Add("--gateway-port", Text(ports.GatewayPort));
                 Add("--silo-port", Text(ports.SiloPort));
-                Add("--http-port", silo.GetEndpoint(Http).Property(EndpointProperty.TargetPort));
+                Add("--http-port", silo.GetEndpoint(GridResource.HttpEndpoint).Property(EndpointProperty.TargetPort));
                 Add("--join", grid.SiloList);
                 context.Args.Add($"--Silo:ClusterId={grid.Name}");
                 context.Args.Add($"--Grid:BootstrapSilos={Text(grid.Silos.Count)}");
@@ -120,13 +156,4 @@ public static class GridHostingExtensions
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
-
-    /// <summary>
-    /// Applies the grid's variables. It runs before the silo's own callbacks, which override values such as the telemetry name.
-    /// </summary>
-    private static async Task CopyEnvironmentAsync(GridResource grid, EnvironmentCallbackContext context)
-    {
-        foreach (EnvironmentCallbackAnnotation setting in grid.Annotations.OfType<EnvironmentCallbackAnnotation>().ToArray())
-            await setting.Callback(context).ConfigureAwait(false);
-    }
 }

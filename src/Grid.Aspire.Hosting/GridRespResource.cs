@@ -15,5 +15,5 @@ public sealed class GridRespResource : Resource, IResourceWithConnectionString, 
 
     /// <summary>Gets the connection string for StackExchange.Redis, which lists every silo: <c>HOST:PORT,HOST:PORT,...</c>.</summary>
     public ReferenceExpression ConnectionStringExpression =>
-        ReferenceExpression.Create($"{string.Join(',', Enumerable.Range(_port, Parent.Silos.Count).Select(static port => $"127.0.0.1:{port}"))}");
+        Parent.AddressesOf(GridResource.RespEndpoint, Enumerable.Range(_port, Parent.Silos.Count).Select(static port => $"127.0.0.1:{port}"));
 }

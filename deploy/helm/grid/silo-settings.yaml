@@ -10,6 +10,7 @@ Silo:Zone: restart
 Silo:HttpPort: restart
 Silo:HttpAddress: restart
 Silo:StopGraceSeconds: restart
+Silo:Reminders: restart
 Security:Certificate: restart
 Security:Key: restart
 Security:Password: secret

@@ -59,4 +59,11 @@ internal sealed class SiloSettings
     /// </summary>
     [Setting(Least = 1, Most = 86_400, OrZero = true)]
     public int StopGraceSeconds { get; set; }
+
+    /// <summary>
+    /// Whether to run Orleans' reminder service, with its table in the grid. Orleans spreads reminders over all silos, so set it if
+    /// applications that use Grid's reminders join the cluster.
+    /// </summary>
+    [Setting]
+    public bool Reminders { get; set; }
 }

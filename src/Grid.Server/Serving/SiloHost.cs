@@ -1,3 +1,4 @@
+using Grid.OrleansProviders;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Server.Telemetry;
@@ -54,6 +55,8 @@ internal static class SiloHost
         silo.Configure<GridGraceOptions>(grace => grace.StopGraceSeconds = settings.Silo.StopGraceSeconds);
         silo.Services.AddSingleton(Options.Create(settings.Security));
         silo.AddGrid(settings.ApplyTo);
+        if (settings.Silo.Reminders)
+            silo.UseGridReminderService();
     }
 
     /// <summary>Configures membership and the storage for shard records.</summary>

@@ -26,6 +26,20 @@ public sealed class AspireTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    /// <summary>Stands in for the package's copy of the server.</summary>
+    private static string ServerSetting => $"--Grid:ServerDirectory={Path.GetDirectoryName(GridBinary.Path)}";
+
+    [Theory]
+    [InlineData(true, "grid", "dotnet")]
+    [InlineData(true, "/opt/grid", "/opt/grid")]
+    [InlineData(false, "grid", "grid")]
+    public void The_server_of_the_package_runs_unless_another_is_named(bool hasServer, string command, string expected)
+    {
+        IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(hasServer ? [ServerSetting] : []);
+        builder.AddGrid("grid", silos: 2, command: command);
+        Assert.Equal([expected, expected], builder.Resources.OfType<ExecutableResource>().Select(static silo => silo.Command));
+    }
+
     [Fact]
     public void Each_silo_has_ports_of_its_own_a_health_check_and_an_admin_page()
     {
@@ -108,8 +122,8 @@ public sealed class AspireTests
     public async Task The_silos_that_it_starts_are_the_cluster_that_the_string_names()
     {
         int[] ports = Ports.Row(104);
-        IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder([]);
-        IResourceBuilder<GridResource> grid = builder.AddGrid("cache", silos: 2, port: ports[0], command: GridBinary.Path).WithEnvironment("GRID__Grid__ShardCount", "8");
+        IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder([ServerSetting]);
+        IResourceBuilder<GridResource> grid = builder.AddGrid("cache", silos: 2, port: ports[0]).WithEnvironment("GRID__Grid__ShardCount", "8");
         List<ChildProcess> silos = [];
         using TemporaryDirectory folder = new();
         try
@@ -139,12 +153,27 @@ public sealed class AspireTests
 
             // Through the Orleans integration, one service is a third silo that stores its grain state in the grid, and another is an
             // Orleans client.
-            OrleansService orleans = builder.AddOrleans("orleans").WithClusterId("given").WithServiceId("given").WithClustering(grid).WithGrainStorage("Default", grid);
+            OrleansService orleans = builder.AddOrleans("orleans").WithClusterId("given").WithServiceId("given").WithClustering(grid).WithGrainStorage("Default", grid)
+                .WithReminders(grid);
             string[] shop = await SettingsOfAsync(builder.AddExecutable("shop", "shop", ".").WithReference(orleans)), desk = await SettingsOfAsync(builder.AddExecutable("desk", "desk", ".").WithReference(orleans.AsClient()));
-            IHost member = EmbeddedHost.Build(static host => host.UseOrleans(static _ => { }), [.. shop, "Grid:ShardCount=8", "Grid:BootstrapSilos=2", "Grid:ProbesMissedMax=10"]);
+            IHost member = EmbeddedHost.Build(
+                static host => host.UseOrleans(static silo =>
+                    silo.Configure<ReminderOptions>(static reminders => reminders.MinimumReminderPeriod = GrainSilo.ReminderPeriod)),
+                [.. shop, "Grid:ShardCount=8", "Grid:BootstrapSilos=2", "Grid:ProbesMissedMax=10"]);
             await member.StartAsync(Token);
             Assert.Equal(1, (await EmbeddedHost.GridOf(member).GetKeyspace<string, int>("a").GetAsync("key", cancellationToken: Token)).Value);
             Assert.Equal(3, await member.Services.GetRequiredService<IGrainFactory>().GetGrain<IAccountGrain>("ada").AddAsync(3));
+
+            // Orleans assigns two thirds of the reminders to the grid's own silos, which do not have the grain's class.
+            IGrainFactory grains = member.Services.GetRequiredService<IGrainFactory>();
+            await Task.WhenAll(Enumerable.Range(0, 12).Select(async number =>
+            {
+                IAccountGrain account = grains.GetGrain<IAccountGrain>($"reminded-{number}");
+                await account.RemindAsync("pay");
+                await Until.AnswersAsync("the reminder fires", async () => await account.RemindedAsync() == "pay");
+                await account.ForgetAsync("pay");
+            }));
+
             using IHost visitor = EmbeddedHost.Build(static host => host.UseOrleansClient(static orleans => orleans.AddGridClient()), desk);
             await visitor.StartAsync(Token);
             Assert.Equal(1, (await EmbeddedHost.GridOf(visitor).GetKeyspace("orleans:Default").GetStatisticsAsync(cancellationToken: Token)).Entries);

@@ -96,6 +96,19 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     [Fact]
+    public async Task The_Aspire_package_has_a_server_that_runs_and_tells_the_app_host_where_it_is()
+    {
+        string folder = workshop.Folder("aspire");
+        string package = Directory.GetFiles(workshop.Packages, "Grid.Aspire.Hosting.*.nupkg").Single();
+        await ZipFile.ExtractToDirectoryAsync(package, folder, TestContext.Current.CancellationToken);
+        string options = await workshop.RunAsync(
+            folder, "dotnet", "msbuild", "buildTransitive/Grid.Aspire.Hosting.targets", "-getItem:RuntimeHostConfigurationOption");
+        string server = Path.Combine(folder, "tools", "server");
+        Assert.Contains(server, options, StringComparison.Ordinal);
+        await workshop.RunAsync(folder, "dotnet", Path.Combine(server, "grid.dll"), "config", "check");
+    }
+
+    [Fact]
     public async Task Publishing_a_trimmed_application_fails_with_the_reason()
     {
         string folder = workshop.Folder("trimmed", ("app.proj", """

@@ -39,11 +39,12 @@ public sealed partial class RedisSourceTests
         first.Call("FAILOVER");
         await Until.TrueAsync("the replica is promoted", () => Info(second, "role") == "master");
         second.Call("SET", "b", 1);
-        await Until.AnswersAsync("the link follows the new primary", async () => await KeysAsync(Name) is ["a", "b"]);
+        await UntilAsync(Name, "the link follows the new primary", link => link.Detail.Contains($":{second.Port} at offset"));
+        await UntilAppliedAsync(Name, second);
+        Assert.Equal(["a", "b"], await KeysAsync(Name));
 
         // Only the follower's departure can end this wait.
         first.Kill();
-        await UntilAppliedAsync(Name, second);
         second.Call("CONFIG", "SET", "shutdown-timeout", 3600);
         Assert.ThrowsAny<IOException>(() => second.CallMany([["SET", "c", 1], ["SHUTDOWN"]]));
         await Until.TrueAsync("the source has exited", () => second.HasExited);

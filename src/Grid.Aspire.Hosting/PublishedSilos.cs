@@ -1,0 +1,88 @@
+using System.Globalization;
+using Aspire.Hosting;
+using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Publishing;
+
+namespace Grid.Aspire.Hosting;
+
+/// <summary>Describes a grid for deployment: a container with a volume for each silo, and a connection string that names them.</summary>
+internal static class PublishedSilos
+{
+    private const int GatewayPort = 30000;
+    private const int SiloPort = 11111;
+    private const int HttpPort = 8080;
+    private const int MaxReplicas = 2;
+
+    /// <summary>The home of the base image's user. A new volume takes its owner from the directory that it is mounted on.</summary>
+    private const string VolumePath = "/home/app";
+
+    private const string Dockerfile = $"""
+        FROM mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
+        WORKDIR /app
+        COPY . .
+        USER 1654:1654
+        ENTRYPOINT ["dotnet", "/app/{ServerProgram.AssemblyFile}"]
+        CMD ["serve"]
+
+        """;
+
+    public static IResourceBuilder<GridResource> AsContainers(this IResourceBuilder<GridResource> builder, ServerProgram program)
+    {
+        GridResource grid = builder.Resource;
+        for (int number = 1; number <= grid.Silos.Count; number++)
+        {
+            string name = $"{grid.Name}-{number}";
+
+            // Without the package's server, the image is the one that deploy/docker/Dockerfile builds.
+            IResourceBuilder<ContainerResource> silo = program.Directory is null
+                ? builder.ApplicationBuilder.AddContainer(name, image: "grid")
+                : builder.ApplicationBuilder.AddDockerfileFactory(name, program.Directory, static _ => Dockerfile);
+            silo.WithEndpoint(targetPort: GatewayPort, scheme: "tcp", name: GridResource.GatewayEndpoint)
+                .WithEndpoint(targetPort: SiloPort, scheme: "tcp", name: GridResource.SiloEndpoint)
+                .WithHttpEndpoint(targetPort: HttpPort, name: GridResource.HttpEndpoint)
+                .WithVolume($"{name}-data", VolumePath)
+                .WithArgs("serve")
+                .WithEnvironment(context => SetDefaults(grid, silo.Resource, context.EnvironmentVariables))
+                .WithEnvironment(grid.CopyEnvironmentAsync)
+                .WithOtlpExporter();
+            grid.Containers.Add(silo.Resource);
+        }
+
+        return builder.WithManifestPublishingCallback(context => WriteValue(context, grid));
+    }
+
+    /// <summary>Returns the addresses of one endpoint of all silos, separated by commas.</summary>
+    public static ReferenceExpression AddressesOf(GridResource grid, string endpointName)
+    {
+        ReferenceExpressionBuilder addresses = new();
+        foreach ((int index, ContainerResource silo) in grid.Containers.Index())
+        {
+            if (index > 0)
+                addresses.AppendLiteral(",");
+            addresses.Append($"{silo.GetEndpoint(endpointName).Property(EndpointProperty.HostAndPort)}");
+        }
+
+        return addresses.Build();
+    }
+
+    /// <summary>Variables are used instead of arguments, so that the application's <c>WithEnvironment</c> can override them.</summary>
+    private static void SetDefaults(GridResource grid, ContainerResource silo, Dictionary<string, object> variables)
+    {
+        int replicas = Math.Min(grid.Containers.Count - 1, MaxReplicas);
+        variables["GRID__Silo__Name"] = silo.Name;
+        variables["GRID__Silo__ClusterId"] = grid.Name;
+        variables["GRID__Silo__Address"] = silo.GetEndpoint(GridResource.SiloEndpoint).Property(EndpointProperty.Host);
+        variables[GridResource.RemindersVariable] = "true";
+        variables["GRID__Clustering__Silos"] = AddressesOf(grid, GridResource.SiloEndpoint);
+        variables["GRID__Grid__BootstrapSilos"] = grid.Containers.Count.ToString(CultureInfo.InvariantCulture);
+        variables["GRID__Grid__Replicas"] = replicas.ToString(CultureInfo.InvariantCulture);
+        variables["GRID__Grid__MinInSync"] = replicas == MaxReplicas ? "1" : "0";
+        variables["GRID__Grid__DataDirectory"] = $"{VolumePath}/data";
+    }
+
+    private static void WriteValue(ManifestPublishingContext context, GridResource grid)
+    {
+        context.Writer.WriteString("type", "value.v0");
+        context.WriteConnectionString(grid);
+    }
+}
