@@ -94,8 +94,8 @@ internal sealed class SourcePeers(SourceLayout layout, TimeProvider time) : IDis
 
     private async Task<Answer> AskAsync(int index, SourceAddress address, CancellationToken cancellation)
     {
-        using CancellationTokenSource overdue = new(ReplyTimeout, TimeProvider.System);
-        using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation, overdue.Token);
+        using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limited.CancelAfter(ReplyTimeout);
         try
         {
             SourceConnection connection =

@@ -45,6 +45,27 @@ public sealed class SourceServersTests
     }
 
     [Theory]
+    [InlineData("", "+OK\r\n", "REPLCONF ACK 0")]
+    [InlineData("0-16383", "-ERR Unrecognized REPLCONF option\r\n", "REPLCONF ACK 0")]
+    [InlineData("0-16383", "+OK\r\n", "REPLCONF version 7.2.0 ACK 0")]
+    public async Task A_heartbeat_has_no_offset_and_keeps_a_Valkey_cluster_from_waiting_for_one(string slots, string reply, string heartbeat)
+    {
+        using ScriptedServer server = new(
+            ("INFO", ScriptedServer.Bulk("master_repl_offset:100")),
+            ("CLUSTER", ScriptedServer.Bulk("a source:7000@1 myself,master - 0 0 1 connected 0-16383")),
+            ("REPLCONF", reply),
+            ("PSYNC", "+FULLRESYNC id 100\r\n"));
+        SourcePrimary primary = new(server.Address, slots);
+        SourceLayout layout = new(SettingsOf(server), [new SourcePrimary(new SourceAddress("source", 7000), slots)], [], new Version());
+        using ReplicaLink link = await ReplicaLink.OpenAsync(layout, primary, static _ => null, Token);
+        await link.AcknowledgeAsync(offset: 100, Token);
+        string? sent;
+        while ((sent = server.Commands.FirstOrDefault(static command => command.Contains(" ACK "))) is null)
+            await Task.Delay(5, Token);
+        Assert.Equal(heartbeat, sent);
+    }
+
+    [Theory]
     [InlineData(Replica, false)]
     [InlineData("role:slave master_replid:old master_link_status:down", false)]
     [InlineData("role:master master_replid:new master_replid2:0000", false)]
