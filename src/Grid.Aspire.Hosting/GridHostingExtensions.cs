@@ -92,7 +92,7 @@ public static class GridHostingExtensions
         foreach ((int index, ExecutableResource silo) in silos.Index())
         {
             builder.CreateResourceBuilder(silo)
-                .WithEndpoint(port: port + index, targetPort: port + index, scheme: "tcp", name: GridResource.RespEndpoint, isProxied: false)
+                .WithEndpoint(port + index, port + index, scheme: "tcp", name: GridResource.RespEndpoint, isProxied: false)
                 .WithArgs("--resp-port", Text(port + index));
         }
 

@@ -14,6 +14,6 @@ public sealed class GridRespResource : Resource, IResourceWithConnectionString, 
     public GridResource Parent { get; }
 
     /// <summary>Gets the connection string for StackExchange.Redis, which lists every silo: <c>HOST:PORT,HOST:PORT,...</c>.</summary>
-    public ReferenceExpression ConnectionStringExpression =>
-        Parent.AddressesOf(GridResource.RespEndpoint, Enumerable.Range(_port, Parent.Silos.Count).Select(static port => $"127.0.0.1:{port}"));
+    public ReferenceExpression ConnectionStringExpression => Parent.AddressesOf(
+        GridResource.RespEndpoint, Enumerable.Range(_port, Parent.Silos.Count).Select(static port => $"127.0.0.1:{port}"));
 }

@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Grid.Silo.Files;
 
-/// <summary>Creates files and directories that only their owner can access. Everything that holds data or secrets is created here.</summary>
+/// <summary>Creates files and directories that only their owner can access. Use it for all data and secrets.</summary>
 /// <remarks>
 /// The mode is part of the creating call, so no other user can open a file in between, and file systems without modes still work. On
 /// Windows, files inherit the access rules of their directory.

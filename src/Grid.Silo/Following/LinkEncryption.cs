@@ -92,7 +92,9 @@ internal sealed partial class LinkEncryption(
     /// <summary>Encrypts a stored link without interrupting its run. Its only copy of the password must not depend on one silo.</summary>
     private async Task TryMigrateAsync(FollowLink link)
     {
-        if (await format.RaiseAsync(FormatLevels.Fourth).ConfigureAwait(false) is not null || !await ProvideKeyAsync().ConfigureAwait(false))
+        if (await format.RaiseAsync(FormatLevels.Fourth).ConfigureAwait(false) is not null)
+            return;
+        if (!await ProvideKeyAsync().ConfigureAwait(false))
             return;
         try
         {

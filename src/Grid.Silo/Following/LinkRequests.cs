@@ -3,7 +3,7 @@ using Grid.Client.Contracts.Operator;
 
 namespace Grid.Silo.Following;
 
-/// <summary>Sends an operator's requests that change a link. If one ends without a definite reply, it finds out what has happened.</summary>
+/// <summary>Sends an operator's requests that change a link. Without a definite reply, it checks their effect.</summary>
 /// <remarks>Every method throws <see cref="TimeoutException"/> if it cannot find out, with a message that says so.</remarks>
 internal sealed class LinkRequests(IFollowGrain grain, TimeProvider time)
 {

@@ -41,7 +41,7 @@ internal sealed record FollowLink
     /// <summary>The options that the source's check returned.</summary>
     [Id(4)] public Dictionary<string, string> Options { get; set; } = [];
 
-    /// <summary>Credentials and certificates, which are stored encrypted from format level 4. They must not appear in any message.</summary>
+    /// <summary>Credentials and certificates, encrypted from format level 4. They must not appear in any message.</summary>
     [Id(5)] public Dictionary<string, string> Secrets { get; set; } = [];
 
     [Id(6)] public FollowPhase Phase { get; set; }

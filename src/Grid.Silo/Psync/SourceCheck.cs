@@ -98,7 +98,8 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
                 "+config|get, or Grid can count as one of those replicas.");
         }
 
-        if (await new ReplicaGuard().FindObstacleAsync(connection, info, isAttached: false, cancellation).ConfigureAwait(false) is { } found)
+        ReplicaGuard guard = new();
+        if (await guard.FindObstacleAsync(connection, info, isAttached: false, cancellation).ConfigureAwait(false) is { } found)
             _warnings.Add(found);
     }
 

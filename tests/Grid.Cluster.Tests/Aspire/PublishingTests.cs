@@ -40,7 +40,8 @@ public sealed partial class PublishingTests : IDisposable
         JsonNode silo = resources["grid-2"]!;
         Assert.True(File.Exists(Path.Combine(Output, (string)silo["build"]!["context"]!, "grid.dll")));
         Assert.Contains("/app/grid.dll", await File.ReadAllTextAsync(Path.Combine(Output, (string)silo["build"]!["dockerfile"]!), Token));
-        Dictionary<string, string> variables = silo["env"]!.AsObject().ToDictionary(pair => pair.Key, pair => Resolve(resources, pair.Value));
+        Dictionary<string, string> variables =
+            silo["env"]!.AsObject().ToDictionary(pair => pair.Key, pair => Resolve(resources, pair.Value));
         JsonNode volume = Assert.Single(silo["volumes"]!.AsArray())!;
         Assert.Equal("grid-2-data", (string?)volume["name"]);
         Assert.StartsWith($"{volume["target"]}/", variables["GRID__Grid__DataDirectory"]);

@@ -33,7 +33,8 @@ public sealed class SourceServersTests
     [InlineData(Follower, Follower, "-NOPERM\r\n", true, true)]
     [InlineData(Real, Follower, "+OK\r\n", false, true)]
     [InlineData(Real, Real, "+OK\r\n", false, false)]
-    public async Task Only_a_failover_that_Grid_has_made_possible_is_aborted(string before, string now, string reply, bool aborts, bool warns)
+    public async Task Only_a_failover_that_Grid_has_made_possible_is_aborted(
+        string before, string now, string reply, bool aborts, bool warns)
     {
         using ScriptedServer server = new(("FAILOVER", reply));
         using SourceConnection connection = await SourceConnection.OpenAsync(SettingsOf(server), server.Address, Token);
@@ -48,7 +49,8 @@ public sealed class SourceServersTests
     [InlineData("", "+OK\r\n", "REPLCONF ACK 0")]
     [InlineData("0-16383", "-ERR Unrecognized REPLCONF option\r\n", "REPLCONF ACK 0")]
     [InlineData("0-16383", "+OK\r\n", "REPLCONF version 7.2.0 ACK 0")]
-    public async Task A_heartbeat_has_no_offset_and_keeps_a_Valkey_cluster_from_waiting_for_one(string slots, string reply, string heartbeat)
+    public async Task A_heartbeat_has_no_offset_and_keeps_a_Valkey_cluster_from_waiting_for_one(
+        string slots, string reply, string heartbeat)
     {
         using ScriptedServer server = new(
             ("INFO", ScriptedServer.Bulk("master_repl_offset:100")),
