@@ -19,7 +19,7 @@ internal static class PublishedSilos
     private const string Dockerfile = $"""
         FROM mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
         WORKDIR /app
-        COPY . .
+        COPY --chown=1654:1654 . .
         USER 1654:1654
         ENTRYPOINT ["dotnet", "/app/{ServerProgram.AssemblyFile}"]
         CMD ["serve"]
