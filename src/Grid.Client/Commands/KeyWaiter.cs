@@ -24,11 +24,8 @@ namespace Grid.Client.Commands;
 /// found nothing, because the pipeline puts its elements back.
 /// </para>
 /// </remarks>
-internal sealed class KeyWaiter
+internal sealed class KeyWaiter(TimeProvider time) : IThreadPoolWorkItem
 {
-    /// <summary>Each watched key enlarges every poll of its shard's feed. Further keys are polled with attempts instead.</summary>
-    private const int MaxWatchedKeys = 4096;
-
     /// <summary>A caller asks once for each of its keys, so one with more keys takes no turns with other clients.</summary>
     private const int MaxKeysForTurns = 32;
 
@@ -36,10 +33,16 @@ internal sealed class KeyWaiter
 
     /// <summary>The caller whose turn it is can leave without changing the key, and nothing then wakes the others.</summary>
     private static readonly TimeSpan TurnPollDelay = TimeSpan.FromMilliseconds(25);
+
+    /// <summary>A watch outlives its last caller by up to this time, because a worker usually returns for the next element.</summary>
+    private static readonly TimeSpan CloseDelay = TimeSpan.FromSeconds(2);
     private static readonly ConditionalWeakTable<ChangeFeeds, KeyWaiter> Instances = [];
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Keyspace, string Key), AwaitedKey> _keys = [];
+
+    /// <summary>The keys whose last caller has left since the last sweep. Another sweep is scheduled while there are any.</summary>
+    private readonly HashSet<(string Keyspace, string Key)> _vacant = [];
 
     /// <summary>Repeats an attempt until it finds something or the timeout elapses.</summary>
     /// <param name="calls">The keyspace of the keys.</param>
@@ -53,7 +56,7 @@ internal sealed class KeyWaiter
         KeyspaceCalls calls, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<T>>> attempt, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
-        KeyWaiter waiter = Instances.GetValue(calls.Feeds, static _ => new KeyWaiter());
+        KeyWaiter waiter = Instances.GetOrAdd(calls.Feeds, static (_, time) => new KeyWaiter(time), calls.Dispatcher.Clock.Time);
         using WaitTicket ticket = new(wait, calls.Dispatcher.WaitTime, token);
         if (wait.Timeout == TimeSpan.Zero)
             return await attempt(ticket).ConfigureAwait(false);
@@ -127,6 +130,8 @@ internal sealed class KeyWaiter
         }
     }
 
+    void IThreadPoolWorkItem.Execute() => _ = SweepAsync();
+
     /// <summary>Returns whether any key has an element for a caller. An outage of a later key does not hold up an earlier one.</summary>
     private static async ValueTask<bool> IsTurnAsync(List<WaitPlace> places, WaitTicket ticket, byte[] source, bool checksShard)
     {
@@ -189,8 +194,7 @@ internal sealed class KeyWaiter
                 if (!_keys.TryGetValue(name, out AwaitedKey? awaited))
                 {
                     KeyspaceCalls watched = keyspace == calls.Name ? calls : new(calls.Dispatcher, calls.Feeds, keyspace, options: null);
-                    _keys[name] = awaited = new AwaitedKey(watched, key, _lock, onClosed: () => _keys.Remove(name));
-                    awaited.Start(usesFeed: _keys.Count <= MaxWatchedKeys);
+                    _keys[name] = awaited = new AwaitedKey(watched, key, _lock, onVacant: () => OnVacant(name));
                 }
 
                 places.Add(awaited.Join(ticket));
@@ -198,5 +202,26 @@ internal sealed class KeyWaiter
         }
 
         return places;
+    }
+
+    private void OnVacant((string Keyspace, string Key) name)
+    {
+        if (_vacant.Add(name) && _vacant.Count == 1)
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+    }
+
+    private async Task SweepAsync()
+    {
+        await Task.Delay(CloseDelay, time).ConfigureAwait(false);
+        lock (_lock)
+        {
+            foreach ((string, string) name in _vacant)
+            {
+                if (_keys[name].TryClose())
+                    _keys.Remove(name);
+            }
+
+            _vacant.Clear();
+        }
     }
 }

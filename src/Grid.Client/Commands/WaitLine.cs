@@ -15,6 +15,9 @@ internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
 
     private readonly long _owner = Random.Shared.NextInt64();
 
+    /// <summary>The number of callers with each <see cref="KeyWait.Request"/>.</summary>
+    private readonly Dictionary<ulong, int> _requests = [];
+
     /// <summary>What the callers take from the key, while the shard may have a place for them. Otherwise null.</summary>
     private byte[]? _listedSource;
 
@@ -23,6 +26,24 @@ internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
     private volatile bool _hasBacklog;
 
     public LinkedList<WaitTicket> Callers { get; } = new();
+
+    /// <summary>The caller holds the lock.</summary>
+    public bool HasRequest(ulong request) => _requests.ContainsKey(request);
+
+    /// <summary>The caller holds the lock.</summary>
+    public LinkedListNode<WaitTicket> Add(WaitTicket ticket)
+    {
+        _requests[ticket.Request] = _requests.GetValueOrDefault(ticket.Request) + 1;
+        return Callers.AddLast(ticket);
+    }
+
+    /// <summary>The caller holds the lock.</summary>
+    public void Remove(LinkedListNode<WaitTicket> node)
+    {
+        if (--_requests[node.Value.Request] == 0)
+            _requests.Remove(node.Value.Request);
+        Callers.Remove(node);
+    }
 
     /// <summary>Returns whether it is a caller's turn to make an attempt. Takes the lock.</summary>
     public async Task<Turn> AskAsync(WaitTicket ticket, byte[] source, bool checksShard)

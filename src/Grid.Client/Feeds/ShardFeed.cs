@@ -5,7 +5,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Feeds;
 
-/// <summary>Long-polls one shard for changes on behalf of all readers of the client that have buffer space.</summary>
+/// <summary>Long-polls one shard for changes on behalf of its readers that have buffer space.</summary>
 /// <remarks>
 /// Thread-safe. The reply to a superseded or timed-out poll is ignored. The next poll uses the same positions, so no change is delivered
 /// twice.
@@ -28,6 +28,16 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     private TaskCompletionSource _activity = NewSignal();
     private bool _runs;
     private long _receivedAtMs;
+
+    /// <summary>The number of readers.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_lock)
+                return _readers.Count;
+        }
+    }
 
     public void Add(IShardSubscriber reader)
     {

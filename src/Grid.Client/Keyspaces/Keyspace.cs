@@ -30,11 +30,17 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     public static Keyspace Of(IKeyspace keyspace)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        for (int depth = 0; depth < MaxDecorators && keyspace is not Keyspace && keyspace.Underlying is { } next; depth++)
-            keyspace = next;
-        return keyspace as Keyspace ?? throw new NotSupportedException(
+        return TryOf(keyspace) ?? throw new NotSupportedException(
             $"{keyspace.GetType()} does not support this operation. Implement {nameof(IKeyspace)}.{nameof(IKeyspace.Underlying)}: in a " +
             "decorator, return the keyspace that it wraps; in a mock, return a keyspace of an InProcessGrid.");
+    }
+
+    /// <summary>Like <see cref="Of"/>, but returns null if the keyspace is not backed by one of Grid's own.</summary>
+    public static Keyspace? TryOf(IKeyspace? keyspace)
+    {
+        for (int depth = 0; depth < MaxDecorators && keyspace is not Keyspace && keyspace?.Underlying is { } next; depth++)
+            keyspace = next;
+        return keyspace as Keyspace;
     }
 
     public ValueTask<byte[]?> GetAsync(ReadOnlySpan<byte> key, CallOptions options, CancellationToken cancellationToken) =>

@@ -81,11 +81,20 @@ internal sealed class LockAcquisition(LockTable table, string name, TimeSpan lea
             bool isFree = await IsFreeAsync(entry, token).ConfigureAwait(false);
             if (queue.IsTurn(isFree) && await TryClaimAsync(entry).ConfigureAwait(false) is { } acquired)
                 return acquired;
-            table.EnsureWatched(name);
+            bool isWatched = table.EnsureWatched(name);
             await queue.JoinAsync(token).ConfigureAwait(false);
-            if (!await TrySleepAsync(waiter, interval, token).ConfigureAwait(false))
+            TimeSpan quiet = isWatched && !isFree ? TimeUntilOverdue(entry) : TimeSpan.Zero;
+            if (!await TrySleepAsync(waiter, quiet > interval ? quiet : interval, token).ConfigureAwait(false))
                 return null;
         }
+    }
+
+    /// <summary>Returns the time in which only a change can free a held lock. A live holder renews it after a third of its lease.</summary>
+    private TimeSpan TimeUntilOverdue(GridEntry<string> held)
+    {
+        TimeSpan observed = table.Time.GetElapsedTime(_seen.At);
+        TimeSpan? age = LockEntry.AgeOf(held, table.Time);
+        return (LockEntry.LeaseOf(held.Value!) / 2) - (age > observed ? age.Value : observed);
     }
 
     private async Task<GridEntry<string>> ReadAsync(CancellationToken token)

@@ -30,6 +30,9 @@ internal static class LockEntry
             ? TimeSpan.FromMilliseconds(ms)
             : MaxLease;
 
+    /// <summary>Returns the time since the last renewal by the wall clock, or null if the entry was not written by a lock.</summary>
+    public static TimeSpan? AgeOf(GridEntry<string> held, TimeProvider time) => time.GetUtcNow() - (held.ExpiresAt - Retention);
+
     /// <summary>Returns an auxiliary key of a lock: <c>0xFF{HASH}PURPOSE</c>.</summary>
     /// <remarks>0xFF never occurs in UTF-8, so the key is not a lock's name. The tag puts all auxiliary keys of a lock in one shard.</remarks>
     public static byte[] AuxiliaryKey(string name, string purpose) =>

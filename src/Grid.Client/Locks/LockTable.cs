@@ -1,29 +1,32 @@
 using System.Runtime.CompilerServices;
+using System.Text;
+using Grid.Client.Feeds;
+using Grid.Client.Keyspaces;
 
 namespace Grid.Client.Locks;
 
 /// <summary>The locks of one client: their keyspace, and the callers that wait for each lock in arrival order.</summary>
 /// <remarks>
 /// Thread-safe. Only the first waiter of a lock sends requests. A release wakes it directly if the holder is in this process, and through
-/// the change feed otherwise. The waiter also polls, because a dead holder causes no change and the feed requires the scan permission.
+/// the change feed otherwise. A dead holder causes no change, so the waiter also polls once a renewal is overdue.
 /// </remarks>
 internal sealed class LockTable
 {
-    /// <summary>A shard accepts 1,024 watches per client, and locks must leave most of them to the application. Other locks are polled.</summary>
-    private const int DefaultMaxWatches = 128;
-
     private static readonly ConditionalWeakTable<IGrid, LockTable> Tables = [];
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Line> _lines = new(StringComparer.Ordinal);
-    private int _availableWatches;
 
-    public LockTable(IGrid grid, TimeProvider time, int maxWatches = DefaultMaxWatches)
+    /// <summary>Null if the grid is a mock without change feeds. Its locks are polled.</summary>
+    private readonly KeyWatches? _watches;
+
+    public LockTable(IGrid grid, TimeProvider time, bool usesFeed = true)
     {
         KeyspaceOptions options = new() { Durability = Durability.Replicated, ReadMode = ReadMode.Linearizable };
         Entries = grid.GetKeyspace<string, string>(LockEntry.Keyspace, options);
         AuxiliaryEntries = grid.GetKeyspace<byte[], string>(LockEntry.Keyspace, options);
-        (Time, _availableWatches) = (time, maxWatches);
+        Time = time;
+        _watches = usesFeed ? Keyspace.TryOf(grid.GetKeyspace(LockEntry.Keyspace, options))?.Calls.Feeds.Keys : null;
     }
 
     public TimeProvider Time { get; }
@@ -65,7 +68,6 @@ internal sealed class LockTable
 
     public void Dequeue(string name, LinkedListNode<LockWaiter> waiter)
     {
-        CancellationTokenSource? watch;
         lock (_lock)
         {
             Line line = _lines[name];
@@ -75,12 +77,8 @@ internal sealed class LockTable
             if (line.Waiters.Count > 0)
                 return;
             _lines.Remove(name);
-            watch = line.Watch;
-            _availableWatches += watch is null ? 0 : 1;
+            line.Watch?.Dispose();
         }
-
-        watch?.Cancel();
-        watch?.Dispose();
     }
 
     public void WakeFirst(string name)
@@ -99,36 +97,15 @@ internal sealed class LockTable
         }
     }
 
-    /// <summary>Watches a lock for releases until its last waiter leaves. Does nothing if it is already watched.</summary>
-    public void EnsureWatched(string name)
+    /// <summary>Watches a lock until its last waiter leaves, unless it is already watched.</summary>
+    /// <returns>Whether every change since the caller's last read wakes the first waiter.</returns>
+    public bool EnsureWatched(string name)
     {
-        CancellationToken token;
         lock (_lock)
         {
             Line line = _lines[name];
-            if (line.Watch is not null || _availableWatches == 0)
-                return;
-            _availableWatches--;
-            line.Watch = new CancellationTokenSource();
-            token = line.Watch.Token;
-        }
-
-        _ = WatchAsync(name, token);
-    }
-
-    private async Task WatchAsync(string name, CancellationToken token)
-    {
-        try
-        {
-            await foreach (GridChange<string, string> change in Entries.WatchKeyAsync(name, cancellationToken: token).ConfigureAwait(false))
-            {
-                if (change.Kind != GridChangeKind.Set)
-                    WakeFirst(name);
-            }
-        }
-        catch (Exception ended) when (ended is GridException or OperationCanceledException or ObjectDisposedException or NotSupportedException)
-        {
-            // Any remaining waiters continue to poll.
+            line.Watch ??= _watches?.Start(LockEntry.Keyspace, Encoding.UTF8.GetBytes(name), _ => WakeFirst(name));
+            return line.Watch?.IsActive == true;
         }
     }
 
@@ -137,6 +114,6 @@ internal sealed class LockTable
         /// <summary>Never empty while the line is in the table.</summary>
         public LinkedList<LockWaiter> Waiters { get; } = new();
 
-        public CancellationTokenSource? Watch { get; set; }
+        public KeyWatch? Watch { get; set; }
     }
 }

@@ -30,7 +30,7 @@ internal sealed class TakeoverTimer(LockTable table, string name)
     {
         // A live holder renews after a third of its lease, so a healthy lock costs no requests here.
         TimeSpan lease = LockEntry.LeaseOf(held.Value!);
-        if (table.Time.GetUtcNow() - (held.ExpiresAt - LockEntry.Retention) < lease / 2)
+        if (LockEntry.AgeOf(held, table.Time) < lease / 2)
             return false;
 
         _isUsed = true;

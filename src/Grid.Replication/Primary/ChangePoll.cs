@@ -28,7 +28,11 @@ internal sealed class ChangePoll
     private const int MaxPatchedPageBytes = 65 << 20;
 
     private readonly string _keyspace;
-    private readonly byte[] _prefix;
+
+    /// <summary>The prefix of the keys, or a <see cref="KeyList"/>.</summary>
+    private readonly byte[] _filter;
+    private readonly bool _hasKeyList;
+    private readonly bool _offersKeyList;
     private readonly bool _withValues;
     private readonly bool _withEvents;
     private readonly int _entriesMax;
@@ -42,7 +46,9 @@ internal sealed class ChangePoll
     public ChangePoll(in Operation operation)
     {
         _keyspace = Encoding.UTF8.GetString(operation.Keyspace);
-        _prefix = operation.Key.ToArray();
+        _filter = operation.Key.ToArray();
+        _hasKeyList = KeyList.IsIn(operation);
+        _offersKeyList = KeyList.IsOffered(operation);
 
         // A cache does not set KeysOnly, so that its polls need the permission to read what it keeps.
         IsForCache = operation.Flags.HasFlag(OperationFlags.ForCache);
@@ -77,7 +83,7 @@ internal sealed class ChangePoll
     public void NoteIn(ValueWatches watches, Instant now)
     {
         if (_withValues && !IsRefused)
-            watches.Note(_keyspace, _prefix, now);
+            watches.Note(_keyspace, _filter, now);
         if (_withEvents && !IsRefused)
             watches.NoteEvents(now);
     }
@@ -129,7 +135,8 @@ internal sealed class ChangePoll
 
     private void WriteResult(PooledBuffer page, bool isProven, PooledBuffer reply)
     {
-        new OperationResult { HasValue = true, Value = page.Span, ExpiryUnixMs = _proof?.ArrivedUnixMs ?? 0, Number = isProven ? 1 : 0 }.Write(reply);
+        int number = _offersKeyList ? KeyList.Supported : isProven ? 1 : 0;
+        new OperationResult { HasValue = true, Value = page.Span, ExpiryUnixMs = _proof?.ArrivedUnixMs ?? 0, Number = number }.Write(reply);
         page.Release();
     }
 
@@ -186,14 +193,16 @@ internal sealed class ChangePoll
 
         return mutation.Keyspace == keyspace && mutation.Kind switch
         {
-            MutationKind.Set or MutationKind.Expire => mutation.Key.StartsWith(_prefix),
-            MutationKind.Delete => !KeyspaceRemoval.Is(mutation) && mutation.Key.StartsWith(_prefix),
+            MutationKind.Set or MutationKind.Expire => Matches(mutation.Key),
+            MutationKind.Delete => !KeyspaceRemoval.Is(mutation) && Matches(mutation.Key),
             MutationKind.Clear => true,
             _ => false,
         };
     }
 
-    private bool Concerns(in KeyChange change, int keyspace) => change.Keyspace == keyspace && change.Key.StartsWith(_prefix);
+    private bool Concerns(in KeyChange change, int keyspace) => change.Keyspace == keyspace && Matches(change.Key);
+
+    private bool Matches(ReadOnlySpan<byte> key) => _hasKeyList ? KeyList.Contains(_filter, key) : key.StartsWith(_filter);
 
     /// <summary>Adds a mutation's changes. Those of a compound mutation share its version and are never split between pages.</summary>
     private void Add(ChangePageWriter page, ShardStore store, in Mutation mutation, int keyspace, ulong version, Instant now)

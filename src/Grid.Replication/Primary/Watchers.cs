@@ -14,7 +14,7 @@ namespace Grid.Replication.Primary;
 /// </summary>
 internal sealed class Watchers(PrimaryTerm term)
 {
-    private const int WatchersMax = 1024;
+    private const int WatchersMax = 16_384;
     private const int MaxRequests = 1024;
     private const int WatchMsMax = 60_000;
 
@@ -22,6 +22,9 @@ internal sealed class Watchers(PrimaryTerm term)
     private const int AnswersBytesMax = 1 << 20;
 
     private readonly List<Watcher> _watchers = [];
+
+    /// <summary>The clients of the held batches, so that a client without one needs no search.</summary>
+    private readonly HashSet<ulong> _clients = [];
 
     /// <summary>The number of held batches of long polls.</summary>
     public int Count => _watchers.Count;
@@ -43,9 +46,8 @@ internal sealed class Watchers(PrimaryTerm term)
         Watcher watcher = new(token, header.Client, now.MonotonicMs + Math.Min(header.TimeoutMs, WatchMsMax), polls, proof);
 
         // A client's new batch replaces its previous one: the earlier reply may have been lost, or the client has added watches.
-        int before = watcher.Client == 0 ? -1 : _watchers.FindIndex(other => other.Client == watcher.Client);
-        if (before >= 0)
-            Answer(before, now, isOver: true);
+        if (watcher.Client != 0 && _clients.Contains(watcher.Client))
+            Answer(_watchers.FindLastIndex(other => other.Client == watcher.Client), now, isOver: true);
         if (HasAnswer(watcher, now))
         {
             Answer(watcher, now, isOver: false);
@@ -54,10 +56,14 @@ internal sealed class Watchers(PrimaryTerm term)
 
         // Near caches have their own limit, so that they never displace watches.
         if (_watchers.Count < WatchersMax || _watchers.Count(other => (other.Proof is null) == (proof is null)) < WatchersMax)
+        {
             _watchers.Add(watcher);
-        else
-            term.Output.Reply(token, ReplyHeader.Refusal(
-                BatchStatus.Overloaded, term.Epoch, $"Shard {term.Copy.Shard} has reached its limit of {WatchersMax} watching clients. Retry later."));
+            _clients.Add(watcher.Client);
+            return;
+        }
+
+        string reason = $"Shard {term.Copy.Shard} has reached its limit of {WatchersMax} watching clients. Retry later.";
+        term.Output.Reply(token, ReplyHeader.Refusal(BatchStatus.Overloaded, term.Epoch, reason));
     }
 
     /// <summary>Answers the polls that have changes or have timed out.</summary>
@@ -76,6 +82,7 @@ internal sealed class Watchers(PrimaryTerm term)
         foreach (Watcher watcher in _watchers)
             term.Output.Reply(watcher.Token, ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, reason));
         _watchers.Clear();
+        _clients.Clear();
     }
 
     private ChangePoll[] ReadPolls(PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck)
@@ -114,6 +121,7 @@ internal sealed class Watchers(PrimaryTerm term)
     {
         Watcher watcher = _watchers[place];
         _watchers.RemoveAt(place);
+        _clients.Remove(watcher.Client);
         Answer(watcher, now, isOver);
     }
 

@@ -57,6 +57,10 @@ internal static class BatchPermissions
 
                 if ((Needed(operation.Kind, operation.Flags) & ~permissions) == 0 || IsReadinessCheck(operation))
                     continue;
+
+                // A user who may read keys may also wait for them by name.
+                if (permissions.HasFlag(GridPermissions.Read) && KeyList.IsIn(operation))
+                    continue;
                 reader.Refuse(blob.WritableSpan);
                 first ??= new RefusedOperation(operation.Kind, Encoding.UTF8.GetString(keyspace));
             }

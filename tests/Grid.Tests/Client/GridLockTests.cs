@@ -278,7 +278,7 @@ public sealed class GridLockTests
 
     /// <summary>Returns the lock as a new process sees it. The simulated shards have no change feed.</summary>
     private static GridLock LockOf(SimulatedCluster cluster, string name = "a", TimeProvider? time = null) =>
-        new(new LockTable(cluster.Grid, time ?? cluster.Time, maxWatches: 0), name, Lease);
+        new(new LockTable(cluster.Grid, time ?? cluster.Time, usesFeed: false), name, Lease);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private CancellationToken AcquireAndDropHandle() => Take(LockOf(_cluster)).Lost;
