@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Commands.Batches;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
@@ -21,7 +22,11 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     /// <summary>A call that announces this much work at once does not start it on a shared thread.</summary>
     private const int LongWorkSteps = 1 << 16;
 
+    /// <summary>The number of times that a call's changes and reply are copied at once on their way to the log and the client.</summary>
+    private const int CopiesOfResult = 2;
+
     private readonly List<(int Start, int Length)>?[] _arguments = new List<(int, int)>?[MaxDepth];
+    private readonly CallMemory _memory = new();
     private CommandCall _call;
     private int _depth;
     private int _commands;
@@ -73,6 +78,8 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         transaction.Observer = this;
         try
         {
+            // The commands of another server's log can't be refused.
+            using CallMemory.Scope memory = _memory.Begin(transaction.IsReplay ? null : call.Host.Memory);
             transaction.Events = transaction.NeedsEvents && TryUseFormatLevel(FormatLevels.Extended) ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
             Call(call.Keyspace, command, reply);
@@ -82,6 +89,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
                 transaction.CountWrite(reply.Buffer.Length);
             if (transaction.NeedsStaging)
                 DemandFormatLevel(FormatLevels.Extended, $"A call that writes more than {Transaction.MaxWrittenBytes >> 20} MiB");
+            CheckMemoryForResult(reply.Buffer.Length);
         }
         catch (Exception failure)
         {
@@ -150,6 +158,14 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             throw Yield();
     }
 
+    /// <summary>Like <see cref="YieldIfShared"/>, for a handler that cannot simply return.</summary>
+    /// <exception cref="CommandException">The call must run again.</exception>
+    public void LeaveSharedThread()
+    {
+        if (_call.Host.Thread.IsShared)
+            throw Yield();
+    }
+
     /// <summary>Ends the call if its thread is shared. A handler that can block calls this first, and returns if the result is true.</summary>
     /// <exception cref="CommandException">The command is nested, and the whole call must run again.</exception>
     public bool YieldIfShared()
@@ -170,7 +186,10 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         if (_call.Host.Thread.IsShared)
             return;
         _isOutsideShard = _hasExitedShard = true;
-        _call.Host.Thread.ExitShard();
+
+        // The host can run the shard's upkeep on this thread, which must not fail because of the call.
+        using (CallMemory.Pause())
+            _call.Host.Thread.ExitShard();
     }
 
     /// <summary>Takes the shard's lock again. Call this in a finally block.</summary>
@@ -179,7 +198,8 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     {
         if (!_isOutsideShard)
             return;
-        _call.Host.Thread.EnterShard();
+        using (CallMemory.Pause())
+            _call.Host.Thread.EnterShard();
         _isOutsideShard = false;
         if (transaction.IsAborted)
             throw new CommandException("TRYAGAIN The shard lost its primary during the call") { IsFatal = true };
@@ -231,6 +251,10 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             transaction.DemandAccess(keyspace, (access & (KeyAccess.Read | KeyAccess.Scan)) != 0, (access & (KeyAccess.Write | KeyAccess.Delete)) != 0);
     }
 
+    /// <summary>Returns whether the caller has permissions on a keyspace, without auditing a denial.</summary>
+    public bool IsPermitted(string keyspace, KeyAccess access) =>
+        _call.Principal == 0 || (access & ~_call.Host.Permissions(_call.Principal, keyspace)) == KeyAccess.None;
+
     /// <summary>Returns whether the caller may write or delete keys of a keyspace.</summary>
     public bool MayChange(string keyspace) =>
         _call.Principal == 0 || (_call.Host.Permissions(_call.Principal, keyspace) & (KeyAccess.Write | KeyAccess.Delete)) != 0;
@@ -277,6 +301,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     /// <summary>A long call leaves a shared thread. On a worker it lets the shard's upkeep run, and other steps between two calls.</summary>
     void IWorkObserver.OnProgress(long nextSteps)
     {
+        CallMemory.Check();
         ICallThread thread = _call.Host.Thread;
         if (thread.IsShared || _depth == 0)
         {
@@ -296,6 +321,11 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             ? throw CommandException.CrossShard($"{Feature} needs format level {FormatLevels.Extended}, but {problem}")
             : new RemoteView(_firstRandom);
     }
+
+    /// <summary>A void evaluation has no result. Its next fetch can add as much as it has fetched so far.</summary>
+    private void CheckMemoryForResult(int replyBytes) => CallMemory.Check(transaction.Remote is { IsComplete: false } remote
+        ? remote.FetchedBytes
+        : CopiesOfResult * Math.Max(replyBytes, transaction.WrittenBytes));
 
     private void EndRemoteEvaluation(int replyBytes)
     {
@@ -359,10 +389,12 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     private static bool IsTooLong(string keyspace) =>
         keyspace.Length > MaxKeyspaceNameBytes / 3 && Encoding.UTF8.GetByteCount(keyspace) > MaxKeyspaceNameBytes;
 
-    private static string Describe(Exception failure) => failure switch
+    /// <summary>Returns the error reply for an exception that has ended a call.</summary>
+    public static string Describe(Exception failure) => failure switch
     {
         CommandException => failure.Message,
         ReplyTooLargeException => $"LIMIT a reply can have at most {RespWriter.MaxReplyBytes >> 20} MiB; read the collection in ranges",
+        CallMemoryException => $"OOM {failure.Message}",
         OutOfMemoryException => "OOM the silo has no memory left for this command",
         MalformedException => $"ERR the command is malformed: {failure.Message}",
         _ => $"ERR internal error ({failure.GetType().Name}): {failure.Message}",

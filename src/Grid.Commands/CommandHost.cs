@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
 namespace Grid.Commands;
@@ -14,6 +15,9 @@ internal sealed record CommandHost
 
     /// <summary>Returns the limits for the next call.</summary>
     public Func<CallLimits> Limits { get; init; } = static () => CallLimits.Default;
+
+    /// <summary>The memory that the calls share with those of other shards.</summary>
+    public CallMemoryPool Memory { get; init; } = CallMemoryPool.OfProcess;
 
     /// <summary>The thread that runs the calls.</summary>
     public ICallThread Thread { get; init; } = new DedicatedThread();

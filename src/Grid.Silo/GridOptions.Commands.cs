@@ -12,7 +12,10 @@ public sealed partial class GridOptions
     [Setting(Least = 10, Most = 600_000)]
     public int MaxScriptMs { get; set; } = 10_000;
 
-    /// <summary>The memory that a Lua script can allocate, including garbage. A script that exceeds it fails and changes nothing.</summary>
+    /// <summary>
+    /// The memory that a Lua script can allocate, including garbage. A script that exceeds it fails and changes nothing. All running commands
+    /// together are also limited to a third of the silo's free memory.
+    /// </summary>
     [Setting(Least = 1 << 20, Most = 64L << 30)]
     public long MaxScriptBytes { get; set; } = 1L << 30;
 

@@ -1,5 +1,6 @@
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Queries;
 using Grid.Storage;
 
@@ -54,6 +55,7 @@ internal sealed class SiloQueryRun
     {
         try
         {
+            using CallMemory.Scope memory = new CallMemory().Begin(CallMemoryPool.OfProcess);
             RowCollector collector = RecentQueries.Shared.Take(request.Query);
             collector.Begin(request.After, bound: []);
             SiloResult result = new SiloQueryRun(request, shards, collector, clockMs).Merge();
@@ -63,7 +65,7 @@ internal sealed class SiloQueryRun
                 RecentQueries.Shared.Return(collector);
             return result;
         }
-        catch (Exception failure) when (failure is CommandException or MalformedException)
+        catch (Exception failure) when (failure is CommandException or MalformedException or CallMemoryException)
         {
             return request.Decline();
         }

@@ -38,6 +38,8 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Whether anything has been requested yet.</summary>
     public bool HasFetched => _round > 0;
 
+    public long FetchedBytes => _fetchedBytes;
+
     /// <summary>The shards of the keys that the call uses.</summary>
     public IEnumerable<int> Shards => _entries.Select(static entry => entry.Shard).Distinct();
 

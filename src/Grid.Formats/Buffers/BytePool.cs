@@ -33,7 +33,7 @@ internal sealed class BytePool : ArrayPool<byte>
     }
 
     /// <summary>The pool of this process.</summary>
-    public static BytePool Instance { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, Environment.ProcessorCount);
+    public static BytePool Instance { get; } = new(Heap.LimitBytes, Environment.ProcessorCount);
 
     /// <inheritdoc/>
     public override byte[] Rent(int minimumLength) =>
@@ -71,6 +71,7 @@ internal sealed class BytePool : ArrayPool<byte>
             }
         }
 
+        CallMemory.Check(length);
         return GC.AllocateUninitializedArray<byte>((int)length);
     }
 }

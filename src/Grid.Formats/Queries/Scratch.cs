@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
@@ -30,7 +31,12 @@ internal sealed class Scratch
         if (Length + count > MaxBytes)
             throw new EvaluationException($"it needs more than {MaxBytes >> 20} MiB of intermediate values");
         if (Length + count > _bytes.Length)
-            _bytes = GC.AllocateUninitializedArray<byte>((int)Math.Clamp(2 * (Length + count), 512, MaxBytes));
+        {
+            int length = (int)Math.Clamp(2 * (Length + count), 512, MaxBytes);
+            CallMemory.Check(length);
+            _bytes = GC.AllocateUninitializedArray<byte>(length);
+        }
+
         return _bytes.AsSpan(Length);
     }
 
@@ -71,7 +77,12 @@ internal sealed class Scratch
     public ReadOnlySpan<char> CharsOf(in QueryValue text, out Span<char> room)
     {
         if (_chars.Length < 2 * text.Bytes.Length)
-            _chars = new char[Math.Max(256, 2 * text.Bytes.Length)];
+        {
+            int capacity = Math.Max(256, 2 * text.Bytes.Length);
+            CallMemory.Check((long)capacity * sizeof(char));
+            _chars = new char[capacity];
+        }
+
         int length = Encoding.UTF8.GetChars(text.Bytes, _chars);
         room = _chars.AsSpan(length, length);
         return _chars.AsSpan(0, length);

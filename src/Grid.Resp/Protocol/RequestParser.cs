@@ -37,6 +37,9 @@ internal sealed class RequestParser
     /// <inheritdoc cref="Encoded"/>
     public CommandArguments Arguments => new(Encoded, CollectionsMarshal.AsSpan(_ranges));
 
+    /// <summary>The size of the command that has been received in part.</summary>
+    public int UnfinishedBytes => _argumentsLeft > 0 ? Encoded.Length : 0;
+
     /// <summary>Consumes input up to the end of the next command.</summary>
     /// <param name="input">The input, which is advanced.</param>
     /// <param name="isAnonymous">Whether the client must still authenticate, which lowers the limits.</param>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using Grid.Formats.Buffers;
 using Grid.Resp.Scripting;
 using Grid.Resp.Scripting.Compiler;
 
@@ -13,7 +14,10 @@ namespace Grid.Resp.Sessions;
 internal sealed class LoadedScripts
 {
     /// <summary>The limits of each of the two kinds.</summary>
-    public const int MaxScripts = 10_000, MaxBytes = 32 << 20;
+    public const int MaxScripts = 10_000;
+
+    /// <inheritdoc cref="MaxScripts"/>
+    private static readonly long MaxBytes = Heap.Cap(32 << 20, part: 32);
 
     private readonly RecentScripts<string, byte[]> _loaded = new(MaxScripts, MaxBytes, StringComparer.OrdinalIgnoreCase);
     private readonly RecentScripts<string, byte[]> _evaluated = new(MaxScripts, MaxBytes, StringComparer.OrdinalIgnoreCase);

@@ -11,11 +11,16 @@ internal sealed class QueuedTransaction(string keyspace)
     public const int MaxCommands = 100_000;
     public const int MaxBytes = 60 << 20;
 
+    private const int CommandOverheadBytes = 160;
+
     private string _keyspace = keyspace;
     private long _bytes;
 
     /// <summary>The commands, each with the keyspace that the SELECT commands before it have chosen.</summary>
     public List<(RespCommand Command, RespRequest Request, string Keyspace)> Commands { get; } = [];
+
+    /// <summary>An estimate of the memory that the commands take.</summary>
+    public long MemoryBytes => _bytes + (Commands.Count * CommandOverheadBytes);
 
     /// <summary>Whether a command was rejected, so that EXEC must not run any.</summary>
     public bool HasFailed { get; set; }

@@ -1,3 +1,5 @@
+using Grid.Formats.Buffers;
+
 namespace Grid.Resp.Sessions;
 
 /// <summary>Limits the memory that all connections of a RESP port hold in unread replies and in commands that have not started.</summary>
@@ -13,7 +15,7 @@ internal sealed class RespBuffers(long maxBytes)
 
     private const long MaxPauseOutputBytes = 64 << 20;
 
-    /// <summary>Enough for the largest reply.</summary>
+    /// <summary>Enough for the largest reply, if the heap has three times as much.</summary>
     private const long MinDefaultBytes = 128 << 20;
 
     private readonly Lock _lock = new();
@@ -23,7 +25,7 @@ internal sealed class RespBuffers(long maxBytes)
     private long _bytes;
 
     /// <summary>A quarter of the memory that is available to the process.</summary>
-    public static long DefaultMaxBytes => Math.Max(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, MinDefaultBytes);
+    public static long DefaultMaxBytes => Math.Max(Heap.LimitBytes / 4, Heap.Cap(MinDefaultBytes, part: 3));
 
     public long Bytes => Volatile.Read(ref _bytes);
 
@@ -32,16 +34,22 @@ internal sealed class RespBuffers(long maxBytes)
     /// <summary>The unwritten output from which a connection starts no further command.</summary>
     public long PauseOutputBytes => IsScarce ? UnitBytes : _pauseOutputBytes;
 
-    /// <summary>The memory of one connection. Each of its two amounts must be set by one thread at a time.</summary>
+    /// <summary>The memory of one connection. Each of its amounts must be set by one thread at a time.</summary>
     internal sealed class Account(RespBuffers buffers, IRespPeer peer) : IDisposable
     {
         private long _input;
+        private long _unfinished;
         private long _output;
         private bool _isClosed;
 
         private IRespPeer Peer => peer;
 
+        private long Bytes => _input + _unfinished + _output;
+
         public void SetInput(long bytes) => Set(ref _input, bytes);
+
+        /// <summary>Sets the size of the command that is being received and of the transaction that is being queued.</summary>
+        public void SetUnfinished(long bytes) => Set(ref _unfinished, bytes);
 
         public void SetOutput(long bytes) => Set(ref _output, bytes);
 
@@ -68,8 +76,8 @@ internal sealed class RespBuffers(long maxBytes)
                 if (_isClosed)
                     return null;
                 buffers._bytes += growth;
-                _ = _input + _output > 0 ? buffers._holders.Add(this) : buffers._holders.Remove(this);
-                Account? largest = buffers._bytes > buffers._maxBytes ? buffers._holders.MaxBy(static one => one._input + one._output) : null;
+                _ = Bytes > 0 ? buffers._holders.Add(this) : buffers._holders.Remove(this);
+                Account? largest = buffers._bytes > buffers._maxBytes ? buffers._holders.MaxBy(static one => one.Bytes) : null;
                 largest?.Close();
                 return largest;
             }
@@ -79,7 +87,7 @@ internal sealed class RespBuffers(long maxBytes)
         {
             _isClosed = true;
             if (buffers._holders.Remove(this))
-                buffers._bytes -= _input + _output;
+                buffers._bytes -= Bytes;
         }
     }
 }

@@ -364,6 +364,7 @@ internal sealed class RespSession : IDisposable
         {
             _isAdvancing = false;
             _parser.Trim();
+            _account.SetUnfinished(_parser.UnfinishedBytes + (State.Transaction?.MemoryBytes ?? 0));
             _reply.Clear(isReused: false);
         }
     }

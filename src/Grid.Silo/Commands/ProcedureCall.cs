@@ -39,7 +39,7 @@ internal sealed class ProcedureCall(CommandContext context, GridOptions options,
             }
         }
 
-        throw CommandErrors.Of(_fatal.SourceException is CommandException error ? error.Message : $"ERR {_fatal.SourceException.Message}", keyspace);
+        throw CommandErrors.Of(CommandContext.Describe(_fatal.SourceException), keyspace);
     }
 
     /// <summary>Ends the call, and throws the error that it cannot recover from, if there was one.</summary>
@@ -64,6 +64,7 @@ internal sealed class ProcedureCall(CommandContext context, GridOptions options,
         if (++_operations > options.MaxProcedureOperations)
             throw Exceeded($"run at most {options.MaxProcedureOperations} operations", nameof(GridOptions.MaxProcedureOperations));
         CountBytes(command.Length);
+        CallMemory.Check();
         replies.Truncate(0);
         if (!context.TryCall(keyspace, command, new RespWriter(replies, isResp3: true)))
             LastError = System.Text.Encoding.UTF8.GetString(new RespReader(replies.Span).Read().Text);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Commands;
@@ -110,6 +111,8 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
         call.End();
         if (thrown is null)
             return;
+        if (thrown is CallMemoryException)
+            ExceptionDispatchInfo.Throw(thrown);
         if (thrown is GridAccessDeniedException && call.LastError is { } denial && denial.StartsWith("NOPERM ", StringComparison.Ordinal))
             throw new CommandException(denial) { IsFatal = true };
         if (ShouldLog(procedure.Name, isSlow: false))

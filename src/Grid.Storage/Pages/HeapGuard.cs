@@ -1,3 +1,5 @@
+using Grid.Formats.Buffers;
+
 namespace Grid.Storage.Pages;
 
 /// <summary>
@@ -12,15 +14,10 @@ internal sealed class HeapGuard(long limitBytes, Func<bool, long> measure)
     /// <summary>Measuring takes microseconds, so small arrays share a measurement.</summary>
     private const int MeasureEveryBytes = 1 << 20;
 
-    private readonly long _headroomBytes = Math.Clamp(limitBytes / 10, 12 << 20, 64 << 20);
+    private readonly long _headroomBytes = Heap.HeadroomOf(limitBytes);
     private long _unmeasuredBytes;
 
-    public static HeapGuard OfProcess() => new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, static collects =>
-    {
-        if (collects)
-            GC.Collect();
-        return GC.GetTotalMemory(forceFullCollection: false);
-    });
+    public static HeapGuard OfProcess() => new(Heap.LimitBytes, Heap.Measure);
 
     /// <summary>Returns whether data of this size would fit without a collection.</summary>
     public bool HasCapacityFor(long bytes) => Fits(bytes, collects: false);

@@ -1,5 +1,6 @@
 using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Resp.Hosting;
 
 namespace Grid.Resp.Scripting.Runtime;
@@ -8,6 +9,7 @@ namespace Grid.Resp.Scripting.Runtime;
 /// <remarks>
 /// All work is reported in steps, and the limits are checked after a fixed number of them. A pause of the process must not fail a short
 /// script, so the longest interval between two checks does not count. Memory is what the thread allocates, including garbage.
+/// The memory that the script holds also counts toward the <see cref="CallMemoryPool"/> of all calls.
 /// </remarks>
 internal sealed class ScriptBudget
 {
@@ -30,6 +32,9 @@ internal sealed class ScriptBudget
 
     /// <summary>The time since the start, as of the last check.</summary>
     public TimeSpan Elapsed { get; private set; }
+
+    /// <summary>The memory that the script has allocated, including garbage.</summary>
+    public long AllocatedBytes => GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore;
 
     private double RunningMs => (Elapsed - _longestInterval).TotalMilliseconds;
 
@@ -78,13 +83,14 @@ internal sealed class ScriptBudget
         if (elapsed - Elapsed > _longestInterval)
             _longestInterval = elapsed - Elapsed;
         (Elapsed, _steps) = (elapsed, 0);
-        if (GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore + plannedBytes > _maxBytes)
+        if (AllocatedBytes + plannedBytes > _maxBytes)
             throw Exceeded($"allocate at most {_maxBytes >> 20} MiB", nameof(IRespSettings.MaxScriptBytes));
         if (RunningMs > _registrationEndMs)
             throw new CommandException($"ERR FUNCTION LOAD timeout: a library must register its functions within {MaxRegistrationMs} ms");
         if (RunningMs > _maxMs)
             throw Exceeded($"run for at most {_maxMs} ms", nameof(IRespSettings.MaxScriptMs));
         _context!.YieldIfNeeded();
+        CallMemory.Check(plannedBytes);
     }
 
     private static CommandException Exceeded(string limit, string setting) =>
