@@ -29,4 +29,25 @@ public sealed class LockWakeTests(GrainSilo silo)
         });
         await (await waiting).DisposeAsync();
     }
+
+    [Fact]
+    public async Task The_waiters_of_many_locks_sleep_until_a_renewal_is_overdue()
+    {
+        const int Locks = 150;
+        TimeSpan lease = TimeSpan.FromHours(1);
+        string[] names = [.. Enumerable.Range(0, Locks).Select(static i => $"quiet {i}")];
+        HeldLock[] held = await Task.WhenAll(names.Select(name => silo.Grid.GetLock(name, lease).AcquireAsync(Token).AsTask()));
+        int longSleeps = 0;
+        LockTable table = new(silo.Grid, new AdjustedTime(TimeProvider.System) { MapDelay = CountAndStop });
+        Task<HeldLock>[] waiting = [.. names.Select(name => new GridLock(table, name, lease).AcquireAsync(Token).AsTask())];
+        await Until.TrueAsync("the waiters sleep", () => Volatile.Read(ref longSleeps) >= Locks);
+        await Task.WhenAll(held.Select(static one => one.DisposeAsync().AsTask()));
+        await Task.WhenAll((await Task.WhenAll(waiting).WaitAsync(Token)).Select(static one => one.DisposeAsync().AsTask()));
+
+        TimeSpan CountAndStop(TimeSpan delay)
+        {
+            Interlocked.Add(ref longSleeps, delay > lease / 3 && delay <= lease / 2 ? 1 : 0);
+            return delay == TimeSpan.Zero ? delay : Timeout.InfiniteTimeSpan;
+        }
+    }
 }

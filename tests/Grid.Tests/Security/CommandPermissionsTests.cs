@@ -41,6 +41,20 @@ public sealed class CommandPermissionsTests : IDisposable
         Assert.Equal(["User 'reader' does not have permission to run a command that needs Write on keyspace 'orders'"], _audit.Lines);
     }
 
+    [Theory]
+    [InlineData("reader", true, KeyList.Flags, false)]
+    [InlineData("writer", true, KeyList.Flags, true)]
+    [InlineData("reader", false, KeyList.Flags, true)]
+    [InlineData("reader", true, OperationFlags.KeysOnly, true)]
+    public void A_user_who_may_read_keys_may_wait_for_them_by_name(string user, bool hasKeyList, OperationFlags flags, bool isRefused)
+    {
+        PooledBuffer batch = Requests.Build([]);
+        Operation poll = new() { Kind = OperationKind.Changes, Flags = flags, Key = hasKeyList ? KeyList.Encode([1, 2]) : [] };
+        new OperationWriter(batch).Write("orders", poll);
+        RequestHeader.PatchCount(batch, 1);
+        Assert.Equal(isRefused, BatchPermissions.Refuse(_callers.Users.Find(user)!, batch) is not null);
+    }
+
     [Fact]
     public void An_extension_command_needs_permissions_on_every_keyspace_that_it_uses()
     {
