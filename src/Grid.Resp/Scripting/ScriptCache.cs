@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Resp.Scripting.Compiler;
 using Grid.Resp.Scripting.Runtime;
 
@@ -19,10 +20,8 @@ internal sealed class ScriptCache
 {
     public const int MaxScripts = 1024;
 
-    /// <summary>The name of a library's code in error messages.</summary>
-    public const string LibraryChunkName = "user_function";
-
-    private const int MaxSourceBytes = 4 << 20;
+    /// <summary>Compiled code can take 30 times the memory of its source.</summary>
+    private static readonly long MaxSourceBytes = Heap.Cap(4 << 20, part: 512);
 
     private readonly RecentScripts<ulong, (byte[] Source, CompiledScript Script)> _scripts = new(MaxScripts, MaxSourceBytes);
 
@@ -64,7 +63,7 @@ internal sealed class ScriptCache
         if (!text.StartsWith("#!", StringComparison.Ordinal) || end < 0)
             throw new CommandException($"ERR {(text.StartsWith("#!", StringComparison.Ordinal) ? "Invalid" : "Missing")} library metadata");
         string name = ParseLibraryName(LuaValues.ToUnicode(text.AsSpan(0, end)));
-        return ScriptCompiler.TryCompile(text[end..], LibraryChunkName, out string error) is { } code
+        return ScriptCompiler.TryCompile(text[end..], ScriptCompiler.LibraryChunkName, out string error) is { } code
             ? new CompiledScript(code, IsReadOnly: false) { LibraryName = name }
             : throw new CommandException($"ERR Error compiling function: {LuaValues.ToUnicode(error)}");
     }

@@ -20,10 +20,13 @@ internal sealed class ScriptCommands
     /// <param name="time">The clock for the time limit.</param>
     /// <param name="options">Returns the current settings.</param>
     public ScriptCommands(ILogger logger, TimeProvider time, Func<IRespSettings> options) =>
-        _engine = new(() => new ScriptEngine(logger, time, options, Topics));
+        _engine = new(() => new ScriptEngine(logger, time, options, Topics, Port));
 
     /// <summary>The topics that scripts publish to, or null if they cannot publish.</summary>
     public ScriptTopics? Topics { get; init; }
+
+    /// <summary>Runs the commands of the Redis port for scripts, or null if they can call only the data commands.</summary>
+    public IScriptPort? Port { get; init; }
 
     public IEnumerable<CommandSpec> Commands =>
     [

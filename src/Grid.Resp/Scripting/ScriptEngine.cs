@@ -11,7 +11,7 @@ namespace Grid.Resp.Scripting;
 
 /// <summary>Runs scripts, each in the sandbox of the calling thread.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IRespSettings> options, ScriptTopics? topics)
+internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IRespSettings> options, ScriptTopics? topics, IScriptPort? port)
 {
     private const int MaxErrorLength = 8192;
 
@@ -33,7 +33,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     /// <exception cref="CommandException">The script failed.</exception>
     public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite, bool isFunction)
     {
-        using ScriptCall call = new(context, topics, options, logger);
+        using ScriptCall call = new(context, topics, options, logger) { Port = port };
         Sandbox sandbox = Begin(call);
         try
         {
@@ -44,12 +44,14 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
             LuaValue result = isFunction
                 ? sandbox.Interpreter.Call(FindFunction(sandbox, script, LuaValues.FromBytes(arguments[count])), keyTable, others)
                 : sandbox.Execute(script.Code, keyTable, others);
+            if (isFunction)
+                call.Library.CheckCounters();
             ScriptMessages.Write(context.Reply, call.Messages);
             ScriptReplies.Write(context.Reply, result, call.IsResp3);
         }
         catch (ScriptError error)
         {
-            string chunk = isFunction ? ScriptCache.LibraryChunkName : ScriptCompiler.ChunkName;
+            string chunk = isFunction ? ScriptCompiler.LibraryChunkName : ScriptCompiler.ChunkName;
             throw new CommandException($"{TextOf(error)} script: on @{chunk}:{error.Line}.");
         }
         finally
@@ -99,7 +101,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         if (writes && !sandbox.Run.CanWrite)
             throw new CommandException("ERR Can not execute a script with write flag using *_ro command.");
         sandbox.Run.CanWrite = writes;
-        LibraryState.Freeze(function.Callback);
+        LibraryState.Mark(function.Callback);
         return function.Callback;
     }
 
@@ -129,6 +131,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     {
         Sandbox sandbox = new();
         BaseLibrary.AddTo(sandbox);
+        CoroutineLibrary.AddTo(sandbox);
         StringLibrary.AddTo(sandbox);
         TableLibrary.AddTo(sandbox);
         MathLibrary.AddTo(sandbox);

@@ -27,6 +27,7 @@ internal static class KeyspaceCensus
                     : report with
                     {
                         Entries = report.Entries + statistics.Entries,
+                        WithExpiry = report.WithExpiry + statistics.EntriesWithExpiry,
                         DataBytes = report.DataBytes + statistics.KeyBytes + statistics.ValueBytes,
                         MemoryBytes = report.MemoryBytes + statistics.MemoryBytes,
                         Shares = name is null ? [] : [.. report.Shares, new KeyspaceShare(hosted.Shard, host.Silo, statistics.Entries, statistics.MemoryBytes)],
@@ -45,6 +46,7 @@ internal static class KeyspaceCensus
     {
         Name = one.Name,
         Entries = one.Entries + other.Entries,
+        WithExpiry = one.WithExpiry + other.WithExpiry,
         DataBytes = one.DataBytes + other.DataBytes,
         MemoryBytes = one.MemoryBytes + other.MemoryBytes,
         ReplicaMemoryBytes = one.ReplicaMemoryBytes + other.ReplicaMemoryBytes,

@@ -1,3 +1,4 @@
+using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
@@ -45,7 +46,14 @@ internal static class RespServices
         return new ScriptCommands(provider.GetRequiredService<ILogger<ScriptCommands>>(), TimeProvider.System, () => host.Settings)
         {
             Topics = new ScriptTopics(host),
+            Port = new ScriptPort(provider.GetRequiredService<RespServer>, () => CountKeysAsync(provider)),
         };
+    }
+
+    private static async Task<IReadOnlyList<KeyspaceReport>> CountKeysAsync(IServiceProvider provider)
+    {
+        IGridOperatorGrain cluster = provider.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0);
+        return (await cluster.GetKeyspacesAsync(name: null).ConfigureAwait(false)).Keyspaces;
     }
 
     /// <summary>Adds the commands that run scripts to those of the primaries.</summary>

@@ -35,6 +35,7 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
         Assert.Equal("world", Encoding.UTF8.GetString((await orders.GetAsync("hello"u8, cancellationToken: Token))!));
         Assert.StartsWith("WRONGTYPE", await client.CallAsync("GET list"), StringComparison.Ordinal);
         Assert.Contains("db1:keys=3,expires=0", await client.CallAsync("INFO keyspace"), StringComparison.Ordinal);
+        Assert.Contains("db1:keys=3,expires=0", await client.CallAsync("EVAL \"return redis.call('info')\" 1 hello"), StringComparison.Ordinal);
         Assert.Equal(["hello", "list", "native"], (await client.CallAsync("KEYS *")).Split(' ').Order());
         Assert.Equal("OK;0;nil;0", await client.CallAsync("FLUSHDB", "DBSIZE", "GET hello", "WAIT 1 1"));
     }

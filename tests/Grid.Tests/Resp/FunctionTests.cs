@@ -63,21 +63,32 @@ public sealed class FunctionTests : IDisposable
     [InlineData("n = n + 1")]
     [InlineData("count()")]
     [InlineData("pcall(count)")]
-    [InlineData("t.inner.x = 1")]
     [InlineData("t.count()")]
-    [InlineData("next(keyed).x = 1")]
-    [InlineData("rawset(t, 1, 1)")]
-    [InlineData("table.insert(t, 1)")]
-    [InlineData("table.remove(t)")]
-    [InlineData("table.sort(t)")]
-    [InlineData("setmetatable(t, {})")]
-    [InlineData("setmetatable({}, {__newindex = t}).x = 1")]
-    public void A_function_that_changes_its_library_fails_and_writes_nothing(string change)
+    [InlineData("t[1] = t[1]-1")]
+    [InlineData("t.inner[k[1]] = (t.inner[k[1]] or 0) + 1")]
+    [InlineData("next(keyed).x = ( next(keyed).x or 0 ) + 1")]
+    public void A_function_that_counts_in_its_library_fails_and_writes_nothing(string change)
     {
-        Change(_first, Load("state", "local n, keyed = 0, {[{}] = 1} local function count() n = n + 1 end " +
-            "local t = {2, 1, inner = {}, count = count} t.self = t " +
-            $"redis.register_function('f', function(k) redis.call('set', k[1], 1) {change} end)"));
-        Assert.Matches(@"^-ERR A function can't change a variable or table of its library.*:2\. \$-1$", _second.Call("FCALL f 1 a", "GET a"));
+        LoadWithVariables($"redis.call('set', k[1], 1) {change}");
+        Assert.Matches(@"^-ERR A function can't count in a variable or table of its library.*:2\. \$-1$", _second.Call("FCALL f 1 a", "GET a"));
+    }
+
+    [Theory]
+    [InlineData("n = 0 count() count() return n", 2)]
+    [InlineData("count() local depth = n n = n - 1 return depth", 1)]
+    [InlineData("n = #k + 4 return n", 5)]
+    [InlineData("t.encode = t.encode or cjson.encode return #t.encode({1})", 3)]
+    [InlineData("t.inner[k[1]] = t.inner[k[1]] or redis.sha1hex(k[1]) return #t.inner.a", 40)]
+    [InlineData("t.sum = 0 for i = 1, 3 do t.sum = t.sum + i end return t.sum", 6)]
+    [InlineData("next(keyed).x = 1 return next(keyed).x", 1)]
+    [InlineData("rawset(t, 1, 7) return t[1]", 7)]
+    [InlineData("table.insert(t, 9) table.sort(t) return table.remove(t)", 9)]
+    [InlineData("setmetatable(t, {__index = keyed}) keyed.x = 8 return t.x", 8)]
+    [InlineData("setmetatable({}, {__newindex = t}).x = 1 return t.x", 1)]
+    public void A_function_can_assign_to_the_variables_of_its_library(string body, int result)
+    {
+        LoadWithVariables(body);
+        Assert.Equal($":{result} :{result}", _second.Call("FCALL f 1 a", "FCALL f 1 a"));
     }
 
     [Fact]
@@ -163,4 +174,8 @@ public sealed class FunctionTests : IDisposable
     }
 
     private void PassLease() => _rig.Time.AdvanceTo(_rig.Time.NowMs + (long)(2 * FunctionStore.Lease.TotalMilliseconds));
+
+    private void LoadWithVariables(string body) => Change(_first, Load("state", "local n, keyed = 0, {[{}] = 1} " +
+        "local function count() n = n + 1 end local t = {2, 1, inner = {}, count = count} t.self = t " +
+        $"redis.register_function('f', function(k) {body} end)"));
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Commands;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Resp.Scripting;
 using Grid.Resp.Scripting.Runtime;
@@ -68,6 +69,7 @@ public sealed class ScriptTests : IDisposable
     [InlineData("local function f() return 1 + f() end f()", "-ERR user_script:1: stack overflow")]
     [InlineData("local function f() table.sort({1, 2}, f) end f()", "-ERR user_script:1: stack overflow")]
     [InlineData("local t = setmetatable({}, {__index = function(t, k) return t[k] end}) return t.x", "-ERR user_script:1: stack overflow")]
+    [InlineData("local function f() error(select(2, coroutine.resume(coroutine.create(f))), 0) end f()", "-ERR stack overflow")]
     [InlineData("local function f() ('a'):gsub('.', f) end f()", "-ERR user_script:1: stack overflow")]
     [InlineData("local function f(...) return f(1, unpack({}, 1, 1e5), ...) + 1 end f(unpack({}, 1, 1e5))", "-ERR user_script:1: stack overflow")]
     [InlineData("local t = {} for i = 1, 1e9 do t[i] = i end", "-LIMIT a script can allocate")]
@@ -88,6 +90,8 @@ public sealed class ScriptTests : IDisposable
     [InlineData("return ('a'):rep(40):match(('a*'):rep(40) .. 'b')")]
     [InlineData("return ('a'):rep(2^17):find(('a'):rep(2^16) .. 'b', 1, true)")]
     [InlineData("repeat until false")]
+    [InlineData("local f = coroutine.wrap(function() while true do coroutine.yield() end end) while true do f() end")]
+    [InlineData("coroutine.resume(coroutine.create(function() while true do end end))")]
     [InlineData("for i = 1, 1, 0 do end")]
     [InlineData("for _ in type, 1 do end")]
     [InlineData("local function f() return f() end f()")]
@@ -102,6 +106,29 @@ public sealed class ScriptTests : IDisposable
         _clock.AutoAdvanceAmount = TimeSpan.FromMilliseconds(10);
         Assert.StartsWith("-LIMIT a script can run", Eval(script), StringComparison.Ordinal);
         Assert.StartsWith("-LIMIT a script can run", Eval("while true do end"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("local t, s = {}, ('x'):rep(500) for i = 1, 1e12 do t[i] = s .. i end")]
+    [InlineData("pcall(string.rep, 'x', 2^24)")]
+    [InlineData("for i = 1, 1e6 do redis.pcall('set', i, 1) end")]
+    [InlineData("redis.pcall('setrange', 'a', 2^25, 'x')")]
+    [InlineData("local t = {('x'):rep(2^16)} for i = 1, 8 do t = {t, t} end return t")]
+    [InlineData("coroutine.resume(coroutine.create(function() local t = {} while true do t = {t} end end))")]
+    public void A_script_fails_before_it_fills_the_heap(string script)
+    {
+        _rig.Host = _rig.Host with { Memory = new CallMemoryPool(heapBytes: 100 << 20, measure: static _ => 90 << 20) };
+        Assert.StartsWith("-OOM the running commands", Eval($"redis.call('set', 'a', 1) {script}"), StringComparison.Ordinal);
+        Assert.Equal("[0, 1048576]", Eval("return {redis.call('exists', 'a'), #('x'):rep(2^20)}"));
+    }
+
+    [Fact]
+    public void A_command_fails_before_its_reply_fills_the_heap()
+    {
+        _rig.Run("SETRANGE", "a", "1000000", "x");
+        _rig.Host = _rig.Host with { Memory = new CallMemoryPool(heapBytes: 100 << 20, measure: static _ => 90 << 20) };
+        Assert.StartsWith("-OOM", _rig.Run(["MGET", .. Enumerable.Repeat("a", 10)]), StringComparison.Ordinal);
+        Assert.StartsWith("*1", _rig.Run("MGET", "a"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -45,6 +45,9 @@ public sealed record KeyspaceReport
 
     /// <summary>The number of evicted entries.</summary>
     [Id(12)] public long Evicted { get; init; }
+
+    /// <summary>The number of entries that have an expiry. A silo of version 0.3.0 reports none.</summary>
+    [Id(13)] internal long WithExpiry { get; init; }
 }
 
 /// <summary>The size of a keyspace at one shard's primary.</summary>

@@ -175,7 +175,11 @@ internal sealed class FunctionBuilder(Lexer lexer, FunctionBuilder? parent)
         Reserve(Math.Max(count, 0) - 1);
     }
 
-    public void Assign(Expression target, Expression value, int? line = null)
+    /// <param name="target">The variable or field.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="line">The line of the assignment, if it is not that of the last token.</param>
+    /// <param name="isCounter">Whether to emit <see cref="Operation.NoteCounter"/>.</param>
+    public void Assign(Expression target, Expression value, int? line = null, bool isCounter = false)
     {
         if (target.Kind == ExpressionKind.Local)
         {
@@ -184,6 +188,8 @@ internal sealed class FunctionBuilder(Lexer lexer, FunctionBuilder? parent)
         }
 
         int operand = ToOperand(value);
+        if (isCounter && target.Kind != ExpressionKind.Global)
+            Emit(new(Operation.NoteCounter, 0));
         Describe(target.Index, target.TableName);
         Instruction store = target.Kind switch
         {

@@ -36,6 +36,8 @@ internal sealed class Lexer(string source, string chunkName)
 
     public string ChunkName => chunkName;
 
+    public ReadOnlySpan<char> Source => source;
+
     public Token Current { get; private set; }
 
     /// <summary>The line of the last token that was consumed.</summary>

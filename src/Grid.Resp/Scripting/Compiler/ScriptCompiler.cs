@@ -7,6 +7,9 @@ internal sealed class ScriptCompiler
 {
     public const string ChunkName = "user_script";
 
+    /// <summary>The name of a library's code in error messages.</summary>
+    public const string LibraryChunkName = "user_function";
+
     /// <summary>The maximum length of a script, which bounds the time to compile it.</summary>
     public const int MaxLength = 256 << 10;
 
@@ -306,6 +309,7 @@ internal sealed class ScriptCompiler
 
     private void CallOrAssignment()
     {
+        int start = _lexer.Current.Start;
         Expression first = _expressions.ParseSuffixed();
         if (first.Kind == ExpressionKind.Multiple)
         {
@@ -317,15 +321,30 @@ internal sealed class ScriptCompiler
         AddTarget(targets, first);
         while (_lexer.Accept(","))
             AddTarget(targets, _expressions.ParseSuffixed());
-        _lexer.Expect("=");
+        Token equals = _lexer.Expect("=");
+        bool isCounter = _lexer.ChunkName == LibraryChunkName && targets.Count == 1
+            && IsCounter(_lexer.Source[start..equals.Start].TrimEnd(), _lexer.Source[_lexer.Current.Start..]);
         int values = Code.Free, unassigned = targets.Count;
         Expression last = _expressions.ParseList(out int count);
         if (count == targets.Count)
-            Code.Assign(targets[--unassigned], last);
+            Code.Assign(targets[--unassigned], last, isCounter: isCounter);
         else
             PushExactly(targets.Count, last, count);
         while (--unassigned >= 0)
             Code.Assign(targets[unassigned], new Expression(ExpressionKind.Operand, values + unassigned));
+    }
+
+    /// <summary>Returns whether the source of a value starts with <c>target +</c> or <c>(target or initial) +</c>, or subtracts.</summary>
+    private static bool IsCounter(ReadOnlySpan<char> target, ReadOnlySpan<char> value)
+    {
+        bool hasInitial = value.StartsWith('(');
+        value = hasInitial ? value[1..].TrimStart() : value;
+        if (!value.StartsWith(target))
+            return false;
+        value = value[target.Length..].TrimStart();
+        if (hasInitial && value.StartsWith("or ", StringComparison.Ordinal))
+            value = value[(value.IndexOf(')') + 1)..].TrimStart();
+        return value is ['+', ..] or ['-', not '-', ..];
     }
 
     /// <summary>Targets are assigned from right to left, so in <c>t[i], i = 1, 2</c> the field needs a copy of the local.</summary>

@@ -21,10 +21,13 @@ internal static class BaseLibrary
         Dictionary<string, LibraryFunction> functions = new()
         {
             ["assert"] = static a => a.Any(0).IsTrue ? a.Return(a.All) : throw ScriptError.At(a.Has(1) ? a.String(1) : "assertion failed!"),
+            ["collectgarbage"] = CollectGarbage,
             ["error"] = Error,
+            ["gcinfo"] = static a => a.Return(Sandbox.Current.Budget.AllocatedBytes >> 10),
             ["getmetatable"] = static a => a.Return(VisibleMetatableOf(a.Any(0))),
             ["ipairs"] = static a => a.Return(NextElement, a.Table(0), 0),
-            ["loadstring"] = LoadString,
+            ["load"] = Load,
+            ["loadstring"] = static a => Compile(a, a.String(0), a.Has(1) ? a.String(1) : a.String(0)),
             ["pairs"] = static a => a.Return(NextPair, a.Table(0), LuaValue.Nil),
             ["pcall"] = ProtectedCall,
             ["rawequal"] = static a => a.Return(a.Any(0).Is(a.Any(1))),
@@ -162,12 +165,43 @@ internal static class BaseLibrary
         return results.Length;
     }
 
-    private static int LoadString(LuaArguments a)
+    /// <summary>The runtime collects garbage by itself, so the options only reply as in Lua.</summary>
+    private static int CollectGarbage(LuaArguments a) => (a.Has(0) ? a.String(0) : "collect") switch
     {
-        string source = a.String(0);
+        "collect" or "stop" or "restart" => a.Return(0),
+        "count" => a.Return(Sandbox.Current.Budget.AllocatedBytes / 1024.0),
+        "step" => a.Return(true),
+        "setpause" or "setstepmul" => a.Return(200),
+        var option => throw a.Bad(0, $"invalid option '{option}'"),
+    };
+
+    /// <summary>Compiles the pieces that a function returns.</summary>
+    private static int Load(LuaArguments a)
+    {
+        LuaValue reader = a.Function(0);
+        string name = a.Has(1) ? a.String(1) : "=(load)";
+        Interpreter interpreter = Sandbox.Current.Interpreter;
+        TextBuilder source = new();
+        while (source.Length <= ScriptCompiler.MaxLength)
+        {
+            interpreter.Stack.Values[a.Start] = reader;
+            if (interpreter.TryCallAt(a.Start, arguments: 0, out LuaValue error) is not { } results)
+                return a.Return(LuaValue.Nil, error);
+            if (results == 0 || a[0] is { IsNil: true } or { AsString: "" })
+                break;
+            if (LuaValues.TryText(a[0]) is not { } piece)
+                return a.Return(LuaValue.Nil, $"{interpreter.Stack.PositionOf(level: 1)}reader function must return a string");
+            source.Append(piece);
+        }
+
+        return Compile(a, source.ToString(), name);
+    }
+
+    private static int Compile(LuaArguments a, string source, string name)
+    {
         if (source.Length > ScriptCompiler.MaxLength)
             return a.Return(LuaValue.Nil, "the chunk is too long");
-        Prototype? code = ScriptCompiler.TryCompile(source, ChunkNameOf(a.Has(1) ? a.String(1) : source), out string error);
+        Prototype? code = ScriptCompiler.TryCompile(source, ChunkNameOf(name), out string error);
         Sandbox.Current.Budget.Check();
         return code is null ? a.Return(LuaValue.Nil, error) : a.Return(new Closure(code, []));
     }

@@ -14,10 +14,14 @@ internal static class JsonLibrary
 
     private static JsonSettings Settings => Sandbox.Current.Run.Json;
 
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("cjson", new()
+    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("cjson", Functions())["null"] = Null;
+
+    private static Dictionary<string, LibraryFunction> Functions() => new()
     {
-        ["decode"] = static a => a.Return(new JsonParser(Single(a).String(0), Settings.DecodeDepth).Parse()),
+        ["decode"] = static a => a.Return(new JsonParser(Single(a).String(0), Settings).Parse()),
         ["encode"] = static a => a.Return(Write(new TextBuilder(), Single(a)[0], depth: 0).ToString()),
+        ["new"] = static a => a.Return(CreateInstance()),
+        ["decode_invalid_numbers"] = static a => a.Return(Settings.DecodesInvalidNumbers = Setting(a, Settings.DecodesInvalidNumbers)),
         ["decode_max_depth"] = static a => a.Return(Settings.DecodeDepth = Setting(a, Settings.DecodeDepth, JsonSettings.MaxDepth)),
         ["encode_max_depth"] = static a => a.Return(Settings.EncodeDepth = Setting(a, Settings.EncodeDepth, JsonSettings.MaxDepth)),
         ["encode_number_precision"] = static a => a.Return(Settings.Precision = Setting(a, Settings.Precision, max: 14)),
@@ -26,7 +30,32 @@ internal static class JsonLibrary
 
         // No buffer is kept, and a script could not observe one.
         ["encode_keep_buffer"] = static a => a.Return(Setting(a, current: true)),
-    })["null"] = Null;
+    };
+
+    /// <summary>Creates a copy of the library that has settings of its own.</summary>
+    private static LuaTable CreateInstance()
+    {
+        JsonSettings own = new();
+        LuaTable library = new() { ["null"] = Null };
+        foreach ((string name, LibraryFunction function) in Functions())
+            library[name] = new NativeFunction(name, a => CallWith(own, function, a));
+        return library;
+    }
+
+    private static int CallWith(JsonSettings settings, LibraryFunction function, LuaArguments a)
+    {
+        ScriptCall run = Sandbox.Current.Run;
+        JsonSettings outer = run.Json;
+        run.Json = settings;
+        try
+        {
+            return function(a);
+        }
+        finally
+        {
+            run.Json = outer;
+        }
+    }
 
     private static LuaArguments Single(LuaArguments a) => a.Count == 1 ? a : throw a.Bad(0, "expected 1 argument");
 

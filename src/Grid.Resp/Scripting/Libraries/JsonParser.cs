@@ -6,7 +6,7 @@ using Grid.Resp.Scripting.Runtime;
 namespace Grid.Resp.Scripting.Libraries;
 
 /// <summary>Implements <c>cjson.decode</c> for one document.</summary>
-internal sealed class JsonParser(string json, int maxDepth)
+internal sealed class JsonParser(string json, JsonSettings settings)
 {
     /// <summary>The characters that follow a backslash, in the order of <see cref="Escaped"/>.</summary>
     public const string Escapes = "\"\\/bfnrt";
@@ -22,6 +22,9 @@ internal sealed class JsonParser(string json, int maxDepth)
         SkipWhitespace();
         return Rest.IsEmpty ? value : throw Expected("the end");
     }
+
+    private static bool IsValidNumber(ReadOnlySpan<char> digits) =>
+        digits is [>= '0' and <= '9', ..] and not ['0', 'x' or 'X' or (>= '0' and <= '9'), ..];
 
     private LuaValue ReadValue(int depth)
     {
@@ -41,12 +44,13 @@ internal sealed class JsonParser(string json, int maxDepth)
         int length = 0;
         while (length < Rest.Length && (char.IsAsciiLetterOrDigit(Rest[length]) || Rest[length] is '+' or '-' or '.'))
             length++;
-        double number = (Rest is ['.', ..] ? null : LuaValues.TryParse(Rest[..length])) ?? throw Expected("value");
+        bool isAllowed = Rest is not ['.', ..] && (settings.DecodesInvalidNumbers || IsValidNumber(Rest is ['-', ..] ? Rest[1..] : Rest));
+        double number = (isAllowed ? LuaValues.TryParse(Rest[..length]) : null) ?? throw Expected("value");
         _position += length;
         return number;
     }
 
-    private int Enter(int depth) => ++depth <= maxDepth && RuntimeHelpers.TryEnsureSufficientExecutionStack()
+    private int Enter(int depth) => ++depth <= settings.DecodeDepth && RuntimeHelpers.TryEnsureSufficientExecutionStack()
         ? depth
         : throw ScriptError.At($"Found too many nested data structures ({depth}) at character {_position}");
 

@@ -13,27 +13,39 @@ internal static class RedisLibrary
     /// <summary>The largest argument that is written without an exponent.</summary>
     private const double MaxInteger = 1L << 62;
     private const int StepsPerCommand = 256;
+    private const int AllTargets = 3;
 
     private static readonly (string Name, LogLevel Level)[] LogLevels =
         [("LOG_DEBUG", LogLevel.Trace), ("LOG_VERBOSE", LogLevel.Debug), ("LOG_NOTICE", LogLevel.Information), ("LOG_WARNING", LogLevel.Warning)];
+
+    private static readonly (string Name, int Targets)[] ReplicationTargets =
+        [("REPL_NONE", 0), ("REPL_AOF", 1), ("REPL_REPLICA", 2), ("REPL_SLAVE", 2), ("REPL_ALL", AllTargets)];
 
     public static void AddTo(Sandbox sandbox)
     {
         LuaTable redis = sandbox.AddLibrary("redis", new()
         {
+            ["acl_check_cmd"] = CheckPermissions,
             ["call"] = static a => Call(a, out bool hasFailed) is var reply && hasFailed ? throw ScriptError.Of(reply) : a.Return(reply),
+
+            // These do nothing outside the debugger of Redis.
+            ["breakpoint"] = static a => a.Return(false),
+            ["debug"] = static a => a.Return(),
             ["error_reply"] = static a => a.Return(IsOneString(a) ? ErrorReply(a.String(0)) : Error("ERR wrong number or type of arguments")),
             ["log"] = Log,
             ["pcall"] = static a => a.Return(Call(a, out _)),
 
             // A script's effects are always what is replicated.
             ["replicate_commands"] = static a => a.Return(true),
+            ["set_repl"] = SetReplication,
             ["setresp"] = SetProtocol,
             ["sha1hex"] = static a => a.Count == 1
                 ? a.Return(Sha1Hex(LuaValues.ToBytes(LuaValues.TryText(a[0]) ?? "")))
                 : throw Raise("wrong number of arguments"),
             ["status_reply"] = static a => a.Return(IsOneString(a) ? ScriptReplies.Wrap("ok", a[0]) : Error("ERR wrong number or type of arguments")),
         });
+        foreach ((string name, int targets) in ReplicationTargets)
+            redis[name] = targets;
         Publish(redis, sandbox.Globals);
 
         LuaTable registration = Sandbox.CreateStrictTable();
@@ -71,14 +83,12 @@ internal static class RedisLibrary
         return Error(text.Contains(' ', StringComparison.Ordinal) ? text : $"ERR {text}");
     }
 
-    private static LuaValue Call(LuaArguments a, out bool hasFailed)
+    /// <summary>Writes the arguments to <see cref="ScriptCall.Command"/>, and returns an error text if they are invalid.</summary>
+    private static string? Encode(LuaArguments a, ScriptCall run)
     {
-        (ScriptCall run, ScriptBudget budget) = (Sandbox.Current.Run, Sandbox.Current.Budget);
-        hasFailed = true;
         if (a.Count == 0)
-            return Error("ERR Please specify at least one argument for this call");
+            return "ERR Please specify at least one argument for this call";
         run.Command.Truncate(0);
-        run.Reply.Truncate(0);
         CommandWriter command = new(run.Command);
         for (int i = 0; i < a.Count; i++)
         {
@@ -89,13 +99,43 @@ internal static class RedisLibrary
             else if (a[i].Type == LuaType.String)
                 command.Add(LuaValues.ToBytes(a.String(i)));
             else
-                return Error("ERR Command arguments must be strings or integers");
+                return "ERR Command arguments must be strings or integers";
         }
 
+        return null;
+    }
+
+    private static int CheckPermissions(LuaArguments a)
+    {
+        ScriptCall run = Sandbox.Current.Run;
+        Sandbox.Current.Budget.Spend(StepsPerCommand);
+        if (Encode(a, run) is { } invalid)
+            throw ScriptError.Of(Error(invalid));
+        bool? isPermitted = run.Port?.IsPermitted(run, CommandArguments.Parse(run.Command.Span, run.Ranges));
+        return a.Return(isPermitted ?? throw Raise("Invalid command passed to server.acl_check_cmd()"));
+    }
+
+    /// <summary>The copies of a shard never differ, so every write is replicated and saved whatever the script chooses.</summary>
+    private static int SetReplication(LuaArguments a)
+    {
+        if (a.Count != 1)
+            throw Raise("server.set_repl() requires one argument.");
+        return (int)(LuaValues.TryNumber(a[0]) ?? 0) is >= 0 and <= AllTargets
+            ? a.Return()
+            : throw Raise("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
+    }
+
+    private static LuaValue Call(LuaArguments a, out bool hasFailed)
+    {
+        (ScriptCall run, ScriptBudget budget) = (Sandbox.Current.Run, Sandbox.Current.Budget);
+        hasFailed = true;
+        if (Encode(a, run) is { } invalid)
+            return Error(invalid);
+        run.Reply.Truncate(0);
         RespWriter reply = new(run.Reply, run.IsResp3);
         Transaction transaction = run.Context.Transaction;
         (long steps, long written) = (transaction.RemainingSteps, transaction.WrittenBytes);
-        if (ScriptedCommands.Run(run, command.Written, reply) is { } rejection)
+        if (ScriptedCommands.Run(run, run.Command.Span, reply) is { } rejection)
             return Error(rejection);
         budget.Spend(StepsPerCommand + (steps - transaction.RemainingSteps) + (transaction.WrittenBytes - written));
         hasFailed = run.Reply.Span[0] == (byte)RespType.Error;

@@ -31,6 +31,12 @@ internal static class ScriptReplies
                 return Wrap(value.Type == RespType.Status ? "ok" : "err", LuaValues.FromBytes(value.Text));
             case RespType.Double:
                 return Wrap("double", value.ToDouble());
+            case RespType.Verbatim:
+                return Wrap("verbatim_string", new LuaTable(fields: 2)
+                {
+                    ["format"] = LuaValues.FromBytes(value.Text[..VerbatimFormatLength]),
+                    ["string"] = LuaValues.FromBytes(value.Text[(VerbatimFormatLength + 1)..]),
+                });
             case RespType.Map or RespType.Set:
                 LuaTable entries = new();
                 for (int i = 0; i < value.Number; i++)

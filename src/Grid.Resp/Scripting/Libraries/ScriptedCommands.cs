@@ -22,14 +22,24 @@ internal static class ScriptedCommands
         CommandArguments arguments = CommandArguments.Parse(command, run.Ranges);
         if (CommandTable.Standard.Find(arguments[0]) is not { } spec)
         {
-            return DatabaseCalls.Find(arguments[0]) is { } whole
-                ? RunOnDatabase(run, whole, arguments, reply)
-                : RunWithoutData(run, arguments, reply);
+            if (DatabaseCalls.Find(arguments[0]) is { } whole)
+                return RunOnDatabase(run, whole, arguments, reply);
+            if (arguments.Is(0, "MOVE"u8))
+                return arguments.Count == 3 ? RunTranslated(run, CommandTable.Standard.Find("GRID.MOVE"u8)!, arguments, reply) : WrongArity;
+            if (arguments.Is(0, "RESTORE-ASKING"u8))
+                return arguments.Count >= 4 ? RunTranslated(run, CommandTable.Standard.Find("RESTORE"u8)!, arguments, reply) : WrongArity;
+            return RunWithoutData(run, arguments, command, reply);
         }
 
         if (spec.Name.StartsWith("GRID.", StringComparison.Ordinal))
             return NotAllowed;
-        return spec.Accepts(arguments.Count) ? Call(run, spec, command, reply) : WrongArity;
+
+        // The engine has only the subcommand USAGE.
+        if (spec.Name == "MEMORY" && run.Port?.TryRun(run, arguments, command, reply) == true)
+            return null;
+        if (!spec.Accepts(arguments.Count))
+            return WrongArity;
+        return spec.Name == "COPY" ? RunTranslated(run, spec, arguments, reply) : Call(run, spec, command, reply);
     }
 
     private static string? Call(ScriptCall run, CommandSpec spec, ReadOnlySpan<byte> command, RespWriter reply)
@@ -45,10 +55,16 @@ internal static class ScriptedCommands
         // The flushes have other arguments after their translation.
         if (!spec.Accepts(arguments.Count) && (spec.Access & KeyAccess.Delete) == 0)
             return WrongArity;
+        return RunTranslated(run, spec, arguments, reply);
+    }
+
+    /// <summary>Runs a command that the engine has under another name, or with keyspaces in place of database numbers.</summary>
+    private static string? RunTranslated(ScriptCall run, CommandSpec spec, CommandArguments arguments, RespWriter reply)
+    {
         PooledBuffer translated = PooledBuffer.Rent(256);
         try
         {
-            return Translate(run, arguments, translated) ?? Call(run, spec, translated.Span, reply);
+            return TryTranslate(run, spec, arguments, new CommandWriter(translated)) ?? Call(run, spec, translated.Span, reply);
         }
         finally
         {
@@ -56,11 +72,15 @@ internal static class ScriptedCommands
         }
     }
 
-    private static string? Translate(ScriptCall run, CommandArguments arguments, PooledBuffer translated)
+    /// <returns>The error if an argument is invalid, and otherwise null.</returns>
+    private static string? TryTranslate(ScriptCall run, CommandSpec spec, CommandArguments arguments, CommandWriter translated)
     {
         try
         {
-            DatabaseCalls.Translate(arguments, run.GetDatabases, new CommandWriter(translated));
+            if (spec.Name.StartsWith(DatabaseCommands.Prefix, StringComparison.Ordinal))
+                DatabaseCalls.Translate(arguments, run.GetDatabases, translated);
+            else
+                TranslateDestination(run, spec, arguments, translated);
             return null;
         }
         catch (CommandException invalid)
@@ -69,11 +89,28 @@ internal static class ScriptedCommands
         }
     }
 
+    private static void TranslateDestination(ScriptCall run, CommandSpec spec, CommandArguments arguments, CommandWriter translated)
+    {
+        translated.Add(spec.Name);
+        for (int i = 1; i < arguments.Count; i++)
+        {
+            if (spec.Name == "GRID.MOVE" && i == 2)
+                translated.Add(KeyspaceAt(run, arguments, i));
+            else if (spec.Name == "COPY" && i > 2 && i + 1 < arguments.Count && arguments.Is(i, "DB"u8))
+                translated.Add("KEYSPACE").Add(KeyspaceAt(run, arguments, ++i));
+            else
+                translated.Add(arguments[i]);
+        }
+    }
+
+    private static string KeyspaceAt(ScriptCall run, CommandArguments arguments, int index) =>
+        DatabaseCalls.KeyspaceOf(arguments.Integer(index), run.GetDatabases());
+
     private static string? Select(ScriptCall run, CommandArguments arguments, RespWriter reply)
     {
         try
         {
-            run.Keyspace = DatabaseCalls.KeyspaceOf(arguments.Integer(1), run.GetDatabases());
+            run.Keyspace = KeyspaceAt(run, arguments, 1);
         }
         catch (CommandException invalid)
         {
@@ -99,7 +136,7 @@ internal static class ScriptedCommands
         return null;
     }
 
-    private static string? RunWithoutData(ScriptCall run, CommandArguments arguments, RespWriter reply)
+    private static string? RunWithoutData(ScriptCall run, CommandArguments arguments, ReadOnlySpan<byte> command, RespWriter reply)
     {
         string name = CommandException.Quote(arguments[0]).ToUpperInvariant();
         switch (name, arguments.Count)
@@ -129,10 +166,13 @@ internal static class ScriptedCommands
                 return null;
             case ("PING" or "ECHO" or "TIME" or "PUBLISH" or "SPUBLISH" or "SELECT" or "WAIT" or "WAITAOF", _):
                 return WrongArity;
+            case (_, _) when run.Port?.TryRun(run, arguments, command, reply) == true:
+                return null;
             case ("EVAL" or "EVAL_RO" or "EVALSHA" or "EVALSHA_RO" or "SCRIPT", _):
             case ("FCALL" or "FCALL_RO" or "FUNCTION" or "MULTI" or "EXEC" or "DISCARD" or "WATCH" or "UNWATCH", _):
             case ("SUBSCRIBE" or "PSUBSCRIBE" or "SSUBSCRIBE" or "UNSUBSCRIBE" or "PUNSUBSCRIBE" or "SUNSUBSCRIBE", _):
-            case ("ACL" or "AUTH" or "CLIENT" or "CLUSTER" or "CONFIG" or "HELLO" or "MONITOR" or "QUIT" or "RESET" or "ROLE" or "SYNC", _):
+            case ("ACL" or "AUTH" or "CLIENT" or "CONFIG" or "HELLO" or "MONITOR" or "QUIT" or "RESET" or "ROLE" or "SYNC", _):
+            case ("LATENCY" or "MODULE" or "PSYNC" or "REPLCONF", _):
                 return NotAllowed;
             default:
                 return $"ERR Unknown command called from script: '{Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(name))}' " +

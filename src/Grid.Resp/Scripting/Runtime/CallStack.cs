@@ -113,7 +113,7 @@ internal sealed class CallStack
         while (index > 0 && _open[index - 1].Slot >= slot)
             index--;
         if (index == _open.Count || _open[index].Slot != slot)
-            _open.Insert(index, new Upvalue(slot));
+            _open.Insert(index, new Upvalue(this, slot));
         return _open[index];
     }
 
@@ -122,7 +122,7 @@ internal sealed class CallStack
     {
         while (_open.Count > 0 && _open[^1].Slot >= slot)
         {
-            _open[^1].Close(Values);
+            _open[^1].Close();
             _open.RemoveAt(_open.Count - 1);
         }
     }

@@ -11,10 +11,16 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
 {
     private const int MaxNestedCalls = 200;
     private const int Entered = -1;
+    private const int Yielded = -2;
 
+    private readonly CallStack _mainStack = new();
     private int _nesting;
 
-    public CallStack Stack { get; } = new();
+    /// <summary>The stack of the running coroutine, or else that of the script.</summary>
+    public CallStack Stack => Running?.Stack ?? _mainStack;
+
+    /// <summary>The running coroutine, or null.</summary>
+    public Coroutine? Running { get; private set; }
 
     /// <summary>The global variables of all running code.</summary>
     public LuaTable Globals { get; set; } = globals;
@@ -50,6 +56,52 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         return null;
     }
 
+    /// <summary>Runs a suspended coroutine until it yields, returns or fails.</summary>
+    /// <param name="coroutine">The coroutine.</param>
+    /// <param name="arguments">The arguments of its function, or the results of the call that has yielded.</param>
+    /// <param name="values">Its values or its error. They are valid until it is resumed again.</param>
+    /// <returns>False if it has failed.</returns>
+    public bool TryResume(Coroutine coroutine, ReadOnlySpan<LuaValue> arguments, out ReadOnlySpan<LuaValue> values)
+    {
+        Coroutine? resumer = Running;
+        int nesting = _nesting;
+        resumer?.Status = CoroutineStatus.Normal;
+        coroutine.Status = CoroutineStatus.Running;
+        Running = coroutine;
+        try
+        {
+            int count = Resume(coroutine, arguments);
+            coroutine.Status = count == Yielded ? CoroutineStatus.Suspended : CoroutineStatus.Dead;
+            values = count == Yielded ? Stack.Values.AsSpan(coroutine.YieldSlot + 1, coroutine.YieldedValues) : Stack.Values.AsSpan(0, count);
+            budget.Spend(arguments.Length + values.Length);
+            return true;
+        }
+        catch (ScriptError caught)
+        {
+            coroutine.Status = CoroutineStatus.Dead;
+            values = new[] { caught.Value };
+        }
+        finally
+        {
+            resumer?.Status = CoroutineStatus.Running;
+            Running = resumer;
+            _nesting = nesting;
+        }
+
+        budget.Check();
+        return false;
+    }
+
+    /// <summary>Suspends the running coroutine. The calling library function must return the result.</summary>
+    public int Yield(LuaArguments values)
+    {
+        if (Running is not { } coroutine || coroutine.Nesting != _nesting)
+            throw YieldAcrossBoundary();
+        coroutine.YieldSlot = values.Start - 1;
+        coroutine.YieldedValues = values.Count;
+        return Yielded;
+    }
+
     /// <summary>Prepares for the next script, however the last one ended.</summary>
     public void Reset()
     {
@@ -57,10 +109,31 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         _nesting = 0;
     }
 
-    private int CallAt(int slot, int arguments)
+    private static ScriptError YieldAcrossBoundary() => ScriptError.Of("attempt to yield across metamethod/C-call boundary");
+
+    private void Nest()
     {
         if (++_nesting > MaxNestedCalls || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw Stack.Overflow();
+    }
+
+    private int Resume(Coroutine coroutine, ReadOnlySpan<LuaValue> arguments)
+    {
+        Nest();
+        coroutine.Nesting = _nesting;
+        bool hasStarted = Stack.Depth > 0;
+        int first = hasStarted ? coroutine.YieldSlot : 1;
+        Stack.Reserve(first + arguments.Length);
+        arguments.CopyTo(Stack.Values.AsSpan(first));
+        if (hasStarted)
+            return Execute(received: arguments.Length);
+        Enter(coroutine.Body, slot: 0, arguments.Length);
+        return Execute();
+    }
+
+    private int CallAt(int slot, int arguments)
+    {
+        Nest();
         int results = Enter(slot, arguments);
         if (results == Entered)
             results = Execute();
@@ -117,8 +190,9 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         return arguments + 1;
     }
 
-    /// <summary>Runs the function of the top frame until it returns, and returns the number of its results.</summary>
-    private int Execute()
+    /// <summary>Runs the function of the top frame until it returns, and returns the number of its results or <see cref="Yielded"/>.</summary>
+    /// <param name="received">If the stack is that of a coroutine that has yielded, the number of results of that call.</param>
+    private int Execute(int? received = null)
     {
         CallStack stack = Stack;
         int depth = stack.Depth, next = 0, count = 0, resultsEnd = 0;
@@ -126,6 +200,16 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         Instruction[] code = frame.Closure!.Prototype.Code;
         LuaValue[] constants = frame.Closure.Prototype.Constants;
         Span<LuaValue> registers = stack.Values.AsSpan(frame.Base);
+        if (received is { } results)
+        {
+            Instruction call = code[frame.Current];
+            depth = 1;
+            next = frame.Current + 1;
+            resultsEnd = call.A + results;
+            if (results < call.C)
+                registers[resultsEnd..(call.A + call.C)].Clear();
+        }
+
         while (true)
         {
             frame.Current = next;
@@ -143,25 +227,28 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
                     registers.Slice(a, b).Clear();
                     continue;
                 case Operation.GetUpvalue:
-                    registers[a] = frame.Closure!.Upvalues[b].In(stack.Values);
+                    registers[a] = frame.Closure!.Upvalues[b].Value;
                     continue;
                 case Operation.SetUpvalue:
                     Upvalue variable = frame.Closure!.Upvalues[a];
                     if (variable.IsLibraryState)
-                        throw LibraryState.Changed();
-                    variable.In(stack.Values) = Read(registers, constants, b);
+                        Sandbox.Current.Run.Library.OnAssigning(variable);
+                    variable.Value = Read(registers, constants, b);
                     continue;
                 case Operation.GetGlobal:
                     result = LuaOperators.Index(Globals, constants[~b]);
                     break;
                 case Operation.SetGlobal:
-                    throw ScriptError.ReadOnly(Globals, level: 0);
+                    throw ScriptError.ReadOnly(level: 0);
                 case Operation.GetIndex:
                     result = LuaOperators.Index(Read(registers, constants, b), Read(registers, constants, c), b);
                     break;
                 case Operation.SetIndex:
                     LuaOperators.Assign(Read(registers, constants, a), Read(registers, constants, b), Read(registers, constants, c), a);
                     registers = stack.Values.AsSpan(frame.Base);
+                    continue;
+                case Operation.NoteCounter:
+                    NoteCounter(frame, code[next], registers, constants);
                     continue;
                 case Operation.GetMethod:
                     registers[a + 1] = Read(registers, constants, b);
@@ -239,8 +326,10 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
                 case Operation.Call or Operation.TailCall:
                     count = b == Instruction.All ? resultsEnd - a - 1 : b;
                     count = instruction.Operation == Operation.Call ? Enter(frame.Base + a, count) : Replace(frame, frame.Base + a, count);
-                    if (count != Entered)
+                    if (count >= 0)
                         goto Received;
+                    if (count == Yielded)
+                        return Yielded;
                     (frame, next) = (stack.Top, 0);
                     (code, constants) = (frame.Closure!.Prototype.Code, frame.Closure.Prototype.Constants);
                     registers = stack.Values.AsSpan(frame.Base);
@@ -299,6 +388,19 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         return Entered;
     }
 
+    private static void NoteCounter(Frame frame, Instruction assignment, Span<LuaValue> registers, LuaValue[] constants)
+    {
+        if (assignment.Operation == Operation.SetUpvalue)
+        {
+            if (frame.Closure!.Upvalues[assignment.A] is { IsLibraryState: true } variable)
+                Sandbox.Current.Run.Library.OnCounting(variable);
+        }
+        else if (Read(registers, constants, assignment.A).AsTable is { IsLibraryState: true } table)
+        {
+            Sandbox.Current.Run.Library.OnCounting(table, Read(registers, constants, assignment.B));
+        }
+    }
+
     private static void StartCount(Span<LuaValue> loop)
     {
         (double start, double limit, double step) = (Number(loop[0], "initial value"), Number(loop[1], "limit"), Number(loop[2], "step"));
@@ -314,6 +416,8 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         int first = slot + 3;
         Stack.Values.AsSpan(slot, 3).CopyTo(Stack.Values.AsSpan(first));
         int results = Stack.Values[first].Reference is NativeFunction ? Enter(first, arguments: 2) : CallAt(first, arguments: 2);
+        if (results == Yielded)
+            throw YieldAcrossBoundary();
         if (results < variables)
             Array.Clear(Stack.Values, first + results, variables - results);
         return !(Stack.Values[slot + 2] = Stack.Values[first]).IsNil;

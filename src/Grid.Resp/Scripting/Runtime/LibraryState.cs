@@ -2,15 +2,23 @@ using Grid.Commands.Transactions;
 
 namespace Grid.Resp.Scripting.Runtime;
 
-/// <summary>Keeps a function from changing the variables and tables that the code of its library has created.</summary>
+/// <summary>Detects a function that counts in the variables and tables that the code of its library has created.</summary>
 /// <remarks>
-/// Redis keeps such changes for later calls, but here each call starts with a new run of that code. That is harmless for a cache but
-/// not for a counter. Grid can't distinguish the two, so every change is an error.
+/// Redis keeps changes to them until it restarts or fails over, but here each call starts with a new run of that code. That is harmless for
+/// a cache or a temporary value, but a counter would repeat its numbers. A counter is a variable or field whose first assignment in a call
+/// has the form <c>n = n + step</c>, and that does not have its initial value again when the call ends.
 /// </remarks>
-internal static class LibraryState
+internal sealed class LibraryState
 {
-    /// <summary>Makes everything read-only that a function can reach before it starts.</summary>
-    public static void Freeze(LuaValue function)
+    /// <summary>The key of an upvalue in <see cref="_assigned"/>.</summary>
+    private static readonly LuaValue Variable = true;
+
+    /// <summary>For each upvalue and table of the library, the set of keys that the call has assigned.</summary>
+    private readonly Dictionary<object, LuaTable> _assigned = [];
+    private readonly List<(object Owner, LuaValue Key, LuaValue Initial, int Line)> _counters = [];
+
+    /// <summary>Marks everything that a function can reach before it starts.</summary>
+    public static void Mark(LuaValue function)
     {
         Stack<object> pending = [];
         Add(pending, function);
@@ -18,7 +26,7 @@ internal static class LibraryState
         {
             if (next is Upvalue variable)
             {
-                Add(pending, variable.In(Sandbox.Current.Interpreter.Stack.Values));
+                Add(pending, variable.Value);
                 continue;
             }
 
@@ -32,17 +40,43 @@ internal static class LibraryState
         }
     }
 
-    /// <summary>Returns the error for a change. A function can't catch it, because it would then continue differently than in Redis.</summary>
-    public static CommandException Changed() => new(
-        "ERR A function can't change a variable or table of its library, because Grid doesn't keep them between calls. " +
-        $"Declare it inside the function, or store the value in a key. script: on @user_function:{Sandbox.Current.Interpreter.Stack.Line}.");
+    public void OnAssigning(Upvalue variable) => AssignedKeysOf(variable)[Variable] = true;
+
+    public void OnAssigning(LuaTable table, LuaValue key) => AssignedKeysOf(table)[key] = true;
+
+    /// <summary>Reports that the next assignment adds to a variable or subtracts from it.</summary>
+    public void OnCounting(Upvalue variable) => OnCounting(variable, Variable);
+
+    /// <inheritdoc cref="OnCounting(Upvalue)"/>
+    public void OnCounting(object owner, LuaValue key)
+    {
+        if (AssignedKeysOf(owner)[key].IsNil)
+            _counters.Add((owner, key, ValueOf(owner, key), Sandbox.Current.Interpreter.Stack.Line));
+    }
+
+    /// <summary>Checks the variables after the function has returned.</summary>
+    /// <exception cref="CommandException">A counter has changed.</exception>
+    public void CheckCounters()
+    {
+        foreach ((object owner, LuaValue key, LuaValue initial, int line) in _counters)
+        {
+            if (!ValueOf(owner, key).Is(initial))
+            {
+                throw new CommandException(
+                    "ERR A function can't count in a variable or table of its library, because each call starts with their initial values. " +
+                    $"Store the counter in a key, or set it before you add to it. script: on @user_function:{line}.");
+            }
+        }
+    }
+
+    private static LuaValue ValueOf(object owner, LuaValue key) => owner is Upvalue variable ? variable.Value : ((LuaTable)owner)[key];
 
     private static void Add(Stack<object> pending, LuaValue value)
     {
         Sandbox.Current.Budget.Spend();
-        if (value.AsTable is { IsReadOnly: false } table)
+        if (value.AsTable is { IsReadOnly: false, IsLibraryState: false } table)
         {
-            table.IsReadOnly = table.IsLibraryState = true;
+            table.IsLibraryState = true;
             pending.Push(table);
         }
         else if (value.Reference is Closure closure)
@@ -54,5 +88,12 @@ internal static class LibraryState
                 variable.IsLibraryState = true;
             }
         }
+    }
+
+    private LuaTable AssignedKeysOf(object owner)
+    {
+        if (!_assigned.TryGetValue(owner, out LuaTable? keys))
+            _assigned[owner] = keys = new LuaTable();
+        return keys;
     }
 }

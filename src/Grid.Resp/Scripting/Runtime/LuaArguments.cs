@@ -34,7 +34,7 @@ internal readonly struct LuaArguments(CallStack stack, int start, int count, str
     public LuaTable Table(int index) => this[index].AsTable ?? throw Expected(index, "table");
 
     public LuaTable WritableTable(int index) =>
-        Table(index) is var table && !table.IsReadOnly ? table : throw ScriptError.ReadOnly(table, level: 1);
+        Table(index) is var table && !table.IsReadOnly ? table : throw ScriptError.ReadOnly(level: 1);
 
     /// <summary>Replaces the function with its result.</summary>
     public int Return(LuaValue result)

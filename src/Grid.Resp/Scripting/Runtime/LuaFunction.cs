@@ -20,17 +20,22 @@ internal sealed class Closure(Prototype prototype, Upvalue[] upvalues) : LuaFunc
 }
 
 /// <summary>A captured variable. It stays on the stack until its scope ends, and then moves here.</summary>
-internal sealed class Upvalue(int slot)
+internal sealed class Upvalue(CallStack stack, int slot)
 {
+    private CallStack? _stack = stack;
     private LuaValue _value;
 
-    /// <summary>The variable's index on the stack, or -1 after its scope has ended.</summary>
-    public int Slot { get; private set; } = slot;
+    /// <summary>The variable's index on the stack, until its scope ends.</summary>
+    public int Slot => slot;
 
-    /// <summary>Whether <see cref="LibraryState"/> forbids assignments.</summary>
+    /// <summary>Whether <see cref="LibraryState"/> must learn of assignments.</summary>
     public bool IsLibraryState { get; set; }
 
-    public ref LuaValue In(LuaValue[] stack) => ref Slot < 0 ? ref _value : ref stack[Slot];
+    public ref LuaValue Value => ref _stack is null ? ref _value : ref _stack.Values[slot];
 
-    public void Close(LuaValue[] stack) => (_value, Slot) = (stack[Slot], -1);
+    public void Close()
+    {
+        _value = Value;
+        _stack = null;
+    }
 }

@@ -52,7 +52,9 @@ internal static class LuaOperators
         {
             LuaTable table = target.AsTable ?? throw WrongType("index", target, operand);
             if (table.IsReadOnly)
-                throw ScriptError.ReadOnly(table, level: 0);
+                throw ScriptError.ReadOnly(level: 0);
+            if (table.IsLibraryState)
+                Sandbox.Current.Run.Library.OnAssigning(table, key);
             ref LuaValue slot = ref table.SlotOf(key);
             if (!slot.IsNil || table.Metatable?[NewIndexKey] is not { IsNil: false } handler)
             {

@@ -29,7 +29,7 @@ internal sealed class LuaTable
     /// <summary>Whether scripts are forbidden to change the table. The interpreter and the libraries check this.</summary>
     public bool IsReadOnly { get; set; }
 
-    /// <summary>Whether <see cref="LibraryState"/> has made the table read-only.</summary>
+    /// <summary>Whether <see cref="LibraryState"/> must learn of assignments.</summary>
     public bool IsLibraryState { get; set; }
 
     /// <summary>The result of <c>#</c>: an index whose element exists and whose next does not, or 0.</summary>

@@ -11,6 +11,7 @@ internal enum LuaType
     Table,
     Function,
     UserData,
+    Thread,
 }
 
 /// <summary>A Lua value. The default is nil. A string has one character for each of its bytes.</summary>
@@ -38,6 +39,7 @@ internal readonly struct LuaValue
         string => LuaType.String,
         LuaTable => LuaType.Table,
         LuaFunction => LuaType.Function,
+        Coroutine => LuaType.Thread,
         _ => _object == TrueTag || _object == FalseTag ? LuaType.Boolean : LuaType.UserData,
     };
 
@@ -70,6 +72,8 @@ internal readonly struct LuaValue
     public static implicit operator LuaValue(LuaTable table) => new(table);
 
     public static implicit operator LuaValue(LuaFunction function) => new(function);
+
+    public static implicit operator LuaValue(Coroutine coroutine) => new(coroutine);
 
     public static LuaValue NewUserData() => new(new object());
 

@@ -57,6 +57,7 @@ internal static class LuaValues
         LuaType.String => "string",
         LuaType.Table => "table",
         LuaType.Function => "function",
+        LuaType.Thread => "thread",
         _ => "userdata",
     };
 

@@ -23,6 +23,9 @@ internal enum Operation
     /// <summary>Sets key B of operand A to C.</summary>
     SetIndex,
 
+    /// <summary>Precedes an assignment of the form <c>n = n + step</c> in a library. See <see cref="LibraryState"/>.</summary>
+    NoteCounter,
+
     /// <summary>Puts B[C] into A, and B into the next register.</summary>
     GetMethod,
 

@@ -28,6 +28,10 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
 
     public ScriptTopics? Topics => topics;
 
+    public IScriptPort? Port { get; init; }
+
+    public LibraryState Library => field ??= new LibraryState();
+
     /// <summary>The messages to publish after the commit.</summary>
     public List<(byte[] Channel, byte[] Payload, bool IsSharded)> Messages { get; } = [];
 
@@ -46,7 +50,7 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
     /// <summary>The state of <c>math.random</c>, or null before its first use.</summary>
     public long? RandomState { get; set; }
 
-    public JsonSettings Json => field ??= new JsonSettings();
+    public JsonSettings Json { get => field ??= new JsonSettings(); set; }
 
     /// <summary>Returns the keyspace of each database.</summary>
     /// <exception cref="CommandException">This silo may not have the setting that the port used.</exception>
@@ -93,6 +97,9 @@ internal sealed class JsonSettings
     public int Precision { get; set; } = 14;
 
     public bool EncodesInvalidNumbers { get; set; }
+
+    /// <summary>Whether numbers can be infinite, NaN or hexadecimal, or start with a plus or an extra zero.</summary>
+    public bool DecodesInvalidNumbers { get; set; } = true;
 
     /// <summary>Whether a very sparse array becomes an object instead of an error.</summary>
     public bool ConvertsSparseArrays { get; set; }

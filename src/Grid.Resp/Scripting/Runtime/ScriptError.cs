@@ -18,6 +18,5 @@ internal sealed class ScriptError(LuaValue value, int line) : Exception("A scrip
     public static ScriptError Of(LuaValue value) => new(value, Sandbox.Current.Interpreter.Stack.Line);
 
     /// <summary>Creates the error for a change to a read-only table.</summary>
-    public static Exception ReadOnly(LuaTable table, int level) =>
-        table.IsLibraryState ? LibraryState.Changed() : At("Attempt to modify a readonly table", level);
+    public static ScriptError ReadOnly(int level) => At("Attempt to modify a readonly table", level);
 }

@@ -1,0 +1,14 @@
+using Grid.Formats.Commands;
+
+namespace Grid.Resp.Scripting.Runtime;
+
+/// <summary>The commands of the Redis port, as scripts use them. Implementations are thread-safe.</summary>
+internal interface IScriptPort
+{
+    /// <summary>Runs a command that uses no keys, such as INFO, and writes its reply, which can be an error.</summary>
+    /// <returns>False if the port has no such command that a script may call.</returns>
+    bool TryRun(ScriptCall call, CommandArguments arguments, ReadOnlySpan<byte> encoded, RespWriter reply);
+
+    /// <summary>Returns whether the script's user has the permissions for a command, or null if the command is unknown.</summary>
+    bool? IsPermitted(ScriptCall call, CommandArguments arguments);
+}
