@@ -22,9 +22,6 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     /// <summary>A call that announces this much work at once does not start it on a shared thread.</summary>
     private const int LongWorkSteps = 1 << 16;
 
-    /// <summary>The number of times that a call's changes and reply are copied at once on their way to the log and the client.</summary>
-    private const int CopiesOfResult = 2;
-
     private readonly List<(int Start, int Length)>?[] _arguments = new List<(int, int)>?[MaxDepth];
     private readonly CallMemory _memory = new();
     private CommandCall _call;
@@ -322,10 +319,10 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             : new RemoteView(_firstRandom);
     }
 
-    /// <summary>A void evaluation has no result. Its next fetch can add as much as it has fetched so far.</summary>
+    /// <summary>The result is copied to the log or the client. The next fetch of a void evaluation can add as much as it has fetched.</summary>
     private void CheckMemoryForResult(int replyBytes) => CallMemory.Check(transaction.Remote is { IsComplete: false } remote
         ? remote.FetchedBytes
-        : CopiesOfResult * Math.Max(replyBytes, transaction.WrittenBytes));
+        : Math.Max(replyBytes, transaction.WrittenBytes));
 
     private void EndRemoteEvaluation(int replyBytes)
     {

@@ -1,11 +1,9 @@
 namespace Grid.Formats.Buffers;
 
 /// <summary>Reports the allocations of the call that runs on this thread to a <see cref="CallMemoryPool"/>.</summary>
-/// <remarks>A call that allocates less than <see cref="ReportBytes"/> never uses the pool. Reusable and not thread-safe.</remarks>
+/// <remarks>A call that allocates less than <see cref="CallMemoryPool.MinCheckedBytes"/> never uses the pool. Reusable and not thread-safe.</remarks>
 internal sealed class CallMemory
 {
-    private const int ReportBytes = 1 << 20;
-
     [ThreadStatic]
     private static CallMemory? _current;
 
@@ -41,7 +39,7 @@ internal sealed class CallMemory
     private void Report(long plannedBytes)
     {
         MemoryUse use = new(GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore, plannedBytes);
-        if (_reported.PlannedBytes == 0 && use.AllocatedBytes + plannedBytes - _reported.AllocatedBytes < ReportBytes)
+        if (_reported.PlannedBytes == 0 && use.AllocatedBytes + plannedBytes - _reported.AllocatedBytes < CallMemoryPool.MinCheckedBytes)
             return;
         if (!_hasEntered)
             _pool!.Enter();

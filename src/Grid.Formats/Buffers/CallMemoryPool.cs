@@ -13,6 +13,9 @@ namespace Grid.Formats.Buffers;
 /// <param name="measure">Returns the heap's size, after a full collection if its argument is true.</param>
 internal sealed class CallMemoryPool(long heapBytes, Func<bool, long> measure)
 {
+    /// <summary>Smaller amounts are not worth a measurement.</summary>
+    public const int MinCheckedBytes = 1 << 20;
+
     private readonly Lock _lock = new();
 
     /// <summary>The part of the heap that the data leaves free. Calls can always use half of it, so that a full silo still responds.</summary>
@@ -25,6 +28,13 @@ internal sealed class CallMemoryPool(long heapBytes, Func<bool, long> measure)
     private long _baselineBytes;
 
     public static CallMemoryPool OfProcess { get; } = new(Heap.LimitBytes, Heap.Measure);
+
+    /// <summary>Returns whether the heap has room for a reply that is copied outside a call.</summary>
+    public bool HasRoomFor(long bytes)
+    {
+        long maxUsedBytes = heapBytes - (_headroomBytes / 2) - bytes;
+        return bytes < MinCheckedBytes || measure(false) <= maxUsedBytes || measure(true) <= maxUsedBytes;
+    }
 
     /// <summary>Starts counting a call.</summary>
     public void Enter()
@@ -70,7 +80,7 @@ internal sealed class CallMemoryPool(long heapBytes, Func<bool, long> measure)
     {
         long usedBytes = measure(collects);
         _baselineBytes = Math.Min(_baselineBytes, usedBytes);
-        long heldBytes = Math.Min(_allocatedBytes, usedBytes - _baselineBytes) + _plannedBytes;
+        long heldBytes = Math.Min(_allocatedBytes, usedBytes - _baselineBytes);
         long freeBytes = heapBytes - _headroomBytes - usedBytes - _plannedBytes;
 
         // While anything is free, a call below the average leaves it to the larger ones to fail.
@@ -78,7 +88,8 @@ internal sealed class CallMemoryPool(long heapBytes, Func<bool, long> measure)
             return true;
 
         // A collection must leave enough room that the next one does not follow at once.
-        return collects ? (2 * heldBytes) + (_headroomBytes / 8) <= freeBytes : heldBytes <= freeBytes;
+        long marginBytes = collects ? heldBytes + (_headroomBytes / 8) : 0;
+        return heldBytes + _plannedBytes + marginBytes <= freeBytes;
     }
 }
 

@@ -26,6 +26,12 @@ internal sealed partial class BatchExecutor
 
         if (operation.Kind == OperationKind.Get && run.IsWrongType(entry.Type))
             return;
+        if (operation.Kind == OperationKind.Get && !HasRoomFor(run.Reply, entry.Value.Length))
+        {
+            run.Answer(OperationStatus.Overloaded);
+            return;
+        }
+
         keyspace!.Data.Touch(hash);
         new OperationResult
         {

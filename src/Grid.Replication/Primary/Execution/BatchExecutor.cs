@@ -17,6 +17,9 @@ internal sealed partial class BatchExecutor
     /// <summary>The reply size after which the rest of a batch is skipped as overloaded, for the client to resend.</summary>
     public const int ReplyBytesMax = 66 << 20;
 
+    /// <summary>The space that is assumed for a result of unknown size.</summary>
+    private const int MinFreeReplyBytes = 64 << 10;
+
     /// <summary>The range of the buffer space that is reserved for each result.</summary>
     private const int ResultBytesMin = 64;
     private const int ResultBytesMax = 1024;
@@ -234,7 +237,7 @@ internal sealed partial class BatchExecutor
     {
         PrimaryKeyspace? keyspace = Keyspaces.Find(operation.Keyspace);
         run.IsAboveFormatLevel |= operation.IsCommand && Commands.Host.FormatLevel() < FormatLevels.Commands;
-        if (run.Reply.Length > ReplyBytesMax)
+        if (run.Reply.Length > ReplyBytesMax || !HasRoomFor(run.Reply, MinFreeReplyBytes))
         {
             run.Answer(OperationStatus.Overloaded);
             return keyspace;
@@ -284,6 +287,10 @@ internal sealed partial class BatchExecutor
 
         return keyspace;
     }
+
+    /// <summary>Returns whether a reply can take more bytes. A buffer grows to at most twice its contents.</summary>
+    private bool HasRoomFor(PooledBuffer reply, int bytes) =>
+        bytes <= reply.Capacity - reply.Length || Commands.Host.Memory.HasRoomFor(2L * (reply.Length + bytes));
 
     /// <summary>Writes the rejection and returns true if the format level or the routing does not allow an operation.</summary>
     /// <remarks>

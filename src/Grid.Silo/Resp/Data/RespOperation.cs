@@ -10,6 +10,9 @@ namespace Grid.Silo.Resp.Data;
 /// <summary>A <see cref="ShardCall"/> in the client's pipeline. It converts the result to RESP and completes the call without a task.</summary>
 internal sealed class RespOperation(ShardCall call) : PendingOperation
 {
+    /// <summary>A value is encoded in a buffer of up to twice its size, and then copied to the connection's output.</summary>
+    private const int GetCopies = 3;
+
     [ThreadStatic]
     private static ReusableBuffer? _reply;
 
@@ -26,12 +29,16 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
             return false;
         GridException? error = ResultErrors.Of(this, shard, result);
         ReportOver(error);
-        if (error is not null)
-            CompleteWithError(result is { Status: OperationStatus.Overloaded, IsHeldUp: false } ? $"OOM {error.Message}" : RespErrors.Describe(error)!);
-        else if (Kind == OperationKind.Get)
-            CompleteWithValue(result);
-        else
-            call.Complete(Kind == OperationKind.Set ? "+OK\r\n"u8 : result.Value);
+        try
+        {
+            Complete(result, error);
+        }
+        catch (OutOfMemoryException)
+        {
+            // The pipeline must go on to deliver the results of other connections.
+            call.Session.Peer.Close("the silo had no memory left for its reply");
+        }
+
         return false;
     }
 
@@ -51,6 +58,18 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
     }
 
     protected override void SetCancelled(OperationCanceledException error) => _error = error;
+
+    private void Complete(in OperationResult result, GridException? error)
+    {
+        if (error is not null)
+            CompleteWithError(result is { Status: OperationStatus.Overloaded, IsHeldUp: false } ? $"OOM {error.Message}" : RespErrors.Describe(error)!);
+        else if (!CallMemoryPool.OfProcess.HasRoomFor((Kind == OperationKind.Get ? GetCopies : 1L) * result.Value.Length))
+            CompleteWithError($"{(call.IsWrite ? "INDETERMINATE" : "OOM")} The command has run, but the silo has no memory left for its reply");
+        else if (Kind == OperationKind.Get)
+            CompleteWithValue(result);
+        else
+            call.Complete(Kind == OperationKind.Set ? "+OK\r\n"u8 : result.Value);
+    }
 
     private void CompleteWithValue(in OperationResult result)
     {

@@ -1,7 +1,11 @@
+using Grid.Commands;
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Replication.Primary;
+using Grid.Tests.Replication.Rigs;
 using Xunit;
 
-namespace Grid.Tests.Formats;
+namespace Grid.Tests.Engine;
 
 /// <summary>Tests the limit on the memory of all calls in a simulated heap of 640 MiB, of which 64 MiB are headroom.</summary>
 public sealed class CallMemoryTests
@@ -85,6 +89,18 @@ public sealed class CallMemoryTests
         }
 
         CallMemory.Check(1000 * MiB);
+    }
+
+    [Fact]
+    public void A_primary_refuses_the_reads_whose_replies_do_not_fit()
+    {
+        PrimaryRig rig = new(new PrimaryOptions { Replicas = 0 });
+        rig.Core.CommandHost = CommandHost.Default with { Memory = _pool };
+        rig.Do(Op.Set("large", new string('x', 3 << 20)), Op.Set("small"));
+        _liveBytes = 600 * MiB;
+        Assert.Equal(
+            [OperationStatus.Ok, OperationStatus.Overloaded, OperationStatus.Ok],
+            rig.Do(Op.Get("large"), Op.Get("large"), Op.Get("small")).Done.Results.Select(static result => result.Status));
     }
 
     private long Measure(bool collects)
