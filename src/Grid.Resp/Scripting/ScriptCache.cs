@@ -18,10 +18,11 @@ internal sealed record CompiledScript(Prototype Code, bool IsReadOnly)
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ScriptCache
 {
-    public const int MaxScripts = 1024;
+    /// <summary>As many as the port can have loaded, so that scripts in regular use are not compiled again for each call.</summary>
+    public const int MaxScripts = SharedScripts.MaxScripts;
 
     /// <summary>Compiled code can take 30 times the memory of its source.</summary>
-    private static readonly long MaxSourceBytes = Heap.Cap(4 << 20, part: 512);
+    private static readonly long MaxSourceBytes = Heap.Cap(SharedScripts.MaxBytes, part: 256);
 
     private readonly RecentScripts<ulong, (byte[] Source, CompiledScript Script)> _scripts = new(MaxScripts, MaxSourceBytes);
 
