@@ -316,7 +316,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
         const string Feature = "A call on keys of several shards";
         return AwaitFormatLevel(FormatLevels.Extended, Feature) is { } problem
             ? throw CommandException.CrossShard($"{Feature} needs format level {FormatLevels.Extended}, but {problem}")
-            : new RemoteView(_firstRandom);
+            : new RemoteView(_firstRandom) { Memory = _call.Host.Memory };
     }
 
     /// <summary>The result is copied to the log or the client. The next fetch of a void evaluation can add as much as it has fetched.</summary>

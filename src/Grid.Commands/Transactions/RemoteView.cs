@@ -27,6 +27,7 @@ internal sealed class RemoteView(ulong seed)
     private int _round;
     private int _evaluation;
     private long _fetchedBytes;
+    private bool _lacksMemory;
     private int _guesses;
     private bool _needsMoreReach;
 
@@ -39,6 +40,8 @@ internal sealed class RemoteView(ulong seed)
     public bool HasFetched => _round > 0;
 
     public long FetchedBytes => _fetchedBytes;
+
+    public CallMemoryPool Memory { get; init; } = CallMemoryPool.OfProcess;
 
     /// <summary>The shards of the keys that the call uses.</summary>
     public IEnumerable<int> Shards => _entries.Select(static entry => entry.Shard).Distinct();
@@ -92,10 +95,16 @@ internal sealed class RemoteView(ulong seed)
     /// <exception cref="MalformedException">The reply is corrupt.</exception>
     public void Accept(int shard, ReadOnlySpan<byte> reply)
     {
+        if (new SpanReader(reply).ReadVarInt() != _round || !_requested.Remove(shard, out List<RemoteEntry>? entries))
+            return;
+
+        // The call keeps the reply while it waits, so it must leave room for other work.
+        _lacksMemory |= !Memory.HasRoomFor(3L * reply.Length);
+        if (_lacksMemory)
+            return;
         byte[] bytes = reply.ToArray();
         SpanReader reader = new(bytes);
-        if (reader.ReadVarInt() != _round || !_requested.Remove(shard, out List<RemoteEntry>? entries))
-            return;
+        reader.ReadVarInt();
         foreach (RemoteEntry entry in entries)
         {
             _fetchedBytes -= entry.FetchedBytes;
@@ -125,6 +134,8 @@ internal sealed class RemoteView(ulong seed)
     {
         (IsComplete, _guesses) = (true, 0);
         _evaluation++;
+        if (_lacksMemory)
+            throw new CommandException("OOM the silo has no memory left for the keys of other shards; nothing was written") { IsFatal = true };
         if (_fetchedBytes > MaxFetchedBytes)
         {
             throw CommandException.Limit(

@@ -16,6 +16,7 @@ internal sealed class PartExecutor(
     PrimaryTerm term, CommandExecutor commands, TransactionLog log, Outbox outbox, WaitingReplies replies, IWriteAdmission admission)
 {
     private readonly ReusableBuffer _answer = new();
+    private readonly CallMemory _memory = new();
 
     /// <summary>Reads keys. The entries may be uncommitted, because their versions are validated later.</summary>
     public void Fetch(Participation owner, ReadOnlySpan<byte> request, Instant now)
@@ -25,7 +26,7 @@ internal sealed class PartExecutor(
         {
             transaction.PageVersion = term.Locks.IssuePageVersion(owner);
             if (!request.IsEmpty)
-                KeyFetches.Serve(transaction, request, _answer.Buffer);
+                Serve(transaction, request);
             Answer(owner, TransactionMessageKind.Fetched, _answer.Buffer.Span);
         }
         catch (OutOfMemoryException)
@@ -39,6 +40,15 @@ internal sealed class PartExecutor(
         {
             End(now);
         }
+    }
+
+    private void Serve(Transaction transaction, ReadOnlySpan<byte> request)
+    {
+        using CallMemory.Scope memory = _memory.Begin(commands.Host.Memory);
+        KeyFetches.Serve(transaction, request, _answer.Buffer);
+
+        // The answer is copied to a message and to a queue.
+        CallMemory.Check(2L * _answer.Buffer.Length);
     }
 
     /// <summary>Checks that the keys of a part are as the home has read them, and that no transaction is about to change them.</summary>

@@ -2,6 +2,7 @@ using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
+using Grid.Tests.Engine.Shards;
 using Grid.Tests.Replication.Rigs;
 using Xunit;
 
@@ -101,6 +102,18 @@ public sealed class CallMemoryTests
         Assert.Equal(
             [OperationStatus.Ok, OperationStatus.Overloaded, OperationStatus.Ok],
             rig.Do(Op.Get("large"), Op.Get("large"), Op.Get("small")).Done.Results.Select(static result => result.Status));
+    }
+
+    [Fact]
+    public void A_call_fails_and_writes_nothing_if_the_keys_of_other_shards_do_not_fit()
+    {
+        using ShardedRig shards = new(static (_, key) => key == "large" ? 1 : 0, CommandHost.Default with { Memory = _pool });
+        shards.Run("SET", "large", new string('x', 3 << 20));
+        _liveBytes = 600 * MiB;
+        Assert.StartsWith("-OOM the silo has no memory left for the keys", shards.Run("COPY", "large", "copy"), StringComparison.Ordinal);
+        Assert.Equal(":0\r\n", shards.Run("EXISTS", "copy"));
+        _liveBytes = 96 * MiB;
+        Assert.Equal(":1\r\n", shards.Run("COPY", "large", "copy"));
     }
 
     private long Measure(bool collects)

@@ -9,6 +9,7 @@ using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Client.Serialization;
+using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Formats.Snapshots;
@@ -33,6 +34,9 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
 
     /// <summary>Keeps full batches on the direct connections. Each call of a script carries its text, so a few calls can fill one.</summary>
     private const int MaxBatchBytes = ShardRouter.LargeBatchBytes - 1024;
+
+    /// <summary>A request is copied to a batch, the log and the store, in buffers of up to twice its size.</summary>
+    private const int RequestCopies = 4;
 
     private readonly ConcurrentDictionary<string, Keyspace> _keyspaces = new(StringComparer.Ordinal);
     private readonly OperationDispatcher _dispatcher;
@@ -67,6 +71,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
             OperationsOutstandingMax = MaxOperations,
             BatchBytesMax = MaxBatchBytes,
         };
+        options.BytesOutstandingMax = Heap.Cap(options.BytesOutstandingMax, part: 8);
         _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work, Environment.ProcessorCount), silo, time, Work, new Random())
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
@@ -101,6 +106,13 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         int timeoutMs = call.IsBarrier ? (int)Math.Min((long)_call.TimeoutMs + _settings.Current.MaxScriptMs, int.MaxValue) : _call.TimeoutMs;
         CallSettings settings = _call with { FormatLevel = call.FormatLevel, TimeoutMs = timeoutMs };
         pending.Begin(_dispatcher.Calls, call.Keyspace, operation.Kind, settings, null, CancellationToken.None);
+        if (!CallMemoryPool.OfProcess.HasRoomFor(RequestCopies * (long)operation.Value.Length))
+        {
+            pending.Fail(0, new GridOverloadedException("The silo has no memory left for a command of this size. Nothing was changed."));
+            pending.Signal();
+            return;
+        }
+
         try
         {
             if (call.IsForShard)
