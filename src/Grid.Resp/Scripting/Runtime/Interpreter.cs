@@ -7,7 +7,7 @@ namespace Grid.Resp.Scripting.Runtime;
 /// Not thread-safe. A call from Lua to Lua only pushes a frame. Calls from C#, such as those of metamethods, nest on the thread's stack,
 /// and are limited. Each call and each backward jump is charged for the instructions that can follow it, so no loop escapes the budget.
 /// </remarks>
-internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
+internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
 {
     private const int MaxNestedCalls = 200;
     private const int Entered = -1;
@@ -18,9 +18,6 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
 
     /// <summary>The stack of the running coroutine, or else that of the script.</summary>
     public CallStack Stack => Running?.Stack ?? _mainStack;
-
-    /// <summary>The running coroutine, or null.</summary>
-    public Coroutine? Running { get; private set; }
 
     /// <summary>The global variables of all running code.</summary>
     public LuaTable Globals { get; set; } = globals;
@@ -56,52 +53,6 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         return null;
     }
 
-    /// <summary>Runs a suspended coroutine until it yields, returns or fails.</summary>
-    /// <param name="coroutine">The coroutine.</param>
-    /// <param name="arguments">The arguments of its function, or the results of the call that has yielded.</param>
-    /// <param name="values">Its values or its error. They are valid until it is resumed again.</param>
-    /// <returns>False if it has failed.</returns>
-    public bool TryResume(Coroutine coroutine, ReadOnlySpan<LuaValue> arguments, out ReadOnlySpan<LuaValue> values)
-    {
-        Coroutine? resumer = Running;
-        int nesting = _nesting;
-        resumer?.Status = CoroutineStatus.Normal;
-        coroutine.Status = CoroutineStatus.Running;
-        Running = coroutine;
-        try
-        {
-            int count = Resume(coroutine, arguments);
-            coroutine.Status = count == Yielded ? CoroutineStatus.Suspended : CoroutineStatus.Dead;
-            values = count == Yielded ? Stack.Values.AsSpan(coroutine.YieldSlot + 1, coroutine.YieldedValues) : Stack.Values.AsSpan(0, count);
-            budget.Spend(arguments.Length + values.Length);
-            return true;
-        }
-        catch (ScriptError caught)
-        {
-            coroutine.Status = CoroutineStatus.Dead;
-            values = new[] { caught.Value };
-        }
-        finally
-        {
-            resumer?.Status = CoroutineStatus.Running;
-            Running = resumer;
-            _nesting = nesting;
-        }
-
-        budget.Check();
-        return false;
-    }
-
-    /// <summary>Suspends the running coroutine. The calling library function must return the result.</summary>
-    public int Yield(LuaArguments values)
-    {
-        if (Running is not { } coroutine || coroutine.Nesting != _nesting)
-            throw YieldAcrossBoundary();
-        coroutine.YieldSlot = values.Start - 1;
-        coroutine.YieldedValues = values.Count;
-        return Yielded;
-    }
-
     /// <summary>Prepares for the next script, however the last one ended.</summary>
     public void Reset()
     {
@@ -109,26 +60,10 @@ internal sealed class Interpreter(LuaTable globals, ScriptBudget budget)
         _nesting = 0;
     }
 
-    private static ScriptError YieldAcrossBoundary() => ScriptError.Of("attempt to yield across metamethod/C-call boundary");
-
     private void Nest()
     {
         if (++_nesting > MaxNestedCalls || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw Stack.Overflow();
-    }
-
-    private int Resume(Coroutine coroutine, ReadOnlySpan<LuaValue> arguments)
-    {
-        Nest();
-        coroutine.Nesting = _nesting;
-        bool hasStarted = Stack.Depth > 0;
-        int first = hasStarted ? coroutine.YieldSlot : 1;
-        Stack.Reserve(first + arguments.Length);
-        arguments.CopyTo(Stack.Values.AsSpan(first));
-        if (hasStarted)
-            return Execute(received: arguments.Length);
-        Enter(coroutine.Body, slot: 0, arguments.Length);
-        return Execute();
     }
 
     private int CallAt(int slot, int arguments)
