@@ -1,7 +1,7 @@
 namespace Grid.Formats.Buffers;
 
 /// <summary>Reports the allocations of the call that runs on this thread to a <see cref="CallMemoryPool"/>.</summary>
-/// <remarks>A call that allocates less than <see cref="CallMemoryPool.MinCheckedBytes"/> never uses the pool. Reusable and not thread-safe.</remarks>
+/// <remarks>A call that allocates less than 1 MiB never uses the pool. Reusable and not thread-safe.</remarks>
 internal sealed class CallMemory
 {
     [ThreadStatic]

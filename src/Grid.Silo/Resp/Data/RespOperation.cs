@@ -61,8 +61,9 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
 
     private void Complete(in OperationResult result, GridException? error)
     {
+        bool isFull = result is { Status: OperationStatus.Overloaded, IsHeldUp: false };
         if (error is not null)
-            CompleteWithError(result is { Status: OperationStatus.Overloaded, IsHeldUp: false } ? $"OOM {error.Message}" : RespErrors.Describe(error)!);
+            CompleteWithError(isFull ? $"OOM {error.Message}" : RespErrors.Describe(error)!);
         else if (!CallMemoryPool.OfProcess.HasRoomFor((Kind == OperationKind.Get ? GetCopies : 1L) * result.Value.Length))
             CompleteWithError($"{(call.IsWrite ? "INDETERMINATE" : "OOM")} The command has run, but the silo has no memory left for its reply");
         else if (Kind == OperationKind.Get)
