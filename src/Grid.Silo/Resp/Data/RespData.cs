@@ -35,8 +35,8 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     /// <summary>Keeps full batches on the direct connections. Each call of a script carries its text, so a few calls can fill one.</summary>
     private const int MaxBatchBytes = ShardRouter.LargeBatchBytes - 1024;
 
-    /// <summary>A request is copied to a batch, the log and the store, in buffers of up to twice its size.</summary>
-    private const int RequestCopies = 4;
+    /// <summary>A request is copied to a batch, the log and the store.</summary>
+    private const int RequestCopies = 3;
 
     private readonly ConcurrentDictionary<string, Keyspace> _keyspaces = new(StringComparer.Ordinal);
     private readonly OperationDispatcher _dispatcher;
