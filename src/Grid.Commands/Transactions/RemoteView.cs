@@ -97,12 +97,12 @@ internal sealed class RemoteView(ulong seed)
     {
         if (new SpanReader(reply).ReadVarInt() != _round || !_requested.Remove(shard, out List<RemoteEntry>? entries))
             return;
-
-        // The call keeps the reply while it waits, so it must leave room for other work.
-        _lacksMemory |= !Memory.HasRoomFor(3L * reply.Length);
-        if (_lacksMemory)
+        if (_lacksMemory || TryCopy(reply) is not { } bytes)
+        {
+            _lacksMemory = true;
             return;
-        byte[] bytes = reply.ToArray();
+        }
+
         SpanReader reader = new(bytes);
         reader.ReadVarInt();
         foreach (RemoteEntry entry in entries)
@@ -183,5 +183,19 @@ internal sealed class RemoteView(ulong seed)
     {
         entry.NextWithSameHash = _byHash.GetValueOrDefault((entry.Keyspace, entry.Hash));
         _byHash[(entry.Keyspace, entry.Hash)] = entry;
+    }
+
+    /// <summary>Returns null if there is no memory. The call keeps the copy while it waits, so it must leave room for other work.</summary>
+    private byte[]? TryCopy(ReadOnlySpan<byte> reply)
+    {
+        try
+        {
+            return Memory.HasRoomFor(3L * reply.Length) ? reply.ToArray() : null;
+        }
+        catch (OutOfMemoryException)
+        {
+            // Another thread has taken the room. Only the call must fail, not its primary.
+            return null;
+        }
     }
 }
