@@ -54,7 +54,7 @@ public sealed partial class GridOptions
     public GridProfile Profile { get; set; }
 
     /// <summary>
-    /// The number of shards. It is fixed for the lifetime of the cluster; to change it, export the data and import it into a new cluster.
+    /// The number of shards. It is fixed for the lifetime of the cluster; to change it, restore a backup into a new cluster.
     /// </summary>
     [Setting(Least = 1, Most = ShardCountMax, FixedBecause = "it is fixed for the lifetime of the cluster")]
     public int ShardCount { get; set; } = 64;
