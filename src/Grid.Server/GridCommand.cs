@@ -56,7 +56,9 @@ internal static class GridCommand
         }
         catch (Exception failure) when (failure is OrleansException or TimeoutException)
         {
-            await Console.Error.WriteLineAsync($"grid: the cluster is not responding: {failure.Message.TrimEnd('.')}.{OutcomeOf(failure)}");
+            // Orleans includes a stack trace in some messages.
+            string reason = failure.Message.Split('\n')[0].TrimEnd('\r', '.');
+            await Console.Error.WriteLineAsync($"grid: the cluster is not responding: {reason}.{OutcomeOf(failure)}");
             return ExitCode.Unreachable;
         }
         catch (OutputClosedException)

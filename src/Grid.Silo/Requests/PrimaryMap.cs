@@ -1,4 +1,5 @@
 using Grid.Client.Contracts;
+using Grid.Formats.Operations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Grid.Silo.Primaries;
@@ -17,6 +18,7 @@ internal sealed partial class PrimaryMap(
     SiloTransport transport,
     IGridSiloServiceClient silos,
     SiloMembership membership,
+    ISiloVersions versions,
     IOptions<GridOptions> options,
     TimeProvider time,
     ILogger<PrimaryMap> logger) : SiloLoop
@@ -104,7 +106,7 @@ internal sealed partial class PrimaryMap(
 
             if (!_locations.OnMiss(silo))
                 return;
-            relays = _locations.Responsive;
+            relays = [.. _locations.Responsive.Where(relay => versions.Supports(relay, FormatLevels.Fourth))];
         }
 
         int[][] seen = await Task.WhenAll(relays.Select(relay => AskRelayAsync(relay, silo)));
@@ -113,19 +115,8 @@ internal sealed partial class PrimaryMap(
             _locations.OnDetour(silo, found < 0 ? null : relays[found], found < 0 ? [] : seen[found]);
     }
 
-    private async Task<int[]> AskRelayAsync(string relay, string silo)
-    {
-        try
-        {
-            return await silos.AskAsync(relay, there => there.GetReignsOfAsync(silo), PollPeriod, LogSilent) ?? [];
-        }
-        catch (Exception unsupported) when (unsupported is not OutOfMemoryException)
-        {
-            // A silo before version 0.4.0 cannot deserialize the call.
-            LogSilent(relay, unsupported.Message);
-            return [];
-        }
-    }
+    private async Task<int[]> AskRelayAsync(string relay, string silo) =>
+        await silos.AskAsync(relay, there => there.GetReignsOfAsync(silo), PollPeriod, LogSilent) ?? [];
 
     private void Update()
     {

@@ -28,7 +28,7 @@ internal sealed partial class SiloFactsCache(
     CopyDisk disk,
     IOptions<GridZoneOptions> zone,
     ILogger<SiloFactsCache> logger,
-    TimeProvider time) : SiloLoop
+    TimeProvider time) : SiloLoop, ISiloVersions
 {
     private static readonly TimeSpan AskPeriod = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(500);
@@ -70,6 +70,9 @@ internal sealed partial class SiloFactsCache(
 
     /// <summary>Returns the facts about a live silo, or defaults if it has not responded yet.</summary>
     public SiloFacts Of(string silo) => silo == host.Silo ? Own : _known.TryGetValue(silo, out SiloFacts facts) ? facts : new SiloFacts(silo, "", 100, false, false, 0);
+
+    /// <inheritdoc/>
+    public bool Supports(string silo, int formatLevel) => Of(silo).SupportedFormatLevel >= formatLevel;
 
     /// <summary>Returns the facts that another silo has reported, or null if it has not responded yet.</summary>
     public SiloFacts? Find(string silo) => _known.TryGetValue(silo, out SiloFacts facts) ? facts : null;
