@@ -29,7 +29,8 @@ internal static class LimitExemptions
             or "LMOVE" or "BLMOVE" or "RPOPLPUSH" or "BRPOPLPUSH"
             or "SPOP" or "SREM" or "SMOVE"
             or "ZPOPMIN" or "ZPOPMAX" or "ZMPOP" or "BZPOPMIN" or "BZPOPMAX" or "BZMPOP" or "ZREM"
-            or "XACK" or "XCLAIM" or "XAUTOCLAIM" or "XDEL" or "GETDEL" or "HGETDEL" => LimitExemption.Consumption,
+            or "XACK" or "XCLAIM" or "XAUTOCLAIM" or "XDEL" or "XDELEX" or "XACKDEL"
+            or "GETDEL" or "HGETDEL" => LimitExemption.Consumption,
         "XREADGROUP" or "XGROUP" or "RENAME" or "RENAMENX" or "GRID.MOVE" => LimitExemption.Delivery,
         "DEL" or "UNLINK" or "HDEL" or "LTRIM" or "XTRIM" or "XSETID" or "ZREMRANGEBYRANK" or "ZREMRANGEBYSCORE" or "ZREMRANGEBYLEX"
             or "EXPIRE" or "PEXPIRE" or "EXPIREAT" or "PEXPIREAT" or "PERSIST" or "GETEX" or "DELIFEQ"

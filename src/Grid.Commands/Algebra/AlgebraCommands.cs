@@ -113,7 +113,7 @@ internal static class AlgebraCommands
             }
             else if (kind != SetOperator.Difference && arguments.IsOption(i, "AGGREGATE"u8))
             {
-                aggregate = arguments.Is(++i, "SUM"u8) ? Aggregate.Sum : arguments.Choice(i, "MIN"u8, "MAX"u8) ? Aggregate.Min : Aggregate.Max;
+                aggregate = ParseAggregate(arguments, ++i);
             }
             else
             {
@@ -121,8 +121,15 @@ internal static class AlgebraCommands
             }
         }
 
+        foreach (Operand operand in operands)
+            operand.IgnoresScores = aggregate == Aggregate.Count;
         return (new SetOperation(context, operands, aggregate).Evaluate(kind), withScores);
     }
+
+    private static Aggregate ParseAggregate(CommandArguments arguments, int index) =>
+        arguments.Is(index, "SUM"u8) ? Aggregate.Sum
+        : arguments.Is(index, "COUNT"u8) ? Aggregate.Count
+        : arguments.Choice(index, "MIN"u8, "MAX"u8) ? Aggregate.Min : Aggregate.Max;
 
     private static double ParseWeight(ReadOnlySpan<byte> text) =>
         NumberText.TryParse(text, out double weight) ? weight : throw new CommandException("ERR weight value is not a float");

@@ -24,11 +24,17 @@ internal sealed class Operand
     /// <summary>The factor for the scores.</summary>
     public double Weight { get; set; } = 1;
 
+    /// <summary>Whether every member has a score of 1, as in a set.</summary>
+    public bool IgnoresScores { get; set; }
+
     /// <summary>Returns the member at a rank in member order, with its weighted score.</summary>
-    public ScoredMember At(long rank)
+    /// <param name="rank">The rank.</param>
+    /// <param name="undefinedScore">The score if the product of zero and infinity leaves it undefined.</param>
+    public ScoredMember At(long rank, double undefinedScore = 0)
     {
         ScoredMember scored = _set is null ? _sorted.At(SortedSetOrder.Member, rank) : new ScoredMember(_set[rank].Key, 1);
-        return new ScoredMember(scored.Member, scored.Score * Weight is var weighted && double.IsNaN(weighted) ? 0 : weighted);
+        double weighted = IgnoresScores ? Weight : scored.Score * Weight;
+        return new ScoredMember(scored.Member, double.IsNaN(weighted) ? undefinedScore : weighted);
     }
 
     public bool Find(ReadOnlySpan<byte> member, out long rank) => _set is null ? _sorted.Find(member, out rank) : _set.Find(member, out rank);

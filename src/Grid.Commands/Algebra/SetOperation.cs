@@ -15,6 +15,9 @@ internal enum Aggregate
     Sum,
     Min,
     Max,
+
+    /// <summary>The sum of the weights of the operands that have the member.</summary>
+    Count,
 }
 
 /// <summary>Computes a union, an intersection or a difference. The members of a result are in ascending order.</summary>
@@ -77,7 +80,7 @@ internal sealed class SetOperation(CommandContext context, Operand[] operands, A
             ScoredMember candidate = sources[0].At(rank);
             (double score, int matched) = (candidate.Score, 1);
             for (; matched < sources.Length && Find(sources[matched], candidate.Member, out long found); matched++)
-                score = Combine(score, sources[matched].At(found).Score);
+                score = Combine(score, sources[matched].At(found, undefinedScore: double.NaN).Score);
             if (matched < sources.Length)
                 continue;
             result?.Add(new ScoredMember(candidate.Member, score));
@@ -107,10 +110,11 @@ internal sealed class SetOperation(CommandContext context, Operand[] operands, A
         return operand.Find(member, out rank);
     }
 
+    /// <summary>As in Redis, an undefined score of an intersection's later operand resets a sum, and leaves a minimum or maximum.</summary>
     private double Combine(double left, double right) => aggregate switch
     {
-        Aggregate.Min => Math.Min(left, right),
-        Aggregate.Max => Math.Max(left, right),
+        Aggregate.Min => double.MinNumber(left, right),
+        Aggregate.Max => double.MaxNumber(left, right),
         _ => double.IsNaN(left + right) ? 0 : left + right,
     };
 }

@@ -18,6 +18,8 @@ internal static class StreamCommands
         new("XREVRANGE", -4, KeyAccess.Read, static (context, arguments) => Range(context, arguments, isReversed: true)),
         new("XLEN", 2, KeyAccess.Read, Length),
         new("XDEL", -3, KeyAccess.Write, Delete),
+        new("XDELEX", -5, KeyAccess.Write, ExtendedDeleteCommands.Delete),
+        new("XACKDEL", -6, KeyAccess.Write, ExtendedDeleteCommands.AcknowledgeAndDelete),
         new("XTRIM", -4, KeyAccess.Write, Trim),
         new("XSETID", -3, KeyAccess.Write, SetId),
         new("XREAD", -4, KeyAccess.Read, StreamReadCommands.Read) { KeyFinder = StreamReadCommands.FindKeys },
@@ -55,7 +57,8 @@ internal static class StreamCommands
         Append(stream, id, arguments.From(idIndex + 1));
         stream.SetHeader(header with { LastId = id, EntriesAdded = header.EntriesAdded + 1 });
         stream.Items.RemoveRange(trimmed.First, trimmed.Count);
-        if (trimmed.Count > 0)
+        long removed = options.UsesReferences ? options.TrimWithReferences(context.Transaction, stream) : trimmed.Count;
+        if (removed > 0)
             entry.NoteEvent("txtrim ");
         context.Reply.Id(id);
     }
@@ -151,6 +154,12 @@ internal static class StreamCommands
         options.Parse(arguments, isAdd: false);
         options.Validate(isAdd: false);
         StreamView? stream = StreamView.Find(context.Open(arguments[1]));
+        if (stream is not null && options.UsesReferences)
+        {
+            context.Reply.Integer(options.TrimWithReferences(context.Transaction, stream.Value));
+            return;
+        }
+
         Ranks trimmed = stream is null ? default : options.Select(stream.Value, appended: null);
         stream?.Items.RemoveRange(trimmed.First, trimmed.Count);
         context.Reply.Integer(trimmed.Count);

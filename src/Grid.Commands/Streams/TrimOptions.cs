@@ -13,11 +13,18 @@ internal struct TrimOptions
     private StreamId? _minId;
     private long? _limit;
     private bool _isApproximate;
+    private ReferencePolicy? _policy;
 
     /// <summary>Whether XADD must not create the stream.</summary>
     public bool NoCreate { get; private set; }
 
+    /// <summary>Whether the consumer groups affect the trimming, which must then use <see cref="TrimWithReferences"/>.</summary>
+    public readonly bool UsesReferences => Trims && _policy is ReferencePolicy.Delete or ReferencePolicy.Acknowledged;
+
     private readonly bool Trims => _maxLength is not null || _minId is not null;
+
+    private readonly long MaxRemoved =>
+        (_limit ?? (_isApproximate ? DefaultApproximateLimit : 0)) is > 0 and var limit ? limit : long.MaxValue;
 
     /// <summary>Parses the options that follow the key, and returns the index of the first argument that is not one.</summary>
     public int Parse(CommandArguments arguments, bool isAdd)
@@ -32,6 +39,8 @@ internal struct TrimOptions
                 _limit = arguments.Integer(++i) is >= 0 and var limit ? limit : throw new CommandException("ERR The LIMIT argument must be >= 0.");
             else if (isAdd && arguments.Is(i, "NOMKSTREAM"u8))
                 NoCreate = true;
+            else if (_policy is null && EntryReferences.PolicyAt(arguments, i) is { } policy)
+                _policy = policy;
             else if (isAdd)
                 break;
             else
@@ -55,7 +64,7 @@ internal struct TrimOptions
     /// <summary>Returns the ranks to remove, including that of an entry that is about to be appended.</summary>
     public readonly Ranks Select(StreamView stream, StreamId? appended)
     {
-        if (!Trims)
+        if (!Trims || UsesReferences)
             return default;
         long first = stream.FirstRank;
         long end = stream.Items.Count + (appended is null ? 0 : 1);
@@ -63,8 +72,30 @@ internal struct TrimOptions
             end -= maxLength;
         else if (!(appended < _minId))
             stream.FindEntry(_minId!.Value, out end);
-        long limit = _limit ?? (_isApproximate ? DefaultApproximateLimit : 0);
-        return Ranks.Between(first, Math.Max(end, first)).Take(limit == 0 ? long.MaxValue : limit);
+        return Ranks.Between(first, Math.Max(end, first)).Take(MaxRemoved);
+    }
+
+    /// <summary>Removes the oldest entries that the policy releases, and returns their number.</summary>
+    public readonly long TrimWithReferences(Transaction transaction, StreamView stream)
+    {
+        EntryReferences references = new(transaction, stream, _policy!.Value);
+        long length = stream.Length;
+        long wanted = Math.Min(length - (_maxLength ?? 0), MaxRemoved);
+
+        // Dropping a reference shifts the ranks of the entries, but not their distance from the end.
+        List<long> distances = [];
+        for (long distance = length; distance > 0 && distances.Count < wanted; distance--)
+        {
+            StreamId id = stream.IdAt(stream.Items.Count - distance);
+            if (id > references.HighestRemovable || (_minId is { } minId && !(id < minId)))
+                break;
+            if (references.TryRelease(id))
+                distances.Add(distance);
+        }
+
+        long end = stream.Items.Count;
+        stream.Items.RemoveAll(distances.ConvertAll(distance => end - distance));
+        return distances.Count;
     }
 
     private int ParseThreshold(CommandArguments arguments, int i)

@@ -19,6 +19,18 @@ internal static class BitCommands
         Or,
         Xor,
         Not,
+
+        /// <summary>The bits of the first key that no other has.</summary>
+        Diff,
+
+        /// <summary>The bits of the other keys that the first lacks.</summary>
+        Diff1,
+
+        /// <summary>The bits of the first key that another has too.</summary>
+        AndOr,
+
+        /// <summary>The bits that exactly one key has.</summary>
+        One,
     }
 
     public static CommandSpec[] All =>
@@ -123,9 +135,10 @@ internal static class BitCommands
 
     private static void Combine(CommandContext context, CommandArguments arguments)
     {
-        Operator operation = arguments.Is(1, "AND"u8) ? Operator.And
-            : arguments.Is(1, "OR"u8) ? Operator.Or
-            : arguments.Choice(1, "XOR"u8, "NOT"u8) ? Operator.Xor : Operator.Not;
+        Operator operation = ParseOperator(arguments);
+        bool comparesFirst = operation is Operator.Diff or Operator.Diff1 or Operator.AndOr;
+        if (comparesFirst && arguments.Count < 5)
+            throw new CommandException($"ERR BITOP {operation.ToString().ToUpperInvariant()} must be called with at least two source keys.");
         if (operation == Operator.Not && arguments.Count != 4)
             throw new CommandException("ERR BITOP NOT must be called with a single source key.");
         Entry destination = context.Open(arguments[2]);
@@ -136,13 +149,57 @@ internal static class BitCommands
 
         // NOT is XOR with all ones.
         Span<byte> result = context.Transaction.Scratch.Filled(length, operation is Operator.And or Operator.Not ? byte.MaxValue : byte.MinValue);
-        for (int i = 3; i < arguments.Count; i++)
-            Apply(operation, result, StringCommands.ValueOf(context.Open(arguments[i])));
+        if (operation == Operator.One)
+            KeepSingleBits(context, arguments.From(3), result);
+        else if (comparesFirst)
+            CompareFirst(context, operation, arguments.From(3), result);
+        else
+            ApplyAll(context, operation, arguments.From(3), result);
         if (length == 0)
             destination.Delete();
         else
             destination.SetString(result);
         context.Reply.Integer(length);
+    }
+
+    private static Operator ParseOperator(CommandArguments arguments) =>
+        arguments.Is(1, "AND"u8) ? Operator.And
+        : arguments.Is(1, "OR"u8) ? Operator.Or
+        : arguments.Is(1, "DIFF"u8) ? Operator.Diff
+        : arguments.Is(1, "DIFF1"u8) ? Operator.Diff1
+        : arguments.Is(1, "ANDOR"u8) ? Operator.AndOr
+        : arguments.Is(1, "ONE"u8) ? Operator.One
+        : arguments.Choice(1, "XOR"u8, "NOT"u8) ? Operator.Xor : Operator.Not;
+
+    private static void ApplyAll(CommandContext context, Operator operation, CommandArguments keys, Span<byte> result)
+    {
+        for (int i = 0; i < keys.Count; i++)
+            Apply(operation, result, StringCommands.ValueOf(context.Open(keys[i])));
+    }
+
+    /// <summary>Combines the first key with the union of the others.</summary>
+    private static void CompareFirst(CommandContext context, Operator operation, CommandArguments keys, Span<byte> result)
+    {
+        ApplyAll(context, Operator.Or, keys.From(1), result);
+        ReadOnlySpan<byte> first = StringCommands.ValueOf(context.Open(keys[0]));
+        Apply(operation, result, first);
+        if (operation != Operator.Diff1)
+            result[first.Length..].Clear();
+    }
+
+    private static void KeepSingleBits(CommandContext context, CommandArguments keys, Span<byte> result)
+    {
+        Span<byte> repeated = context.Transaction.Scratch.Key(result.Length)[..result.Length];
+        repeated.Clear();
+        for (int i = 0; i < keys.Count; i++)
+        {
+            ReadOnlySpan<byte> source = StringCommands.ValueOf(context.Open(keys[i]));
+            for (int at = 0; at < source.Length; at++)
+                repeated[at] |= (byte)(result[at] & source[at]);
+            Apply(Operator.Or, result, source);
+        }
+
+        Apply(Operator.Xor, result, repeated);
     }
 
     private static void Apply(Operator operation, Span<byte> result, ReadOnlySpan<byte> source)
@@ -161,7 +218,9 @@ internal static class BitCommands
         {
             result[i] = operation switch
             {
-                Operator.And => result[i] & source[i],
+                Operator.And or Operator.AndOr => result[i] & source[i],
+                Operator.Diff => source[i] & ~result[i],
+                Operator.Diff1 => result[i] & ~source[i],
                 Operator.Or => result[i] | source[i],
                 _ => result[i] ^ source[i],
             };

@@ -21,6 +21,28 @@ public sealed class StreamTests : IDisposable
         Assert.StartsWith("ERR The stream has exhausted", Run("XADD s * f v"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("XTRIM s MAXLEN 0 ACKED", "2", "1 3 5 6", 2)]
+    [InlineData("XTRIM s ACKED MAXLEN 5", "1", "1 3 4 5 6", 2)]
+    [InlineData("XTRIM s MINID 3 DELREF", "2", "3 4 5 6", 1)]
+    [InlineData("XTRIM s MINID 3 KEEPREF", "2", "3 4 5 6", 2)]
+    [InlineData("XADD s DELREF MAXLEN 1 7 f v", "7-0", "7", 0)]
+    [InlineData("XADD s ACKED MINID 9 7 f v", "7-0", "1 3 5 6 7", 2)]
+    [InlineData("XDELEX s ACKED IDS 4 1 2 2 6", "[2 1 -1 2]", "1 3 4 5 6", 2)]
+    [InlineData("XDELEX s IDS 1 3 DELREF", "[1]", "1 2 4 5 6", 1)]
+    [InlineData("XACKDEL s g ACKED IDS 2 1 2", "[1 -1]", "2 3 4 5 6", 1)]
+    [InlineData("XACKDEL s missing IDS 1 1", "[-1]", "1 2 3 4 5 6", 2)]
+    public void A_removal_treats_unread_and_pending_entries_as_its_policy_says(string command, string reply, string left, int pending)
+    {
+        Fill(entries: 6);
+        Run("XREADGROUP GROUP g ada COUNT 4 STREAMS s >");
+        Run("XACK s g 2 4");
+
+        Assert.Equal(reply, Run(command));
+        Assert.Equal($"[{string.Join(' ', left.Split(' ').Select(static id => $"[{id}-0 [f v]]"))}]", Run("XRANGE s - +"));
+        Assert.StartsWith($"[{pending} ", Run("XPENDING s g"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Only_entries_that_have_been_idle_long_enough_are_claimed()
     {
