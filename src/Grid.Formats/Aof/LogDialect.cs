@@ -21,12 +21,39 @@ internal static class LogDialect
         "DEL" or "UNLINK" => words.Skip(1).Select(static key => new[] { Delete, key }),
         "GETDEL" or "DELEX" or "DELIFEQ" when words.Length >= 2 => [[Delete, words[1]]],
         "XADD" or "XTRIM" => [WithoutLoggedTrimOptions(words)],
+        "HSETEX" => [WithFieldsLast(words, firstOption: 2, wordsPerField: 2)],
+        "HPEXPIREAT" => [WithFieldsLast(words, firstOption: 3, wordsPerField: 1)],
 
         // A pattern refers to keys that are not known in advance, so they would not be in the engine.
         "SORT" when words.Skip(2).Zip(words.Skip(3)).Any(IsKeyPattern) => [],
         "RESTORE-ASKING" => [["RESTORE"u8.ToArray(), .. words[1..]]],
         _ => [words],
     };
+
+    /// <summary>Returns whether a logged command has changed only the state with which Redis detects repeated XADD commands.</summary>
+    /// <remarks>Redis logs the ID of every entry that it adds, so an XADD that still has <c>*</c> was a repeat.</remarks>
+    public static bool HasNoEffect(string name, ReadOnlyMemory<byte>[] words)
+    {
+        if (name != "XADD")
+            return name is "XCFGSET" or "XIDMPRECORD";
+        int id = ReadTrimOptions(words, kept: []);
+        bool isIdempotent = words.Take(id).Skip(2).Any(static word => Is(word, "IDMP") || Is(word, "IDMPAUTO"));
+        return isIdempotent && id < words.Length && Is(words[id], "*");
+    }
+
+    /// <summary>Returns whether a logged XADD or XTRIM may have removed other entries than it states.</summary>
+    /// <remarks>
+    /// Redis replaces <c>MINID ~</c> with <c>MINID =</c> and the first ID of the stream's first node. With DELREF or ACKED, it also removes
+    /// entries inside nodes.
+    /// </remarks>
+    public static bool HasInexactThreshold(ReadOnlyMemory<byte>[] words)
+    {
+        List<ReadOnlyMemory<byte>> kept = [];
+        int end = ReadTrimOptions(words, kept);
+        return kept.Exists(static word => Is(word, "DELREF") || Is(word, "ACKED"))
+            && kept.Exists(static word => Is(word, "MINID"))
+            && words.Take(end).Any(static word => Is(word, "=") || Is(word, "~"));
+    }
 
     /// <summary>Returns the index of the key that a command replaces, for the commands that store a result and that the engine lacks.</summary>
     public static int? FindDestination(string name, ReadOnlyMemory<byte>[] words)
@@ -71,24 +98,44 @@ internal static class LogDialect
         return kept;
     }
 
+    /// <summary>Moves the options that follow the fields of a hash command in front of them. Only Redis accepts both orders.</summary>
+    private static ReadOnlyMemory<byte>[] WithFieldsLast(ReadOnlyMemory<byte>[] words, int firstOption, int wordsPerField)
+    {
+        int keyword = Array.FindIndex(words, Math.Min(firstOption, words.Length), static word => Is(word, "FIELDS"));
+        if (keyword < 0 || keyword + 1 == words.Length || !NumberText.TryParse(words[keyword + 1].Span, out long count))
+            return words;
+        if (count <= 0 || count > (words.Length - keyword - 2) / wordsPerField)
+            return words;
+        int end = keyword + 2 + ((int)count * wordsPerField);
+        return end == words.Length ? words : [.. words[..keyword], .. words[end..], .. words[keyword..end]];
+    }
+
     /// <summary>A log has the exact threshold that trimming reached, but keeps the LIMIT. KEEPREF and deduplication change no entries.</summary>
     private static ReadOnlyMemory<byte>[] WithoutLoggedTrimOptions(ReadOnlyMemory<byte>[] words)
     {
         List<ReadOnlyMemory<byte>> kept = [.. words.Take(2)];
+        int end = ReadTrimOptions(words, kept);
+        return [.. kept, .. words.Skip(end)];
+    }
+
+    /// <summary>Adds the options of XADD or XTRIM that the engine needs to a list, and returns the index after the options.</summary>
+    private static int ReadTrimOptions(ReadOnlyMemory<byte>[] words, List<ReadOnlyMemory<byte>> kept)
+    {
         int i = 2;
-        for (; i + 1 < words.Length || (i < words.Length && Is(words[i], "KEEPREF")); i++)
+        for (; i < words.Length; i++)
         {
             ReadOnlyMemory<byte> word = words[i];
-            if (Is(word, "LIMIT") || Is(word, "IDMPAUTO") || Is(word, "IDMP"))
+            bool hasValue = i + 1 < words.Length;
+            if (hasValue && (Is(word, "LIMIT") || Is(word, "IDMPAUTO") || Is(word, "IDMP")))
                 i += Is(word, "IDMP") ? 2 : 1;
-            else if (Is(word, "MAXLEN") || Is(word, "MINID"))
+            else if (hasValue && (Is(word, "MAXLEN") || Is(word, "MINID")))
                 kept.AddRange(word, words[i += (Is(words[i + 1], "=") || Is(words[i + 1], "~")) && i + 2 < words.Length ? 2 : 1]);
-            else if (Is(word, "NOMKSTREAM"))
+            else if (Is(word, "NOMKSTREAM") || Is(word, "DELREF") || Is(word, "ACKED"))
                 kept.Add(word);
             else if (!Is(word, "KEEPREF"))
                 break;
         }
 
-        return [.. kept, .. words.Skip(i)];
+        return i;
     }
 }

@@ -66,12 +66,16 @@ internal sealed class LogReplayer(ReplayStore store, Func<int, string> keyspaceO
                     && await CopyAsync(words[1], database, words[2], keepsSource: true);
         }
 
+        if (LogDialect.HasNoEffect(name, words))
+            return true;
         bool? isApplied = null;
         foreach (ReadOnlyMemory<byte>[] step in LogDialect.Translate(name, words))
             isApplied = await RunAsync(step) && isApplied != false;
         if (isApplied != true && LogDialect.FindDestination(name, words) is { } destination)
             await RunAsync([Delete, words[destination]]);
-        return isApplied == true;
+
+        // The report must name a trim that may have kept entries which the server removed.
+        return isApplied == true && !(name is "XADD" or "XTRIM" && LogDialect.HasInexactThreshold(words));
     }
 
     /// <summary>Applies a command with an argument that was too long to read. The key that it writes is skipped.</summary>
