@@ -51,9 +51,19 @@ internal static class RangeCommands
     {
         RangeBounds bounds = new(kind, arguments, 2, 3);
         SortedSet set = SortedSet.Open(context, arguments[1]);
+        DemandDefinedRange(context, set, kind);
         MemberRange range = bounds.Resolve(set);
         set.Remove(range);
         context.Reply.Integer(range.Count);
+    }
+
+    /// <summary>In Redis, a lexical range of members with different scores depends on the set's internal layout.</summary>
+    private static void DemandDefinedRange(CommandContext context, SortedSet set, RangeKind kind)
+    {
+        if (kind != RangeKind.Lex || !context.Transaction.IsFollowing || set.Count < 2)
+            return;
+        if (set.At(SortedSetOrder.Score, 0).Score != set.At(SortedSetOrder.Score, set.Count - 1).Score)
+            throw new CommandException("ERR the source's lexical range is undefined, because the members have different scores");
     }
 
     /// <summary>The options after <c>key start stop</c>. A negative limit means no limit.</summary>
@@ -88,6 +98,7 @@ internal static class RangeCommands
         {
             RangeBounds bounds = IsReversed && Kind != RangeKind.Rank ? new(Kind, arguments, 3, 2) : new(Kind, arguments, 2, 3);
             SortedSet set = SortedSet.Open(context, arguments[1]);
+            DemandDefinedRange(context, set, Kind);
             MemberRange range = bounds.Resolve(set, IsReversed);
             if (Kind == RangeKind.Rank)
                 return (set, range);

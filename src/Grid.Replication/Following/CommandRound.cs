@@ -56,14 +56,18 @@ internal sealed class CommandRound
 
     public ReadOnlySpan<int> ShardsOf(int group) => ShardsFrom(group, _groups[group].Shards);
 
+    /// <summary>Returns the index of a group's first command, which is the end of the preceding group's commands.</summary>
+    public int FirstCommandOf(int group) => group == 0 ? 0 : _groups[group - 1].Commands;
+
+    public string KeyspaceAt(int index) => _commands[index].Keyspace;
+
+    public ReadOnlySpan<byte> CommandAt(int index) => _bytes.WrittenSpan.Slice(_commands[index].Start, _commands[index].Length);
+
     /// <summary>Adds a group's commands to a batch.</summary>
     public void CopyTo(int group, FollowBatch batch)
     {
-        for (int index = group == 0 ? 0 : _groups[group - 1].Commands; index < _groups[group].Commands; index++)
-        {
-            (string keyspace, int start, int length) = _commands[index];
-            batch.Add(keyspace, _bytes.WrittenSpan.Slice(start, length));
-        }
+        for (int index = FirstCommandOf(group); index < FirstCommandOf(group + 1); index++)
+            batch.Add(KeyspaceAt(index), CommandAt(index));
     }
 
     private ReadOnlySpan<int> ShardsFrom(int group, int end) => CollectionsMarshal.AsSpan(_shards)[(group == 0 ? 0 : _groups[group - 1].Shards)..end];

@@ -25,11 +25,19 @@ internal sealed class StreamPlanner
         _parents = new int[_offsets.Length];
     }
 
+    public string Name => _stream;
+
     /// <summary>The position that every shard has reached, from which the stream must resume.</summary>
     public StreamPosition Lowest => StreamPosition.Read(_stored[Array.IndexOf(_offsets, _offsets.Min())]);
 
     /// <summary>The position of the shard that is furthest ahead. The source's history must contain it.</summary>
     public StreamPosition Highest => StreamPosition.Read(_stored[Array.IndexOf(_offsets, _offsets.Max())]);
+
+    /// <summary>The <see cref="StreamPosition.Gaps"/> of all positions that are planned from now on.</summary>
+    public ReadOnlyMemory<byte> Gaps { get; set; }
+
+    /// <summary>The gaps in the position of each shard.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> StoredGaps => _stored.Select(static position => StreamPosition.Read(position).Gaps);
 
     /// <summary>Returns the batches for some groups of a round.</summary>
     /// <returns>Null if only some of a group's shards have it. That happens if all silos restart from disk, and needs a new sync.</returns>
@@ -51,15 +59,30 @@ internal sealed class StreamPlanner
             missing.Add(group);
         }
 
-        return Collect(round, missing, round.EndOf(first + count - 1).ToArray());
+        return Collect(round, missing, Encode(round.EndOf(first + count - 1)));
     }
 
-    /// <summary>Returns a batch without commands for each shard that is behind a position. All groups up to it must be applied.</summary>
+    /// <summary>Returns a batch without commands for each shard that is behind a position, or has other gaps there.</summary>
+    /// <remarks>All groups up to the position must be applied.</remarks>
     public List<FollowBatch> PlanAdvance(StreamPosition end)
     {
-        byte[] next = end.ToArray();
-        return [.. Enumerable.Range(0, _offsets.Length).Where(shard => _offsets[shard] < end.Offset)
+        byte[] next = Encode(end);
+        return [.. Enumerable.Range(0, _offsets.Length).Where(IsOutdated)
             .Select(shard => new FollowBatch(_stream).Advance(shard, _stored[shard], next))];
+
+        bool IsOutdated(int shard) => _offsets[shard] < end.Offset
+            || (_offsets[shard] == end.Offset && !StreamPosition.Read(_stored[shard]).Gaps.Span.SequenceEqual(Gaps.Span));
+    }
+
+    /// <summary>Adds a shard to a batch that fills gaps at a position, and counts the batch as applied.</summary>
+    /// <remarks>Each such batch stores another position, so a shard that restarts from its disk cannot lose one unnoticed.</remarks>
+    public FollowBatch Amend(FollowBatch batch, int shard, StreamPosition at)
+    {
+        if (Gaps.IsEmpty || _offsets[shard] > at.Offset)
+            throw new InvalidOperationException("A batch can fill only a listed gap, at the latest position.");
+        int revision = StreamPosition.Read(_stored[shard]).Revision + 1;
+        OnApplied(batch.Advance(shard, _stored[shard], Encode(at, revision)));
+        return batch;
     }
 
     public void OnApplied(FollowBatch batch)
@@ -67,6 +90,8 @@ internal sealed class StreamPlanner
         foreach (PositionChange change in batch.Positions)
             (_stored[change.Shard], _offsets[change.Shard]) = (change.Next, StreamPosition.Read(change.Next).Offset);
     }
+
+    private byte[] Encode(StreamPosition position, int revision = 0) => (position with { Gaps = Gaps, Revision = revision }).ToArray();
 
     private List<FollowBatch> Collect(CommandRound round, List<int> groups, byte[] next)
     {

@@ -20,6 +20,21 @@ internal sealed class CommandStream
     /// <summary>The position of the shard that is furthest ahead. If the source's history lacks it, the stream cannot be resumed.</summary>
     public StreamPosition Highest => _planner.Highest;
 
+    public string Name => _planner.Name;
+
+    /// <summary>
+    /// The gaps that all later batches store in their positions. They must cover every key that those batches leave different from the
+    /// source. After a resume, that includes all <see cref="StoredGaps"/>.
+    /// </summary>
+    public ReadOnlyMemory<byte> Gaps
+    {
+        get => _planner.Gaps;
+        set => _planner.Gaps = value;
+    }
+
+    /// <inheritdoc cref="StreamPlanner.StoredGaps"/>
+    public IEnumerable<ReadOnlyMemory<byte>> StoredGaps => _planner.StoredGaps;
+
     /// <summary>Continues a stream, or returns null if a shard has no position for it, so that a full sync is needed.</summary>
     public static CommandStream? Resume(IFollowTarget target, string name, FollowRecord[] records) =>
         Array.Exists(records, record => record.PositionOf(name).Length == 0)
@@ -42,6 +57,9 @@ internal sealed class CommandStream
 
     /// <summary>Advances the shards that have had no commands. Call it about once a second, to keep the resume position recent.</summary>
     public Task CheckpointAsync(CancellationToken cancellation) => RunAsync(_planner.PlanAdvance(Applied), cancellation);
+
+    /// <summary>Completes a batch that fills gaps of one shard at <see cref="Applied"/>. Apply such batches in order.</summary>
+    public FollowBatch Amend(FollowBatch batch, int shard) => _planner.Amend(batch, shard, Applied);
 
     /// <summary>Applies a command that clears keyspaces. It is atomic in each shard.</summary>
     /// <param name="keyspaces">The keyspaces, which no other stream may write.</param>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
@@ -33,6 +34,7 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
     private const int MaxFlushAttempts = 120;
 
     private readonly FollowFence _fence = new(started.Name, started.Token, started.Run);
+    private readonly ConcurrentDictionary<string, FollowGaps> _gaps = new(StringComparer.Ordinal);
     private volatile FollowLink _link = started;
 
     public FollowLink Link => _link;
@@ -41,6 +43,8 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
     public bool HasDrained { get; private set; }
 
     public int ShardCount => shards.ShardCount;
+
+    private bool HasPendingKeys => _gaps.Values.Any(static gaps => gaps.Pending > 0);
 
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => shards.ShardOf(keyspace, key);
 
@@ -78,13 +82,21 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
     public Task SaveStateAsync(string state, CancellationToken cancellation) =>
         ChangeAsync(link => link.SourceState == state ? link : link with { SourceState = state }).WaitAsync(cancellation);
 
-    public void Report(FollowProgress progress) => report(progress);
+    public void Report(FollowProgress progress) =>
+        report(DescribeOmitted() is { } omitted ? progress with { Detail = $"{progress.Detail}. {omitted}" } : progress);
+
+    public void ReportGaps(string stream, FollowGaps gaps) => _gaps[stream] = gaps;
 
     /// <summary>Applies the source's last changes so that they survive a restart. A planned promotion can then be decided.</summary>
     public async Task<string[]> DrainAsync(IFollowSession session, PromoteRequest request, CancellationToken cancellation)
     {
+        if (!HasPendingKeys)
+            DemandNoOmittedKeys();
         string[] notes = await session.DrainAsync(request, cancellation).ConfigureAwait(false);
         HasDrained = true;
+        while (HasPendingKeys)
+            await shards.PauseAsync(cancellation).ConfigureAwait(false);
+        DemandNoOmittedKeys();
         return await FlushAsync(MaxFlushAttempts, cancellation).ConfigureAwait(false)
             ? notes
             : throw new GridException("A silo has not written the source's last changes to its disk. See 'grid doctor'.");
@@ -110,6 +122,23 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
 
     /// <summary>Stops the link until an operator acts, unless the run has been superseded.</summary>
     public Task FailAsync(string reason) => ChangeAsync(link => link with { Phase = FollowPhase.Failed, Error = reason });
+
+    private string? DescribeOmitted()
+    {
+        FollowGaps[] gaps = [.. _gaps.Values.Where(static one => one.Omitted > 0)];
+        return gaps.Sum(static one => one.Omitted) switch
+        {
+            0 => null,
+            1 => $"Grid cannot store the key {gaps[0].Example}. Delete or change it at the source.",
+            var count => $"Grid cannot store {count} keys, such as {gaps[0].Example}. Delete or change them at the source.",
+        };
+    }
+
+    private void DemandNoOmittedKeys()
+    {
+        if (DescribeOmitted() is { } omitted)
+            throw new GridException(omitted);
+    }
 
     private async Task ChangeAsync(Func<FollowLink, FollowLink> change) => _link = (await links.ChangeInRunAsync(_link, change).ConfigureAwait(false))!;
 
@@ -180,6 +209,6 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
         string[] error = Encoding.UTF8.GetString(new RespReader(reply).Read().Text).Split(' ', 2);
         throw error[0] is "FENCED" or "TRYAGAIN" or "OOM" or "CROSSSLOT"
             ? new GridUnavailableException($"{error[^1]}.")
-            : new FollowException($"A change of the source cannot be applied: {error[^1].TrimEnd('.')}.") { IsLimit = error[0] == "LIMIT" };
+            : new FollowException($"A change of the source cannot be applied: {error[^1].TrimEnd('.')}.");
     }
 }

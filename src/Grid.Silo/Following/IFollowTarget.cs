@@ -44,7 +44,16 @@ internal interface IFollowTarget
 
     /// <summary>Updates status and metrics. It is cheap.</summary>
     void Report(FollowProgress progress);
+
+    /// <summary>States which keys of a stream differ from the source. A planned promotion needs all keys.</summary>
+    void ReportGaps(string stream, FollowGaps gaps);
 }
+
+/// <summary>The keys that do not have the source's state although their changes count as applied.</summary>
+/// <param name="Pending">The number of keys that wait for a copy from the source.</param>
+/// <param name="Omitted">The number of keys that Grid cannot store.</param>
+/// <param name="Example">One omitted key with the reason, such as "'a' of keyspace 'b', which is too long".</param>
+internal sealed record FollowGaps(int Pending, int Omitted, string Example);
 
 /// <summary>The progress of a run.</summary>
 /// <param name="State"><see cref="FollowState.Connecting"/>, <see cref="FollowState.Syncing"/> or <see cref="FollowState.Streaming"/>.</param>

@@ -14,7 +14,7 @@ using Grid.Silo.Following;
 namespace Grid.Silo.Psync;
 
 /// <summary>Writes the entries of a snapshot or of DUMP payloads, in batches. Not thread-safe.</summary>
-/// <remarks>Anything that Grid cannot store throws <see cref="FollowException"/>. Expired entries are stored too.</remarks>
+/// <remarks>A key that Grid cannot store is deleted, and omitted in <see cref="Stale"/>. Expired entries are stored too.</remarks>
 internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 {
     /// <summary>Keeps a batch's buffer off the large object heap.</summary>
@@ -23,6 +23,9 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 
     /// <summary>A larger string gets a command of its own, so that a shard's buffer of strings never grows.</summary>
     private const int MaxCollectedBytes = 8 << 10;
+
+    /// <summary>Leaves room in a call for the key and the rest of the batch.</summary>
+    private const int MaxStringBytes = Transaction.MaxWrittenBytes - (256 << 10);
 
     private readonly IFollowTarget _target;
     private readonly SourceSettings _settings;
@@ -43,6 +46,9 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     private string? _keyspace;
     private bool _isSet;
 
+    /// <summary>Whether the items of the current collection are stored.</summary>
+    private bool _isLoading;
+
     /// <summary>Distinguishes the staged pieces of each collection from those of earlier loads of its key.</summary>
     private ulong _load = (ulong)Random.Shared.NextInt64();
 
@@ -62,6 +68,12 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 
     /// <summary>The libraries of the snapshot.</summary>
     public FunctionLibraries Functions { get; } = new();
+
+    /// <summary>Receives the omitted keys, and loses those that <see cref="Restore"/> replaces.</summary>
+    public StaleKeys Stale { get; init; } = new();
+
+    /// <summary>The stream whose gaps the batches fill, or null. Its positions then count the batches.</summary>
+    public CommandStream? Amended { get; init; }
 
     public long Entries { get; private set; }
 
@@ -103,26 +115,28 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
 
     public void OnCollection(ReadOnlySpan<byte> key, EntryType type, long? expiryUnixMs)
     {
-        _ = Accepts(key);
+        _isLoading = Accepts(key);
         (_isSet, _load) = (type == EntryType.Set, _load + 1);
         _pieces.Begin(key, type, ExpiryOf(expiryUnixMs));
     }
 
     public void OnItem(Item item, long expiryUnixMs)
     {
-        if (_keyspace is null)
-            return;
         if (_isSet && expiryUnixMs != 0)
-            throw Unsupported(_pieces.Key, "has set members with their own expiry");
+            AbandonCollection("has set members with their own expiry");
+        if (!_isLoading)
+            return;
         _items++;
         _pieces.Add(item);
     }
 
     public void OnCollectionEnd(ulong oversizedBytes)
     {
-        if (_keyspace is not null && oversizedBytes > 0)
-            throw Unsupported(_pieces.Key, $"has an element of {oversizedBytes} bytes");
-        _pieces.End();
+        if (oversizedBytes > 0)
+            AbandonCollection($"has an element of {oversizedBytes} bytes");
+        if (_isLoading)
+            _pieces.End();
+        _isLoading = false;
     }
 
     public void OnSkipped(string typeName, ReadOnlySpan<byte> key)
@@ -131,13 +145,21 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
         if (typeName == "slot-import")
             throw new ResyncException("The source is moving slots");
         if (_keyspace is not null && !typeName.StartsWith("module-aux", StringComparison.Ordinal))
-            throw Unsupported(key, $"has the type '{typeName}'");
+            Omit(key, $"has the type '{typeName}'");
     }
 
     public void OnTooLong(ReadOnlySpan<byte> key, ulong keyLength, ulong valueLength)
     {
-        if (_keyspace is not null)
-            throw Unsupported(key, valueLength > 0 ? $"has a value of {valueLength} bytes" : $"is {keyLength} bytes long");
+        if (_keyspace is null)
+            return;
+        if (keyLength > (ulong)key.Length)
+        {
+            throw new FollowException(
+                $"The key that starts with '{CommandException.Quote(key)}' in keyspace '{_keyspace}' is {keyLength} bytes long. Remove it " +
+                "from the source, or leave out its database, and run `grid follow` again.");
+        }
+
+        Omit(key, $"has a value of {valueLength} bytes");
     }
 
     public void OnCommand(LoggedCommand command) =>
@@ -148,26 +170,15 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     /// <summary>Replaces an entry of the selected database with a payload of DUMP, or deletes it if there is none.</summary>
     public void Restore(byte[] key, SourceReply dump, long? expiryUnixMs)
     {
+        Stale.Remove(_keyspace!, key);
         if (dump.IsNull)
-        {
-            if (key.Length > 0)
-                Add(_keyspace!, key, Start("DEL"u8).Add(key).Written);
-            return;
-        }
-
-        if (dump.IsOversized)
-            throw Unsupported(key, $"has more than {SourceConnection.MaxReplyBytes >> 20} MiB, which is the limit without PSYNC");
-        EntryType type = (DumpPayload.IsIntact(dump.Bytes) ? DumpPayload.TypeOf(dump.Bytes) : null)
-            ?? throw Unsupported(key, $"has the RDB type {dump.Bytes.FirstOrDefault()} or an unknown RDB version");
-        if (type == EntryType.String)
-        {
-            DumpPayload.Read(dump.Bytes, Client.GridLimits.ValueBytesMax, new StringReceiver(this, key, expiryUnixMs));
-            return;
-        }
-
-        OnCollection(key, type, expiryUnixMs);
-        DumpPayload.Read(dump.Bytes, Client.GridLimits.ValueBytesMax, this);
-        OnCollectionEnd(oversizedBytes: 0);
+            Delete(key);
+        else if (dump.IsOversized)
+            Omit(key, $"has more than {SourceConnection.MaxReplyBytes >> 20} MiB");
+        else if (DumpPayload.IsIntact(dump.Bytes) && DumpPayload.TypeOf(dump.Bytes) is { } type)
+            Load(key, type, dump.Bytes, expiryUnixMs);
+        else
+            Omit(key, $"has the RDB type {dump.Bytes.FirstOrDefault()} or an unknown RDB version");
     }
 
     public void Store(FunctionLibraries functions)
@@ -218,16 +229,72 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     {
         if (_keyspace is null)
             return false;
-        if (key.IsEmpty)
-            throw Unsupported(key, "is empty");
+        if (!StaleKeys.IsValid(key))
+        {
+            Omit(key, key.IsEmpty ? "has an empty name" : $"has a name of {key.Length} bytes");
+            return false;
+        }
+
         Entries++;
         return true;
+    }
+
+    private void Load(byte[] key, EntryType type, byte[] dump, long? expiryUnixMs)
+    {
+        try
+        {
+            if (type == EntryType.String)
+            {
+                DumpPayload.Read(dump, Client.GridLimits.ValueBytesMax, new StringReceiver(this, key, expiryUnixMs));
+                return;
+            }
+
+            OnCollection(key, type, expiryUnixMs);
+            DumpPayload.Read(dump, Client.GridLimits.ValueBytesMax, this);
+            OnCollectionEnd(oversizedBytes: 0);
+        }
+        catch (RdbFormatException unreadable) when (unreadable.Error is RdbError.TooLarge or RdbError.Unsupported)
+        {
+            string problem = $"exceeds Grid's limits ({unreadable.Detail})";
+            if (type == EntryType.String)
+                Omit(key, problem);
+            else
+                AbandonCollection(problem);
+        }
+    }
+
+    private void AbandonCollection(string problem)
+    {
+        if (!_isLoading)
+            return;
+        _isLoading = false;
+        if (_pieces.IsIncomplete)
+            Add(_keyspace!, _pieces.Key, Start("GRID.UNLOAD"u8).Add(_pieces.Key).Add((long)_load).Written);
+        Omit(_pieces.Key, problem);
+    }
+
+    private void Omit(ReadOnlySpan<byte> key, string problem)
+    {
+        Stale.Omit(_keyspace!, key, problem);
+        Delete(key);
+    }
+
+    private void Delete(ReadOnlySpan<byte> key)
+    {
+        if (StaleKeys.IsValid(key))
+            Add(_keyspace!, key, Start("DEL"u8).Add(key).Written);
     }
 
     private void Replace(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
     {
         if (!Accepts(key))
             return;
+        if (value.Length > MaxStringBytes)
+        {
+            Omit(key, $"has a value of {value.Length} bytes");
+            return;
+        }
+
         CommandWriter set = Start("SET"u8).Add(key).Add(value);
         Add(_keyspace!, key, (expiryUnixMs is null ? set : set.Add("PXAT"u8).Add(ExpiryOf(expiryUnixMs))).Written);
     }
@@ -263,22 +330,19 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     private void SealIfFull(int shard)
     {
         if (BytesOf(shard) >= BatchBytes)
-            Seal(shard, sent: _stream.Length == 0 ? 0 : _sent[shard] + 1);
+            Seal(shard, sent: _stream.Length == 0 || Amended is not null ? 0 : _sent[shard] + 1);
     }
 
     private void Seal(int shard, long sent)
     {
         AddStrings(shard);
-        _full.Enqueue(BatchOf(shard).Advance(shard, PositionOf(_sent[shard]), PositionOf(sent)));
+        FollowBatch batch = BatchOf(shard);
+        _full.Enqueue(Amended?.Amend(batch, shard) ?? batch.Advance(shard, PositionOf(_sent[shard]), PositionOf(sent)));
         (_filling[shard], _sent[shard]) = (null, sent);
 
         // No source resumes at a negative offset.
         static byte[] PositionOf(long count) => count == 0 ? [] : new StreamPosition(-1 - count, new StreamContext("", 0).ToArray()).ToArray();
     }
-
-    private FollowException Unsupported(ReadOnlySpan<byte> key, string problem) => new(
-        $"Grid cannot store the key '{CommandException.Quote(key)}' of keyspace '{_keyspace}': it {problem}. Remove it from the source, " +
-        "or leave out its database, and run `grid follow` again.");
 
     private sealed class StringReceiver(EntryLoader loader, byte[] key, long? keyExpiryUnixMs) : IRdbItemHandler
     {

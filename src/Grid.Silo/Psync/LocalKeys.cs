@@ -57,7 +57,7 @@ internal sealed class LocalKeys(IKeyspace keyspace, TimeProvider time)
 
     private async Task<KeyPair> PairAsync(byte[] key, EntryDigest source, CancellationToken cancellation)
     {
-        if (key.Length is 0 or > GridLimits.KeyBytesMax)
+        if (!StaleKeys.IsValid(key))
             return new KeyPair(key, source, default, NowMs);
         long expiry = await ReadAsync("PEXPIRETIME"u8, key, Replies.Integer, state: null, cancellation).ConfigureAwait(false);
         EntryDigest local = await ReadAsync("DUMP"u8, key, Dump, (expiry, NowMs), cancellation).ConfigureAwait(false);

@@ -8,6 +8,7 @@ internal sealed class PrimaryCopier : IDisposable
     private static readonly TimeSpan CopyInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(1);
 
+    private readonly IFollowTarget _target;
     private readonly SourceLayout _layout;
     private readonly SourcePrimary _primary;
     private readonly SourceConnection _subscriber;
@@ -23,6 +24,7 @@ internal sealed class PrimaryCopier : IDisposable
     {
         (_layout, _primary, _time, _subscriber) = (layout, primary, time, connections[0]);
         (_keys, _loader) = (new SourceKeys(connections[1], layout.Version, time), new EntryLoader(target, layout.Settings, stream: ""));
+        _target = target;
         CurrentAt = time.GetTimestamp();
     }
 
@@ -70,8 +72,21 @@ internal sealed class PrimaryCopier : IDisposable
             _loader.OnSelectDb(database);
             await _keys.DumpAsync(keys, (key, dump, expiry) => RestoreAsync(key, dump, expiry, cancellation), cancellation).ConfigureAwait(false);
             await _loader.FlushAsync(cancellation).ConfigureAwait(false);
+            _target.ReportGaps(_primary.Slots, _loader.Stale.Describe());
         },
         cancellation);
+
+    /// <summary>Copies the omitted keys again. Neither a notification nor a comparison shows that a flush has removed them.</summary>
+    public async Task CopyOmittedAsync(CancellationToken cancellation)
+    {
+        StaleKey[] omitted = [];
+        await ExclusivelyAsync(() => Task.FromResult(omitted = [.. _loader.Stale.OmittedKeys]), cancellation).ConfigureAwait(false);
+        foreach ((int database, string keyspace) in _layout.Settings.Databases)
+        {
+            foreach (byte[][] keys in omitted.Where(key => key.Keyspace == keyspace).Select(static key => key.Key).Chunk(SourceKeys.PageKeys))
+                await CopyAsync(database, keys, cancellation).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Copies the function libraries, if they are followed. Their changes are not notified.</summary>
     public Task CopyFunctionsAsync(CancellationToken cancellation) => !_layout.Settings.IsWholeServer || !_primary.HasFunctions

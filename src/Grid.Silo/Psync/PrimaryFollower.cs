@@ -20,9 +20,11 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
     private readonly string _name = StreamNameOf(layout.Settings, primary);
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _acknowledgementDue = new(0, 1);
+    private readonly StaleKeys _stale = new();
     private ReplicaLink? _link;
     private CommandStream? _stream;
     private long _checkpointAt;
+    private bool _hasReportedGaps;
 
     public OffsetGate Gate { get; } = new();
 
@@ -45,7 +47,8 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
 
     /// <summary>Returns whether a server's stream contains everything that any shard has applied.</summary>
     public static bool CanResume(CommandStream? stream, SourceInfo info) =>
-        stream is not null && info.HasHistory(StreamContext.Read(stream.Highest.Context).ReplicationId, stream.Highest.Offset);
+        stream is not null && stream.StoredGaps.All(StaleKeys.IsComplete)
+        && info.HasHistory(StreamContext.Read(stream.Highest.Context).ReplicationId, stream.Highest.Offset);
 
     /// <summary>Connects, and tries to resume if there are <paramref name="records"/>. It replaces an earlier connection.</summary>
     public async Task ConnectAsync(FollowRecord[]? records, CancellationToken cancellation)
@@ -77,35 +80,35 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
     {
         FunctionLibraries? functions;
         ReadOnlyMemory<byte> rest = default;
+
+        // A shard that is ahead skips the commands that made its keys stale.
+        foreach (ReadOnlyMemory<byte> gaps in _stream?.StoredGaps ?? [])
+            _stale.Restore(gaps.Span);
         if (_stream is null)
             (functions, rest) = await LoadAsync(cancellation).ConfigureAwait(false);
         else
             functions = FollowsFunctions ? await FunctionLibraries.ReadAsync(grid, cancellation).ConfigureAwait(false) : null;
         StreamPosition start = _stream!.Applied;
         using StreamDecoder decoder = new(
-            layout.Settings, new CommandTranslator(layout.Settings, target, functions), primary.IsInCluster, start.Offset,
+            layout.Settings, new CommandTranslator(layout.Settings, target, functions, _stale), primary.IsInCluster, start.Offset,
             StreamContext.Read(start.Context) with { ReplicationId = _link!.ReplicationId });
         decoder.Feed(rest.Span);
+        ReportGaps();
+        RoundApplier applier = new(_stream, _stale);
+        StreamControl control = new(OffsetOf, _link.WakeReader, _link.Close);
+        using StaleKeyCopier copier = new(target, layout, primary, _stream, _stale, control, time);
         Gate.Applied = start.Offset;
         _loaded.SetResult();
 
         // After a diskless snapshot, the primary holds back its commands until the first acknowledgement.
         RequestAcknowledgement();
-        try
-        {
-            for (CommandRound round = new(); ; round.Clear())
-                await ApplyRoundAsync(decoder, round, cancellation).ConfigureAwait(false);
-        }
-        catch (FollowException failure) when (failure.IsLimit)
-        {
-            // A snapshot has the result in pieces, such as a large collection that was renamed to another shard.
-            throw new ResyncException(failure.Message.TrimEnd('.'));
-        }
+        for (CommandRound round = new(); ; round.Clear())
+            await ApplyRoundAsync(decoder, applier, copier, round, cancellation).ConfigureAwait(false);
     }
 
     private async Task<(FunctionLibraries? Functions, ReadOnlyMemory<byte> Commands)> LoadAsync(CancellationToken cancellation)
     {
-        EntryLoader loader = new(target, layout.Settings, _name);
+        EntryLoader loader = new(target, layout.Settings, _name) { Stale = _stale };
         using SnapshotDecoder snapshot = new(loader);
         ReadOnlyMemory<byte> input = default;
         while (!snapshot.IsDone)
@@ -122,29 +125,34 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
             loader.Store(loader.Functions);
         await loader.FlushAsync(cancellation).ConfigureAwait(false);
         StreamPosition first = new(_link!.SnapshotOffset!.Value, new StreamContext(_link.ReplicationId, loader.StreamDatabase).ToArray());
-        _stream = await CommandStream.StartAsync(target, _name, first, cancellation).ConfigureAwait(false);
+        _stream = await CommandStream.StartAsync(target, _name, first with { Gaps = _stale.Encode() }, cancellation).ConfigureAwait(false);
         return (FollowsFunctions ? loader.Functions : null, input);
     }
 
-    private async Task ApplyRoundAsync(StreamDecoder decoder, CommandRound round, CancellationToken cancellation)
+    private async Task ApplyRoundAsync(
+        StreamDecoder decoder, RoundApplier applier, StaleKeyCopier copier, CommandRound round, CancellationToken cancellation)
     {
         StreamPause pause;
         try
         {
-            pause = await FillAsync(decoder, round, cancellation).ConfigureAwait(false);
+            pause = await FillAsync(decoder, copier, round, cancellation).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is FollowException or IOException)
         {
             // A forced promotion then has everything that preceded the failure.
-            await _stream!.ApplyAsync(round, cancellation).ConfigureAwait(false);
-            await _stream.CheckpointAsync(cancellation).ConfigureAwait(false);
+            await applier.ApplyAsync(round, cancellation).ConfigureAwait(false);
+            await _stream!.CheckpointAsync(cancellation).ConfigureAwait(false);
             throw;
         }
 
-        await _stream!.ApplyAsync(round, cancellation).ConfigureAwait(false);
+        await applier.ApplyAsync(round, cancellation).ConfigureAwait(false);
         if (pause == StreamPause.Clears)
-            await _stream.ClearAsync(decoder.Cleared, decoder.Position, cancellation).ConfigureAwait(false);
-        Gate.Applied = _stream.Applied.Offset;
+            await applier.ClearAsync(decoder.Cleared, decoder.Position, cancellation).ConfigureAwait(false);
+        await copier.AdvanceAsync(cancellation).ConfigureAwait(false);
+
+        // A promotion that sees the offset must see its gaps too.
+        ReportGaps();
+        Gate.Applied = _stream!.Applied.Offset;
         if (decoder.IsAcknowledgementDue)
             RequestAcknowledgement();
         decoder.IsAcknowledgementDue = false;
@@ -157,14 +165,28 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
         await Gate.WaitUntilOpenAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Takes what has arrived, up to the size of a round. After a tick without commands, the round is empty.</summary>
-    private async ValueTask<StreamPause> FillAsync(StreamDecoder decoder, CommandRound round, CancellationToken cancellation)
+    private void ReportGaps()
     {
-        long end = decoder.Position.Offset + CommandRound.TargetBytes;
+        if (_hasReportedGaps || !_stale.IsEmpty)
+            target.ReportGaps(_name, _stale.Describe());
+        _hasReportedGaps = !_stale.IsEmpty;
+    }
+
+    /// <summary>Takes what has arrived, up to the size of a round. After a tick without commands, the round is empty.</summary>
+    private async ValueTask<StreamPause> FillAsync(
+        StreamDecoder decoder, StaleKeyCopier copier, CommandRound round, CancellationToken cancellation)
+    {
+        long end = Math.Min(decoder.Position.Offset + CommandRound.TargetBytes, copier.Limit);
         for (bool hasWaited = false; ;)
         {
             // The limit is read after the input has arrived, so it covers every command that the source ran after the limit was set.
             StreamPause pause = decoder.Read(round, Math.Min(end, Gate.Limit));
+            if (pause == StreamPause.NeedsKeys)
+            {
+                decoder.Skip(await copier.FindKeysAsync(decoder.Command, cancellation).ConfigureAwait(false), round);
+                continue;
+            }
+
             if (pause != StreamPause.NeedsInput)
                 return pause;
             ReadOnlyMemory<byte> input = _link!.ReadAvailable();

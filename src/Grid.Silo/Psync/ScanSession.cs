@@ -39,6 +39,7 @@ internal sealed class ScanSession(IFollowTarget target, IGrid grid, string crede
     {
         long copied = 0;
         await Task.WhenAll(_copiers.Select(copier => copier.CopyFunctionsAsync(cancellation))).ConfigureAwait(false);
+        await Task.WhenAll(_copiers.Select(copier => copier.CopyOmittedAsync(cancellation))).ConfigureAwait(false);
         FollowComparison result = await new SourceComparison(layout, grid, Time, CopyAndReadAsync, isExact: false).RunAsync(cancellation)
             .ConfigureAwait(false);
         return copied == 0 ? result : result with { Details = [$"Keys that were out of date and were copied again: {copied}.", .. result.Details] };

@@ -19,7 +19,8 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
     private readonly VcsFrameReader _frame = new(VcsStreamKind.Snapshot);
     private readonly RdbReader _rdb = new(handler, new RdbReaderOptions
     {
-        KeyBytesMax = GridLimits.KeyBytesMax,
+        // The handler needs the whole name of a key that is too long, to notice its deletion.
+        KeyBytesMax = GridLimits.ValueBytesMax,
         ValueBytesMax = GridLimits.ValueBytesMax,
         PassOverTooLong = true,
         AllowNewerVersions = true,

@@ -5,6 +5,9 @@ namespace Grid.Silo.Psync;
 /// <summary>Receives a key's DUMP, which is null if the key does not exist, and its expiry.</summary>
 internal delegate ValueTask DumpReceiver(byte[] key, SourceReply dump, long? expiryUnixMs);
 
+/// <summary>A key's DUMP, which is null if the key does not exist, and its expiry.</summary>
+internal readonly record struct SourceValue(SourceReply Dump, long? ExpiryUnixMs);
+
 /// <summary>Reads the keys of one server with ordinary commands. Not thread-safe.</summary>
 internal sealed class SourceKeys(SourceConnection connection, Version version, TimeProvider time) : IDisposable
 {
@@ -83,7 +86,7 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
 
         ValueTask Add(byte[] key, SourceReply dump, long? expiryUnixMs)
         {
-            digests.Add(DigestOf((dump, expiryUnixMs)));
+            digests.Add(DigestOf(new SourceValue(dump, expiryUnixMs)));
             return default;
         }
     }
@@ -91,17 +94,32 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
     /// <summary>Reads keys and the state of the replication stream in one transaction.</summary>
     public async Task<(SourceInfo Info, EntryDigest[] Digests)> DigestAtomicallyAsync(byte[][] keys, CancellationToken cancellation)
     {
-        connection.Send("MULTI");
-        Array.ForEach(keys, Request);
-        connection.Send("INFO", "replication");
-        connection.Send("EXEC");
+        RequestAtomically(keys);
         await connection.FlushAsync(cancellation).ConfigureAwait(false);
+        (SourceInfo info, SourceValue[] values) = await ReadAtomicallyAsync(keys.Length, cancellation).ConfigureAwait(false);
+        return (info, Array.ConvertAll(values, DigestOf));
+    }
+
+    /// <summary>Buffers a transaction that reads keys and the state of the replication stream.</summary>
+    public void RequestAtomically(byte[][] keys)
+    {
+        connection.Send("MULTI");
+
+        // Large values can use up the size limit of the reply, so they come last.
+        connection.Send("INFO", "replication");
+        Array.ForEach(keys, Request);
+        connection.Send("EXEC");
+    }
+
+    /// <summary>Reads the replies to one <see cref="RequestAtomically"/>.</summary>
+    public async Task<(SourceInfo Info, SourceValue[] Values)> ReadAtomicallyAsync(int keyCount, CancellationToken cancellation)
+    {
         SourceReply reply = Missing;
-        for (int i = 0; i < (2 * keys.Length) + 3; i++)
+        for (int i = 0; i < (2 * keyCount) + 3; i++)
             reply = connection.Require("a transaction of reads", await connection.ReadReplyAsync(cancellation).ConfigureAwait(false));
         return (
-            new SourceInfo(connection.Require("INFO", reply.Items[^1]).Text),
-            [.. reply.Items.SkipLast(1).Chunk(2).Select(pair => DigestOf(Interpret(pair[0], pair[1])))]);
+            new SourceInfo(connection.Require("INFO", reply.Items[0]).Text),
+            [.. reply.Items.Skip(1).Chunk(2).Select(pair => Interpret(pair[0], pair[1]))]);
     }
 
     public void Dispose() => connection.Dispose();
@@ -112,13 +130,13 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
         connection.Send(HasAbsoluteExpiry ? "PEXPIRETIME" : "PTTL", key);
     }
 
-    private (SourceReply Dump, long? ExpiryUnixMs) Interpret(SourceReply dump, SourceReply expiry) => connection.Require("PTTL", expiry).Number switch
+    private SourceValue Interpret(SourceReply dump, SourceReply expiry) => connection.Require("PTTL", expiry).Number switch
     {
-        -2 => (Missing, null),
-        -1 => (connection.Require("DUMP", dump), null),
-        var number => (connection.Require("DUMP", dump), HasAbsoluteExpiry ? number : NowMs + number),
+        -2 => new(Missing, null),
+        -1 => new(connection.Require("DUMP", dump), null),
+        var number => new(connection.Require("DUMP", dump), HasAbsoluteExpiry ? number : NowMs + number),
     };
 
-    private EntryDigest DigestOf((SourceReply Dump, long? ExpiryUnixMs) entry) =>
+    private EntryDigest DigestOf(SourceValue entry) =>
         entry.Dump.IsNull ? default : EntryDigest.Of(entry.Dump.Bytes, entry.ExpiryUnixMs, NowMs);
 }

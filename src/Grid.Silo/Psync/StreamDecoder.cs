@@ -36,6 +36,9 @@ internal enum StreamPause
 
     /// <summary>The round must be applied, and then <see cref="StreamDecoder.Cleared"/> must be cleared.</summary>
     Clears,
+
+    /// <summary>Grid lacks <see cref="StreamDecoder.Command"/>. Pass its keys to <see cref="StreamDecoder.Skip"/>.</summary>
+    NeedsKeys,
 }
 
 /// <summary>Splits a plain or compressed replication stream into atomic groups of commands with their offsets. Not thread-safe.</summary>
@@ -74,6 +77,9 @@ internal sealed class StreamDecoder : IDisposable
 
     public IReadOnlyCollection<string> Cleared { get; private set; } = [];
 
+    /// <summary>The last command that was read.</summary>
+    public LoggedCommand Command => _reader.Command;
+
     /// <summary>Whether the primary has asked for an acknowledgement. The caller resets it.</summary>
     public bool IsAcknowledgementDue { get; set; }
 
@@ -105,55 +111,69 @@ internal sealed class StreamDecoder : IDisposable
             if (!isComplete)
                 return StreamPause.NeedsInput;
             Ascii.ToUpper(_reader.Command[0].Span, buffer, out int length);
-            bool clears = Handle(buffer[..length], _reader.Command, round);
-            if (IsInTransaction)
-                continue;
-            Position = new StreamPosition(_reader.BytesConsumed, _encodedContext);
-            if (clears)
-                return StreamPause.Clears;
-            round.EndGroup(Position);
+            if (Handle(buffer[..length], _reader.Command, round) is { } pause)
+                return pause;
+            EndCommand(round);
         }
 
         return StreamPause.AtLimit;
     }
 
+    /// <summary>Continues after <see cref="StreamPause.NeedsKeys"/>, and makes the command's keys stale.</summary>
+    public void Skip(byte[][] keys, CommandRound round)
+    {
+        foreach (byte[] key in keys)
+            _translator.AddStale(_settings.Databases[_context.Database], key, round);
+        EndCommand(round);
+    }
+
     public void Dispose() => _frame.Dispose();
 
-    /// <returns>Whether the command clears keyspaces.</returns>
-    private bool Handle(ReadOnlySpan<char> name, LoggedCommand command, CommandRound round)
+    private void EndCommand(CommandRound round)
+    {
+        if (IsInTransaction)
+            return;
+        Position = new StreamPosition(_reader.BytesConsumed, _encodedContext);
+        round.EndGroup(Position);
+    }
+
+    /// <returns>Null if the caller need not act.</returns>
+    private StreamPause? Handle(ReadOnlySpan<char> name, LoggedCommand command, CommandRound round)
     {
         switch (name)
         {
             // Messages and the script cache are not data.
             case "PING" or "PUBLISH" or "SPUBLISH" or "SCRIPT":
-                return false;
+                return null;
             case "REPLCONF":
                 IsAcknowledgementDue = true;
-                return false;
+                return null;
             case "SELECT":
                 _context = _context with { Database = CommandTranslator.DatabaseAt(command, 1) };
                 _encodedContext = _context.ToArray();
-                return false;
+                return null;
             case "MULTI" or "EXEC":
                 (IsInTransaction, _groupStart) = (name is "MULTI", round.Bytes);
-                return false;
+                return null;
             case "FLUSHALL":
                 return Clears(name, _settings.Databases.Values);
             case "FLUSHDB":
-                return _settings.Databases.TryGetValue(_context.Database, out string? keyspace) && Clears(name, [keyspace]);
+                return _settings.Databases.TryGetValue(_context.Database, out string? keyspace) ? Clears(name, [keyspace]) : null;
             default:
-                _translator.Add(name, command, _context.Database, round);
+                if (!_translator.TryAdd(name, command, _context.Database, round))
+                    return StreamPause.NeedsKeys;
                 return IsInTransaction && round.Bytes - _groupStart > Transaction.MaxWrittenBytes
                     ? throw new ResyncException($"A transaction of the source has more than {Transaction.MaxWrittenBytes >> 20} MiB")
-                    : false;
+                    : null;
         }
     }
 
-    private bool Clears(ReadOnlySpan<char> name, IReadOnlyCollection<string> keyspaces)
+    private StreamPause Clears(ReadOnlySpan<char> name, IReadOnlyCollection<string> keyspaces)
     {
         if (IsInTransaction || _isInCluster)
             throw new ResyncException($"The source ran {name} {(IsInTransaction ? "in a transaction" : "on one primary of its cluster")}");
         Cleared = keyspaces;
-        return true;
+        Position = new StreamPosition(_reader.BytesConsumed, _encodedContext);
+        return StreamPause.Clears;
     }
 }

@@ -30,7 +30,7 @@ internal sealed class RecordingTarget(string databases = "0=a,1=b", bool isWhole
         return [.. pairs.Chunk(2).Select(static pair => $"{pair[0]}: {string.Join(' ', WordsOf(Encoding.Latin1.GetBytes(pair[1])))}")];
     }
 
-    public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => key[^1] % ShardCount;
+    public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => key.IsEmpty ? 0 : key[^1] % ShardCount;
 
     public Task ApplyAsync(FollowBatch batch, CancellationToken cancellation)
     {
@@ -49,6 +49,8 @@ internal sealed class RecordingTarget(string databases = "0=a,1=b", bool isWhole
     public Task SaveStateAsync(string state, CancellationToken cancellation) => throw new NotSupportedException();
 
     public void Report(FollowProgress progress) => throw new NotSupportedException();
+
+    public void ReportGaps(string stream, FollowGaps gaps) => throw new NotSupportedException();
 
     private static string[] WordsOf(ReadOnlySpan<byte> encoded)
     {

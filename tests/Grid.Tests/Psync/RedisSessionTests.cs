@@ -41,18 +41,6 @@ public sealed class RedisSessionTests
     }
 
     [Fact]
-    public async Task A_change_above_the_limits_of_one_call_starts_a_sync_instead_of_stopping_the_link()
-    {
-        using ScriptedServer source = new(
-            ("INFO", ScriptedServer.Bulk("master_replid:id\r\nmaster_repl_offset:100")),
-            ("PSYNC", "+CONTINUE id\r\n" + ScriptedServer.Words("RENAME", "0large", "1large")));
-        using LinkRig rig = await StartAsync(source);
-        rig.Intercept = static (call, _) => call.AsSpan().IndexOf("RENAME"u8) < 0 ? null : "-LIMIT a call can write at most 63 MiB\r\n"u8.ToArray();
-        await Assert.ThrowsAsync<ResyncException>(() => RunAsync(rig));
-        Assert.False(rig.Target.Link.IsComplete);
-    }
-
-    [Fact]
     public async Task A_scan_leaves_out_the_keys_that_a_node_holds_outside_its_slots()
     {
         using ScriptedServer source = new(

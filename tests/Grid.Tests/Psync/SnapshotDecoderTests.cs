@@ -3,7 +3,6 @@ using System.Text;
 using Grid.Formats;
 using Grid.Formats.Rdb;
 using Grid.Formats.Vcs;
-using Grid.Silo.Following;
 using Grid.Silo.Psync;
 using Xunit;
 
@@ -52,11 +51,12 @@ public sealed class SnapshotDecoderTests
     public void A_type_that_Grid_lacks_is_named_unless_its_database_is_left_out()
     {
         EntryLoader loader = NewLoader();
-        FollowException stop = Assert.Throws<FollowException>(() => loader.OnSkipped("module ReJSON-RL", "document"u8));
-        Assert.Contains("'document' of keyspace 'a': it has the type 'module ReJSON-RL'", stop.Message, StringComparison.Ordinal);
-        Assert.Throws<FollowException>(() => loader.OnString([], "value"u8, expiryUnixMs: null));
-        loader.OnSelectDb(2);
         loader.OnSkipped("module ReJSON-RL", "document"u8);
+        Assert.Equal("'document' of keyspace 'a', which has the type 'module ReJSON-RL'", loader.Stale.Describe().Example);
+        loader.OnString([], "value"u8, expiryUnixMs: null);
+        loader.OnSelectDb(2);
+        loader.OnSkipped("module ReJSON-RL", "other"u8);
+        Assert.Equal(2, loader.Stale.Describe().Omitted);
     }
 
     private static byte[] Bytes(string text) => Encoding.ASCII.GetBytes(text);

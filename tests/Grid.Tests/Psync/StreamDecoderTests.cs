@@ -15,6 +15,7 @@ public sealed class StreamDecoderTests
     private const long Start = 1000;
 
     private readonly CommandRound _round = new();
+    private readonly StaleKeys _stale = new();
 
     [Theory]
     [InlineData(false, 1)]
@@ -47,7 +48,15 @@ public sealed class StreamDecoderTests
     [InlineData("MOVE k1 2", "a: DEL k1 [1]")]
     [InlineData("COPY k1 k2 DB 1", "a: COPY k1 k2 KEYSPACE b REPLACE [1 2]")]
     [InlineData("COPY k1 k2 DB 2", " []")]
-    [InlineData("SORT k1 BY w* STORE k1", "a: SORT k1 BY w* STORE k1 [1 0 2 3]")]
+    [InlineData("SORT k1 DESC STORE k2", "a: SORT k1 DESC STORE k2 [1 2]")]
+    [InlineData("SET k0 v PXAT 5 IFNE other", "a: SET k0 v PXAT 5 [0]")]
+    [InlineData("XADD k1 ACKED IDMP p m MAXLEN = 5 LIMIT 9 1-1 f v", "a: XADD k1 ACKED MAXLEN 5 1-1 f v [1]")]
+    [InlineData("XADD k1 IDMP p m MAXLEN 0 * f v", " []")]
+    [InlineData("XADD k1 IDMPAUTO p * f v", " []")]
+    [InlineData("XTRIM k1 MINID 5 DELREF", "a: XTRIM k1 MINID 5 DELREF [1]")]
+    [InlineData("XCFGSET k1 IDMP-MAXSIZE 5", " []")]
+    [InlineData("HSETEX k1 FIELDS 1 FIELDS v PXAT 5 FNX", "a: HSETEX k1 PXAT 5 FNX FIELDS 1 FIELDS v [1]")]
+    [InlineData("HPEXPIREAT k1 5 FIELDS 1 f XX", "a: HPEXPIREAT k1 5 XX FIELDS 1 f [1]")]
     [InlineData("PFCOUNT k1", " []")]
     [InlineData("PUBLISH channel text", " []")]
     [InlineData("SWAPDB 2 3", " []")]
@@ -55,17 +64,36 @@ public sealed class StreamDecoderTests
     {
         Read(Create(), command);
         Assert.Equal([expected], Groups());
+        Assert.True(_stale.IsEmpty);
+    }
+
+    [Theory]
+    [InlineData("SORT k1 BY w* STORE k2", "k2")]
+    [InlineData("SORT k1 ALPHA STORE k2", "k2")]
+    [InlineData("GEOSEARCHSTORE k2 k1 FROMMEMBER m BYRADIUS 1 km COUNT 1 ANY", "k2")]
+    [InlineData("GEORADIUS k1 1 1 1 km STOREDIST k2", "k2")]
+    [InlineData("XTRIM k1 MINID = 1-0 ACKED", "k1")]
+    [InlineData("SELECT 2,MOVE k1 0", "k1")]
+    [InlineData("SET  v", "")]
+    public void A_key_is_stale_if_the_stream_does_not_determine_it(string commands, string key)
+    {
+        Read(Create(), commands.Split(','));
+        Assert.Equal([key], _stale.Take(maxCount: 10, omitted: false).Select(static stale => Encoding.ASCII.GetString(stale.Key)));
     }
 
     [Theory]
     [InlineData("JSON.SET")]
     [InlineData("EVAL")]
     [InlineData("GRID.LOAD")]
-    public void An_unknown_command_stops_the_stream_after_the_last_complete_group(string name)
+    public void An_unknown_command_pauses_the_stream_until_its_keys_are_known(string name)
     {
-        FollowException stop = Assert.Throws<FollowException>(() => Read(Create(), "INCR k0", "MULTI", "INCR k1", $"{name} k2 x", "EXEC"));
-        Assert.Contains($"{name} 'k2'", stop.Message, StringComparison.Ordinal);
+        using StreamDecoder decoder = Create();
+        Assert.Equal(StreamPause.NeedsKeys, Read(decoder, "INCR k0", "MULTI", "INCR k1", $"{name} k2 x", "EXEC"));
         Assert.Equal(["a: INCR k0 [0]"], Groups());
+        decoder.Skip(["k2"u8.ToArray()], _round);
+        Assert.Equal(StreamPause.NeedsInput, decoder.Read(_round, long.MaxValue));
+        Assert.Equal(["a: INCR k0 [0]", "a: INCR k1 [1 2]"], Groups());
+        Assert.NotNull(_stale.Find("a", "k2"u8));
     }
 
     [Fact]
@@ -80,7 +108,6 @@ public sealed class StreamDecoderTests
     [Theory]
     [InlineData(false, "SWAPDB 0 5")]
     [InlineData(false, "MULTI,FLUSHDB")]
-    [InlineData(false, "SELECT 2,MOVE k0 0")]
     [InlineData(true, "FLUSHALL")]
     [InlineData(true, "RESTORE-ASKING k0 0 x")]
     public void What_the_stream_cannot_reproduce_needs_a_full_sync(bool isInCluster, string commands) =>
@@ -119,11 +146,12 @@ public sealed class StreamDecoderTests
         Assert.Contains($"GRID.LIBRARY {First}; grid.functions: SET libraries", Groups()[1], StringComparison.Ordinal);
     }
 
-    private static StreamDecoder Create(bool isInCluster = false, bool isWholeServer = false, FunctionLibraries? functions = null)
+    private StreamDecoder Create(bool isInCluster = false, bool isWholeServer = false, FunctionLibraries? functions = null)
     {
         RecordingTarget target = new(isWholeServer: isWholeServer);
         SourceSettings settings = new(target.Link);
-        return new StreamDecoder(settings, new CommandTranslator(settings, target, functions), isInCluster, Start, new StreamContext("id", 0));
+        CommandTranslator translator = new(settings, target, functions, _stale);
+        return new StreamDecoder(settings, translator, isInCluster, Start, new StreamContext("id", 0));
     }
 
     private static byte[] Encode(params string[] commands) => Encoding.ASCII.GetBytes(string.Concat(commands

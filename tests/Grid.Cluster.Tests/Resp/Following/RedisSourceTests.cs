@@ -83,10 +83,13 @@ public sealed partial class RedisSourceTests(RespSilo silo) : IClassFixture<Resp
         await UntilAsync(Name, "the sync has ended", static link => link.State == FollowState.Streaming);
         Assert.Equal(0, (await Links.VerifyLinkAsync(Name)).Different);
 
+        // Without its description, Grid cannot copy the keys of a command.
+        source.Call("ACL", "SETUSER", "default", "-command");
         source.CallMany([["FLUSHDB"], ["PFADD", "visitors", 1], ["SET", "before", 1], ["PFDEBUG", "TODENSE", "visitors"], ["SET", "after", 1]]);
         await UntilAsync(Name, "the link has stopped", static link => link.State == FollowState.Failed && link.Error!.Contains("PFDEBUG"));
         Assert.Equal(["before", "visitors"], await KeysAsync("selected"));
         await Links.StopLinkAsync(Name, force: false);
+        source.Call("ACL", "SETUSER", "default", "+command");
         FollowCheck check = await Links.FollowAsync(new FollowRequest { Source = $"redis://127.0.0.1:{source.Port}", IsDryRun = true });
         Assert.Contains(check.Problems, static problem => problem.Contains("PFDEBUG", StringComparison.Ordinal));
     }
