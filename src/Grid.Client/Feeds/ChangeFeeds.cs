@@ -28,6 +28,13 @@ internal sealed class ChangeFeeds
     /// <summary>Notifies the callers that wait for single keys.</summary>
     public KeyWatches Keys { get; }
 
+    /// <summary>Returns the error for a feed that did not get the position of every shard in time.</summary>
+    public static GridUnavailableException NotStarted(string keyspace, int timeoutMs) =>
+        new($"Not every shard reported its position within {timeoutMs} ms. Run `grid status` to see which shards have no primary.")
+        {
+            Keyspace = keyspace,
+        };
+
     /// <summary>Returns a feed of a shard that has capacity for another reader. A re-created cluster gets new feeds.</summary>
     /// <param name="shards">The cluster's shards.</param>
     /// <param name="shard">The shard.</param>

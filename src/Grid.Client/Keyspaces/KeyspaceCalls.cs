@@ -40,8 +40,17 @@ internal sealed class KeyspaceCalls
     public NearKeyspace? Near { get; }
 
     /// <summary>Returns the maximum staleness of a read that may use the near cache, or 0 if it may not.</summary>
-    public int NearStalenessMs(in CallOptions options) =>
-        Near is not null && (options.ReadMode ?? _defaults.ReadMode) == ReadMode.Local ? Settings(options).MaxStalenessMs : 0;
+    public int NearStalenessMs(in CallOptions options)
+    {
+        if (Near is null || (options.ReadMode ?? _defaults.ReadMode) != ReadMode.Local)
+            return 0;
+        CallSettings settings = Settings(options);
+        return MayReadLocally(settings) ? settings.MaxStalenessMs : 0;
+    }
+
+    /// <summary>Returns whether a read may use this process's memory. It must not miss the writes of a held lock's previous holder.</summary>
+    public bool MayReadLocally(in CallSettings settings) =>
+        settings.ReadMode == ReadMode.Local && !Dispatcher.HeldLocks.HasAcquiredWithin(settings.MaxStalenessMs);
 
     /// <summary>Validates a call's options and applies the defaults.</summary>
     public CallSettings Settings(in CallOptions options)
@@ -60,7 +69,7 @@ internal sealed class KeyspaceCalls
         OperationKind kind, ReadOnlySpan<byte> key, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token)
     {
         CallSettings settings = Settings(options);
-        if (settings.ReadMode == ReadMode.Local && !token.IsCancellationRequested)
+        if (MayReadLocally(settings) && !token.IsCancellationRequested)
         {
             Checks.Key(key);
             try
@@ -225,7 +234,7 @@ internal sealed class KeyspaceCalls
         ManyCall<T> call = new(kind, reader, unreadable, Settings(options), token);
         foreach (ReadOnlyMemory<byte> key in keys)
             Checks.Key(key.Span);
-        bool local = call.Settings.ReadMode == ReadMode.Local && kind is (OperationKind.Get or OperationKind.Peek) && !token.IsCancellationRequested;
+        bool local = MayReadLocally(call.Settings) && kind is (OperationKind.Get or OperationKind.Peek) && !token.IsCancellationRequested;
         return local ? LocalMany.Read(this, keys, call) : ManyAtPrimaries(keys, call);
     }
 

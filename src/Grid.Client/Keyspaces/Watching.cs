@@ -51,9 +51,7 @@ internal static class Watching
         }
         catch (TimeoutException)
         {
-            throw new GridUnavailableException(
-                $"Not every shard reported its position within {timeoutMs} ms. Run `grid status` to see which shards have no primary.")
-            { Keyspace = calls.Name };
+            throw ChangeFeeds.NotStarted(calls.Name, timeoutMs);
         }
 
         return position;

@@ -12,6 +12,7 @@ internal sealed class LockLease : IAsyncDisposable
     private readonly CancellationTokenSource _released = new();
     private readonly PeriodicTimer _renewalTimer;
     private readonly Task _renewals;
+    private readonly LinkedListNode<long>? _held;
     private ulong _version;
     private int _isDisposed;
 
@@ -23,6 +24,7 @@ internal sealed class LockLease : IAsyncDisposable
     public LockLease(LockTable table, string name, string holder, ulong version, long sentAt)
     {
         (_table, _name, _holder, _version, Token) = (table, name, holder, version, version);
+        _held = table.HeldLocks?.Add();
         _duration = LockEntry.LeaseOf(holder);
         _lost = new CancellationTokenSource(RemainingSince(sentAt), table.Time);
         Lost = _lost.Token;
@@ -85,6 +87,7 @@ internal sealed class LockLease : IAsyncDisposable
         }
 
         _renewalTimer.Dispose();
+        _table.HeldLocks?.Remove(_held!);
     }
 
     private async Task<bool> TryRenewAsync()

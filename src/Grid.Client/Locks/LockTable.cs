@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
+using Grid.Client.Pipelines;
 
 namespace Grid.Client.Locks;
 
@@ -26,8 +27,13 @@ internal sealed class LockTable
         Entries = grid.GetKeyspace<string, string>(LockEntry.Keyspace, options);
         AuxiliaryEntries = grid.GetKeyspace<byte[], string>(LockEntry.Keyspace, options);
         Time = time;
-        _watches = usesFeed ? Keyspace.TryOf(grid.GetKeyspace(LockEntry.Keyspace, options))?.Calls.Feeds.Keys : null;
+        Keyspace? own = Keyspace.TryOf(grid.GetKeyspace(LockEntry.Keyspace, options));
+        _watches = usesFeed ? own?.Calls.Feeds.Keys : null;
+        HeldLocks = own?.Calls.Dispatcher.HeldLocks;
     }
+
+    /// <summary>Keeps the client's local reads from missing the writes of a previous holder. It is null for a mock.</summary>
+    public HeldLockTimes? HeldLocks { get; }
 
     public TimeProvider Time { get; }
 

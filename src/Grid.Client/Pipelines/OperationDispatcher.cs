@@ -31,6 +31,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         (Options, Router, LocalCopies, _random, _source) = (options, router, localCopies, random, source);
         Settings = PipelineSettings.From(options);
         Clock = new MonotonicClock(time);
+        HeldLocks = new HeldLockTimes(Clock);
         Calls = new ClientCalls(work, meter ?? ClientMeter.Off);
         Capacity = new OutstandingCapacity(options.OperationsOutstandingMax, options.BytesOutstandingMax);
         Admission = new AdmissionQueue(this, Capacity, options.OperationsWaitingMax);
@@ -69,6 +70,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public ILocalCopies? LocalCopies { get; }
 
     public MonotonicClock Clock { get; }
+
+    public HeldLockTimes HeldLocks { get; }
 
     public ClientMeter Meter => Calls.Meter;
 

@@ -124,6 +124,12 @@ public ref struct OperationResult
     /// </summary>
     internal readonly bool IsHeldUp => Status == OperationStatus.Overloaded && HasValue && Number == 1;
 
+    /// <summary>
+    /// Whether a command has made the mutation with <see cref="Version"/>, and has not only found it. The result then has the number 1.
+    /// Primaries before version 0.4.0 never report it.
+    /// </summary>
+    internal readonly bool HasWritten => Status == OperationStatus.Ok && HasValue && Number == 1;
+
     /// <summary>The maximum size of a result, excluding its value.</summary>
     public const int OverheadMax = 2 + BufferFields.VarIntBytesMax + 24;
 

@@ -34,6 +34,7 @@ public sealed partial class ShardPrimary
         Transactions.Continue(now);
         bool needsReplicas = LogEnd != end || RepliesWaiting != replies;
         AdvanceCommitted(now);
+        _watchers.OnTransactionsAdvanced(now);
         return needsReplicas;
     }
 
@@ -70,6 +71,7 @@ public sealed partial class ShardPrimary
     {
         Transactions.Continue(now);
         AdvanceCommitted(now);
+        _watchers.OnTransactionsAdvanced(now);
         Flush(now);
     }
 }

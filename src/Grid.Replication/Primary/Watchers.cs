@@ -26,6 +26,9 @@ internal sealed class Watchers(PrimaryTerm term)
     /// <summary>The clients of the held batches, so that a client without one needs no search.</summary>
     private readonly HashSet<ulong> _clients = [];
 
+    /// <summary>Whether a batch may be waiting only for its proof.</summary>
+    private bool _mayHaveUrgent;
+
     /// <summary>The number of held batches of long polls.</summary>
     public int Count => _watchers.Count;
 
@@ -54,6 +57,8 @@ internal sealed class Watchers(PrimaryTerm term)
             return;
         }
 
+        _mayHaveUrgent |= watcher.IsUrgent;
+
         // Near caches have their own limit, so that they never displace watches.
         if (_watchers.Count < WatchersMax || _watchers.Count(other => (other.Proof is null) == (proof is null)) < WatchersMax)
         {
@@ -69,12 +74,22 @@ internal sealed class Watchers(PrimaryTerm term)
     /// <summary>Answers the polls that have changes or have timed out.</summary>
     public void Answer(Instant now)
     {
+        _mayHaveUrgent = false;
         for (int i = _watchers.Count - 1; i >= 0; i--)
         {
             bool isOver = now.MonotonicMs >= _watchers[i].UntilMs;
             if (isOver || HasAnswer(_watchers[i], now))
                 Answer(i, now, isOver);
+            else
+                _mayHaveUrgent |= _watchers[i].IsUrgent;
         }
+    }
+
+    /// <summary>Answers the polls that waited only for a proof. A transaction can release its locks without a commit in this shard.</summary>
+    public void OnTransactionsAdvanced(Instant now)
+    {
+        if (_mayHaveUrgent)
+            Answer(now);
     }
 
     public void RefuseAll(string reason)
@@ -146,5 +161,8 @@ internal sealed class Watchers(PrimaryTerm term)
     }
 
     /// <summary>A client's held long polls.</summary>
-    private sealed record Watcher(object Token, ulong Client, long UntilMs, ChangePoll[] Polls, FreshnessProof? Proof);
+    private sealed record Watcher(object Token, ulong Client, long UntilMs, ChangePoll[] Polls, FreshnessProof? Proof)
+    {
+        public bool IsUrgent { get; } = Array.Exists(Polls, static poll => poll.SkipsWait);
+    }
 }

@@ -335,7 +335,7 @@ internal sealed class Coordinator(
         if (run.IsRefused(offset))
             return false;
         run.Wrote(offset);
-        run.AnswerCommand(outcome.Reply, EntryVersion.Pack(term.Epoch, offset));
+        run.AnswerCommand(outcome.Reply, EntryVersion.Pack(term.Epoch, offset), hasWritten: true);
         return true;
     }
 

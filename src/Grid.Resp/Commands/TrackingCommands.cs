@@ -59,6 +59,9 @@ internal static class TrackingCommands
         TrackingOptions options = Parse(request.Arguments);
         if (request.Arguments.Is(2, "OFF"u8))
         {
+            // Replies to earlier commands may still be waiting for their invalidations.
+            if (state.Tracker is { } ending)
+                await ending.CatchUpAsync().ConfigureAwait(false);
             server.Tracking.Stop(state);
             reply.Ok();
             return;

@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Feeds;
 
 namespace Grid.Resp.Sessions;
 
@@ -7,7 +8,7 @@ namespace Grid.Resp.Sessions;
 /// <remarks>
 /// Thread-safe. A key is added before its read starts, so every later change is reported. A client whose reads may have preceded the feed,
 /// or for which the feed has a gap, gets an invalidation of all keys. A script's keys are known only afterward, so they are invalidated at
-/// once if they may have changed while it ran.
+/// once if they may have changed while it ran. Keys are added and invalidated under the lock, so that the table and the gates agree.
 /// </remarks>
 internal sealed class DatabaseTracking(string keyspace, RespServer server)
 {
@@ -21,7 +22,7 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
     private readonly HashSet<Tracker> _broadcasts = [];
     private readonly HashSet<Tracker> _early = [];
     private readonly TrackedKeys _keys = new();
-    private (CancellationTokenSource Stop, Task Started)? _watch;
+    private Watch? _watch;
     private long _departures;
 
     /// <summary>The <see cref="KeyTracking.Scripts"/> when the feed last started or had a gap.</summary>
@@ -38,19 +39,12 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
     {
         lock (_lock)
         {
-            if (_watch is null)
-            {
-                CancellationTokenSource stop = new();
-                Task<IAsyncEnumerable<byte[]?>> started = OpenAsync();
-                _watch = (stop, started);
-                _ = Task.Run(() => WatchAsync(started, stop));
-            }
-
             if (_trackers.Add(tracker) && tracker.Options.IsBroadcast)
                 _broadcasts.Add(tracker);
-            if (!waits && !_watch.Value.Started.IsCompleted)
+            Watch watch = _watch ?? Start();
+            if (!waits && !watch.HasStarted)
                 _early.Add(tracker);
-            return _watch.Value.Started;
+            return watch.Started;
         }
     }
 
@@ -70,116 +64,197 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
         }
     }
 
-    /// <summary>Records a read of a client that has joined.</summary>
-    public void OnRead(Tracker tracker, ReadOnlySpan<byte> key)
+    /// <inheritdoc cref="IKeyFeed.CatchUpAsync"/>
+    public async Task<bool> CatchUpAsync(IReadOnlyCollection<int>? shards)
     {
-        List<(byte[] Key, IReadOnlyCollection<Tracker> Readers)>? evicted = null;
+        if (Volatile.Read(ref _watch) is not { } watch)
+            return false;
+        await watch.Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return watch.Started.IsCompletedSuccessfully && await watch.Feed.CatchUpAsync(shards).ConfigureAwait(false);
+    }
+
+    /// <summary>Records that a client that has joined may cache a key when it gets the reply to a command.</summary>
+    /// <param name="tracker">The client.</param>
+    /// <param name="read">The command.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="isTracked">Whether to remember the key. Otherwise only a broadcast or an earlier read has its changes reported.</param>
+    public void OnRead(Tracker tracker, CachedRead read, ReadOnlySpan<byte> key, bool isTracked)
+    {
         lock (_lock)
         {
-            _keys.Add(key, tracker);
+            bool isFirstRead = isTracked && _keys.Add(key, tracker);
+            tracker.Gate.AddKey(read, new CachedKey(keyspace, key), mayBeCached: !isFirstRead);
             while (_keys.TryEvict(out byte[] oldest, out IReadOnlyCollection<Tracker> readers))
-                (evicted ??= []).Add((oldest, readers));
+            {
+                foreach (Tracker reader in readers.Where(_trackers.Contains))
+                    reader.Gate.Invalidate(new CachedKey(keyspace, oldest));
+            }
         }
 
-        // The caller holds its session's lock.
-        if (evicted is not null)
-            _ = Task.Run(() => evicted.ForEach(entry => Invalidate(entry.Readers, entry.Key)));
+        tracker.DependOn(this, server.Data.ShardOf(keyspace, key));
     }
 
     /// <summary>Records a read of the script with a number, whose reply has yet to be queued.</summary>
-    public void OnScriptRead(Tracker tracker, ReadOnlySpan<byte> key, long script)
+    public void OnScriptRead(Tracker tracker, CachedRead read, ReadOnlySpan<byte> key, long script)
     {
+        // A declared key has been tracked since before the script began.
+        if (tracker.Gate.HasKey(read, new CachedKey(keyspace, key)))
+            return;
         _ = JoinAsync(tracker, waits: false);
-        OnRead(tracker, key);
-        bool mayHaveChanged;
+        OnRead(tracker, read, key, isTracked: !tracker.Options.IsBroadcast);
         lock (_lock)
-            mayHaveChanged = Math.Max(_scriptsAtGap, ScriptsAtChange[SlotOf(key)]) >= script;
+        {
+            bool mayHaveChanged = Math.Max(_scriptsAtGap, ScriptsAtChange[SlotOf(key)]) >= script;
+            if (mayHaveChanged && (!tracker.Options.IsBroadcast || Covers(tracker, key)))
+                Invalidate(tracker, key);
+        }
 
         // The connection may have closed before the tracker joined.
         if (tracker.Session.State.Tracker != tracker)
             Leave(tracker);
-        else if (mayHaveChanged)
-            OnWrite(tracker, key);
-    }
-
-    /// <summary>Invalidates a key that a client writes itself, so that it doesn't have to wait for the feed to read its own write.</summary>
-    public void OnWrite(Tracker tracker, ReadOnlySpan<byte> key)
-    {
-        bool hasRead;
-        lock (_lock)
-            hasRead = _keys.Remove(key, tracker);
-        if (hasRead)
-            tracker.Invalidate(key.ToArray());
-    }
-
-    private static void Invalidate(IEnumerable<Tracker> trackers, byte[]? key)
-    {
-        foreach (Tracker tracker in trackers.Where(static tracker => tracker.Session.State.Tracker == tracker))
-            tracker.Invalidate(key);
     }
 
     private static int SlotOf(ReadOnlySpan<byte> key) => (int)(XxHash3.HashToUInt64(key) % ChangeSlots);
 
-    private async Task<IAsyncEnumerable<byte[]?>> OpenAsync()
+    private Watch Start()
     {
-        IAsyncEnumerable<byte[]?> changes = await server.Tracking.Source(keyspace).ConfigureAwait(false);
-        lock (_lock)
-            _scriptsAtGap = server.Tracking.Scripts;
-        return changes;
+        Watch watch = new(this, listener => server.Tracking.Source(keyspace, listener));
+        _watch = watch;
+        watch.Start();
+        return watch;
     }
 
-    private async Task WatchAsync(Task<IAsyncEnumerable<byte[]?>> started, CancellationTokenSource stop)
+    private void OnStarted(Watch watch)
     {
-        Tracker[] trackers;
-        try
+        lock (_lock)
         {
-            IAsyncEnumerable<byte[]?> changes = await started.ConfigureAwait(false);
-            lock (_lock)
-            {
-                trackers = stop.IsCancellationRequested ? [] : [.. _early];
-                _early.ExceptWith(trackers);
-            }
-
-            Invalidate(trackers, key: null);
-            await foreach (byte[]? key in changes.WithCancellation(stop.Token).ConfigureAwait(false))
-                OnChange(key);
+            if (_watch != watch)
+                return;
+            watch.HasStarted = true;
+            _scriptsAtGap = server.Tracking.Scripts;
+            foreach (Tracker tracker in _early)
+                tracker.Gate.InvalidateAll();
+            _early.Clear();
         }
-        catch (Exception)
+    }
+
+    private void OnFailed(Watch watch)
+    {
+        lock (_lock)
         {
-            lock (_lock)
-            {
-                if (stop.IsCancellationRequested)
-                    return;
-                trackers = [.. _trackers];
-                Stop();
-            }
+            if (_watch != watch)
+                return;
 
             // Clients drop their cache when the connection closes.
-            Array.ForEach(trackers, static tracker => tracker.Session.Peer.Close(null));
+            foreach (Tracker tracker in _trackers)
+                tracker.Disconnect(violation: null);
+            Stop();
         }
     }
 
-    private void OnChange(byte[]? key)
+    private void OnChange(ReadOnlySpan<byte> key, int shard, ulong version)
     {
-        Tracker[] trackers;
         lock (_lock)
         {
-            (key is null ? ref _scriptsAtGap : ref ScriptsAtChange[SlotOf(key)]) = server.Tracking.Scripts;
-            trackers = [.. key is null ? _keys.Clear() : _keys.Remove(key), .. _broadcasts.Where(tracker => key is null || Covers(tracker, key))];
+            ScriptsAtChange[SlotOf(key)] = server.Tracking.Scripts;
+            foreach (Tracker reader in _keys.ReadersOf(key))
+                Report(reader, key, shard, version);
+            foreach (Tracker broadcast in _broadcasts)
+            {
+                if (Covers(broadcast, key))
+                    Report(broadcast, key, shard, version);
+            }
+        }
+    }
+
+    private void OnGap()
+    {
+        lock (_lock)
+        {
+            _scriptsAtGap = server.Tracking.Scripts;
+            foreach (Tracker tracker in _keys.Clear().Where(_trackers.Contains).Concat(_broadcasts))
+                tracker.Gate.InvalidateAll();
+        }
+    }
+
+    /// <summary>With NOLOOP, a key that the client has written stays tracked, because the client may keep the value.</summary>
+    private void Report(Tracker tracker, ReadOnlySpan<byte> key, int shard, ulong version)
+    {
+        if (!tracker.Options.IsNoLoop)
+        {
+            Invalidate(tracker, key);
+            return;
         }
 
-        Invalidate(trackers, key);
+        byte[] name = key.ToArray();
+        tracker.OwnWrites.ReportIfForeign(shard, version, () => Invalidate(tracker, name));
+    }
+
+    private void Invalidate(Tracker tracker, ReadOnlySpan<byte> key)
+    {
+        lock (_lock)
+        {
+            bool isWanted = _keys.Remove(key, tracker) || tracker.Options.IsBroadcast;
+            if (isWanted && _trackers.Contains(tracker))
+                tracker.Gate.Invalidate(new CachedKey(keyspace, key));
+        }
     }
 
     /// <summary>A broadcast reveals the names of keys, as a scan does.</summary>
-    private bool Covers(Tracker tracker, byte[] key) =>
-        Array.Exists(tracker.Options.Prefixes, prefix => key.AsSpan().StartsWith(prefix))
-        && server.Missing(tracker.Session.State, GridPermissions.Scan, keyspace) == GridPermissions.None;
+    private bool Covers(Tracker tracker, ReadOnlySpan<byte> key)
+    {
+        foreach (byte[] prefix in tracker.Options.Prefixes)
+        {
+            if (key.StartsWith(prefix))
+                return server.Missing(tracker.Session.State, GridPermissions.Scan, keyspace) == GridPermissions.None;
+        }
+
+        return false;
+    }
 
     private void Stop()
     {
-        _ = _watch?.Stop.CancelAsync();
+        _watch?.Feed.Dispose();
         _watch = null;
         _keys.Clear();
+    }
+
+    /// <summary>One feed, from the first client that joins until the last one leaves.</summary>
+    private sealed class Watch : IKeyFeedListener
+    {
+        private readonly TaskCompletionSource _started = new();
+        private readonly DatabaseTracking _database;
+
+        public Watch(DatabaseTracking database, Func<IKeyFeedListener, IKeyFeed> open)
+        {
+            _database = database;
+            Feed = open(this);
+        }
+
+        public IKeyFeed Feed { get; }
+
+        /// <summary>Completes when the feed has started, and the clients that read earlier have been notified.</summary>
+        public Task Started => _started.Task;
+
+        /// <summary>Guarded by the database's lock.</summary>
+        public bool HasStarted { get; set; }
+
+        public void Start() => _ = StartAsync();
+
+        public void OnChange(ReadOnlySpan<byte> key, int shard, ulong version) => _database.OnChange(key, shard, version);
+
+        public void OnGap() => _database.OnGap();
+
+        public void OnFailed() => _database.OnFailed(this);
+
+        private async Task StartAsync()
+        {
+            await Feed.Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (Feed.Started.IsCompletedSuccessfully)
+                _database.OnStarted(this);
+            else
+                OnFailed();
+            _started.SetFromTask(Feed.Started);
+        }
     }
 }

@@ -1,5 +1,8 @@
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Feeds;
+using Grid.Client.Keyspaces;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 
@@ -8,21 +11,16 @@ namespace Grid.Resp.Sessions;
 /// <summary>Finds the keys that the commands of tracking clients read and write. Thread-safe.</summary>
 internal sealed class KeyTracking(RespServer server)
 {
-    /// <summary>A cache isn't trusted for longer than this while a shard doesn't respond. It is the shortest time that a feed allows.</summary>
-    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(5);
-
     private readonly Dictionary<string, DatabaseTracking> _databases =
         server.Databases.ToDictionary(static keyspace => keyspace, keyspace => new DatabaseTracking(keyspace, server), StringComparer.Ordinal);
 
     private long _scripts;
 
-    /// <summary>Opens the keys of a keyspace that change from now on. A null key means that any may have changed.</summary>
-    public Func<string, Task<IAsyncEnumerable<byte[]?>>> Source { get; set; } = async name =>
+    /// <summary>Opens the feed of a keyspace.</summary>
+    public Func<string, IKeyFeedListener, IKeyFeed> Source { get; set; } = (keyspace, listener) =>
     {
-        IKeyspace keyspace = server.Data.GetKeyspace(name);
-        WatchOptions options = new() { Position = await keyspace.GetPositionAsync().ConfigureAwait(false), SilentAfter = MaxSilence };
-        return keyspace.WatchAsync(options).Select(static change =>
-            change.Kind is GridChangeKind.Missed or GridChangeKind.Cleared or GridChangeKind.Silent ? null : change.Key.ToArray());
+        KeyspaceCalls calls = ClusterChannel.Of(server.Data.GetKeyspace(keyspace)).Calls;
+        return new KeyFeed(calls.Dispatcher, calls.Feeds, keyspace, listener);
     };
 
     /// <summary>The number of scripts that have begun. It tells whether a change may have followed a script's reads.</summary>
@@ -39,44 +37,47 @@ internal sealed class KeyTracking(RespServer server)
 
     /// <summary>Tracks a key that the script with a number has used.</summary>
     /// <returns>False if the client would not be notified of the key's changes.</returns>
-    public bool TryTrackRead(Tracker tracker, string keyspace, ReadOnlySpan<byte> key, long script)
+    public bool TryTrackRead(Tracker tracker, CachedRead read, string keyspace, ReadOnlySpan<byte> key, long script)
     {
         if (!_databases.TryGetValue(keyspace, out DatabaseTracking? database))
             return false;
-        if (tracker.Options.IsBroadcast)
-            return Has(tracker, GridPermissions.Scan, keyspace);
-        if (Has(tracker, GridPermissions.Read, keyspace))
-            database.OnScriptRead(tracker, key, script);
+        bool isBroadcast = tracker.Options.IsBroadcast;
+        if (!Has(tracker, isBroadcast ? GridPermissions.Scan : GridPermissions.Read, keyspace))
+            return !isBroadcast;
+        database.OnScriptRead(tracker, read, key, script);
         return true;
     }
 
     /// <summary>Turns tracking off for a connection, if it is on.</summary>
     public void Stop(ClientState state)
     {
-        (Tracker? tracker, state.Tracker) = (state.Tracker, null);
-        if (tracker is null)
+        if (state.Tracker is not { } tracker)
             return;
+        state.Tracker = null;
         foreach (DatabaseTracking database in _databases.Values)
             database.Leave(tracker);
+        tracker.Session.Replies.RemoveGate();
     }
 
     /// <summary>Handles a command that is about to start. The caller holds the session's lock until it has reserved the reply.</summary>
-    public void OnCommand(Tracker tracker, RespCommand command, CommandArguments arguments)
+    /// <param name="tracker">The client.</param>
+    /// <param name="read">Receives the keys that the client may cache.</param>
+    /// <param name="command">The command.</param>
+    /// <param name="arguments">Its arguments.</param>
+    public void OnCommand(Tracker tracker, CachedRead read, RespCommand command, CommandArguments arguments)
     {
         ClientState state = tracker.Session.State;
-        tracker.CachesScript = false;
+        tracker.CachedScript = null;
+        if (tracker.Options.IsBroadcast && Has(tracker, GridPermissions.Scan, state.Keyspace))
+            tracker.DependOn(_databases[state.Keyspace], shard: null);
         if (command.Name == "EXEC")
         {
-            // Writes come first, so that a key that the transaction also reads stays tracked.
-            foreach ((RespCommand queued, RespRequest request, string keyspace) in (state.Transaction?.Commands ?? []).OrderBy(
-                static step => MayBeCached(step.Command)))
-            {
-                Track(tracker, queued, request.Arguments, keyspace);
-            }
+            foreach ((RespCommand queued, RespRequest request, string keyspace) in state.Transaction?.Commands ?? [])
+                Track(tracker, read, queued, request.Arguments, keyspace);
         }
         else
         {
-            Track(tracker, command, arguments, state.Keyspace);
+            Track(tracker, read, command, arguments, state.Keyspace);
         }
 
         if (command.Name != "MULTI" && !command.Name.StartsWith("CLIENT ", StringComparison.Ordinal))
@@ -91,44 +92,32 @@ internal sealed class KeyTracking(RespServer server)
     private bool Has(Tracker tracker, GridPermissions needed, string keyspace) =>
         server.Missing(tracker.Session.State, needed, keyspace) == GridPermissions.None;
 
-    private void Track(Tracker tracker, RespCommand command, CommandArguments arguments, string keyspace)
+    private void Track(Tracker tracker, CachedRead read, RespCommand command, CommandArguments arguments, string keyspace)
     {
         if (command.Spec is not { } spec)
             return;
-        (DatabaseTracking database, TrackingOptions options) = (_databases[keyspace], tracker.Options);
+        DatabaseTracking database = _databases[keyspace];
+        TrackingOptions options = tracker.Options;
         if (options.IsBroadcast)
             server.Demand(tracker.Session.State, GridPermissions.Scan, "CLIENT TRACKING BCAST", keyspace);
         _ = database.JoinAsync(tracker, waits: false);
-        bool isCached = !options.IsBroadcast && MayBeCached(command) && (tracker.Caching ?? !options.IsOptIn);
-        if (IsScript(command))
-            tracker.CachesScript |= options.IsBroadcast ? !MayScanAll(tracker) : isCached;
-        isCached = isCached && Has(tracker, GridPermissions.Read, keyspace);
-        if (!options.IsNoLoop && command.Name is "SWAPDB" or "FLUSHDB" or "FLUSHALL")
-            tracker.Invalidate(key: null);
+        bool isCached = MayBeCached(command) && (options.IsBroadcast || (tracker.Caching ?? !options.IsOptIn));
+        if (isCached && IsScript(command))
+            tracker.CachedScript = read;
+        bool isTracked = isCached && !options.IsBroadcast && Has(tracker, GridPermissions.Read, keyspace);
         foreach (int index in ShardCommands.FindKeys(spec, arguments).ToArray())
         {
-            if (arguments[index].Length > GridLimits.KeyBytesMax)
+            ReadOnlySpan<byte> key = arguments[index];
+            if (key.Length is 0 or > GridLimits.KeyBytesMax)
                 continue;
-            if (spec.CanWrite && !options.IsNoLoop)
-                OnWrite(tracker, command, database, arguments[index]);
-            if (isCached)
-                database.OnRead(tracker, arguments[index]);
+
+            // With NOLOOP, a client may cache the value that it writes.
+            if (isTracked || (isCached && options.IsBroadcast) || (spec.CanWrite && options.IsNoLoop))
+                database.OnRead(tracker, read, key, isTracked);
+
+            // The feed must pass a write before its reply, or it would needlessly invalidate the client's next read of the key.
+            else if (spec.CanWrite)
+                tracker.DependOn(database, server.Data.ShardOf(keyspace, key));
         }
-    }
-
-    /// <summary>Otherwise a script can select a database whose changes the broadcast leaves out.</summary>
-    private bool MayScanAll(Tracker tracker) => _databases.Keys.All(keyspace => Has(tracker, GridPermissions.Scan, keyspace));
-
-    /// <summary>A barrier, such as MOVE, COPY or a script, can write its key in any database.</summary>
-    private void OnWrite(Tracker tracker, RespCommand command, DatabaseTracking selected, ReadOnlySpan<byte> key)
-    {
-        if (!command.Has(CommandTraits.Barrier))
-        {
-            selected.OnWrite(tracker, key);
-            return;
-        }
-
-        foreach (DatabaseTracking database in _databases.Values)
-            database.OnWrite(tracker, key);
     }
 }

@@ -22,6 +22,9 @@ internal class PendingReply
     /// <summary>Whether the client does not want the reply.</summary>
     public bool IsMuted { get; set; }
 
+    /// <summary>The command of the last reply at this position, if the client may cache it. No later reply can then be appended.</summary>
+    public CachedRead? Read { get; set; }
+
     /// <summary>Completes the reply, or appends a later one to it.</summary>
     public void Keep(ReadOnlySpan<byte> bytes)
     {

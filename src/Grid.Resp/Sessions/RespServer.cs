@@ -126,6 +126,7 @@ internal sealed partial class RespServer(
         ClientState state = session.State;
         QueuedTransaction? failing = state.Transaction;
         RespCommand? command = null;
+        CachedRead? read = null;
         bool wasCalled = false;
         state.Commands++;
         state.BeginCommand();
@@ -151,7 +152,11 @@ internal sealed partial class RespServer(
 
             failing = null;
             if (state.Tracker is { } tracker)
-                Tracking.OnCommand(tracker, command, arguments);
+            {
+                read = new CachedRead();
+                Tracking.OnCommand(tracker, read, command, arguments);
+            }
+
             Start(session, command, arguments, encoded);
         }
         catch (Exception failure)
@@ -160,6 +165,12 @@ internal sealed partial class RespServer(
             if (command is not null)
                 Counters.OnError(command, wasCalled);
             ReplyWithError(session, Describe(failure));
+        }
+
+        if (read is not null && (read.Keys.Count > 0 || state.Tracker?.CachedScript == read))
+        {
+            session.Gets.Flush();
+            session.Replies.EndRead(read);
         }
     }
 

@@ -162,7 +162,7 @@ internal sealed class RespSession : IDisposable
         handler(this, arguments, new RespWriter(_reply.Buffer, State.IsResp3));
         Server.Counters.OnReply(_reply.Buffer.Span);
         if (!State.IsMuted)
-            Replies.Append(_reply.Buffer.Span);
+            Replies.Append(_reply.Buffer.Span, isIndependent: State is { Transaction: not null } or { Tracker.Caching: not null });
     }
 
     /// <summary>Queues a message after the replies to all commands that have started, except one that is blocked.</summary>
@@ -220,6 +220,8 @@ internal sealed class RespSession : IDisposable
     /// <summary>Handles the reply to a call.</summary>
     public void OnCompleted(ShardCall call, ReadOnlySpan<byte> reply)
     {
+        if (call.IsWrite)
+            State.Tracker?.OwnWrites.OnCompleted(call);
         if (call.Result is null)
         {
             Server.SlowLog.Observe(this, call.Command, call.StartedAt);
@@ -279,6 +281,8 @@ internal sealed class RespSession : IDisposable
     private void Start(ShardCall call, in Operation operation)
     {
         _order.Add(call);
+        if (call.IsWrite && State.Tracker is { Options.IsNoLoop: true } tracker)
+            tracker.OwnWrites.OnStarted(call);
         if (call.HasTrackedScript)
             TrackedScriptCall.Send(call, operation);
         else if (call.Line is null)

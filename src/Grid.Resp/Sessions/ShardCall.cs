@@ -32,7 +32,13 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     public bool IsBarrier { get; init; }
 
     /// <summary>Whether it must run as a <see cref="TrackedScriptCall"/>.</summary>
-    public bool HasTrackedScript { get => field && IsBarrier; } = session.State.Tracker is { CachesScript: true };
+    public bool HasTrackedScript => IsBarrier && CachedScript is not null;
+
+    /// <inheritdoc cref="Tracker.CachedScript"/>
+    public CachedRead? CachedScript { get; } = session.State.Tracker?.CachedScript;
+
+    /// <summary>The version of the mutation that the call has made at its shard, or 0 if it has made none or the shard doesn't say.</summary>
+    public ulong WrittenVersion { get; set; }
 
     /// <summary>The format level that the cluster must have before it is sent, or 0 if it needs no more than any command.</summary>
     public int FormatLevel { get; init; }

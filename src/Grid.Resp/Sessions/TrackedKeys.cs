@@ -12,11 +12,13 @@ internal sealed class TrackedKeys
 
     private readonly Dictionary<string, HashSet<Tracker>> _readers = new(StringComparer.Ordinal);
 
-    /// <summary>The keys in the order of their first read, including some that have since been removed.</summary>
+    /// <summary>The keys in the order of their first read. A key stays until it is evicted, even without readers.</summary>
     private readonly Queue<string> _order = new();
     private long _bytes;
 
-    public void Add(ReadOnlySpan<byte> key, Tracker reader)
+    /// <summary>Records that a client has read a key.</summary>
+    /// <returns>False if that was known.</returns>
+    public bool Add(ReadOnlySpan<byte> key, Tracker reader)
     {
         string name = Encoding.Latin1.GetString(key);
         if (!_readers.TryGetValue(name, out HashSet<Tracker>? readers))
@@ -26,17 +28,14 @@ internal sealed class TrackedKeys
             _bytes += SizeOf(name);
         }
 
-        _bytes += readers.Add(reader) ? BytesPerReader : 0;
+        bool isNew = readers.Add(reader);
+        _bytes += isNew ? BytesPerReader : 0;
+        return isNew;
     }
 
-    /// <summary>Forgets a key, and returns the clients that have read it.</summary>
-    public IReadOnlyCollection<Tracker> Remove(ReadOnlySpan<byte> key)
-    {
-        if (_readers.Count == 0 || !_readers.Remove(Encoding.Latin1.GetString(key), out HashSet<Tracker>? readers))
-            return [];
-        _bytes -= (long)readers.Count * BytesPerReader;
-        return readers;
-    }
+    /// <summary>Returns a copy of the clients that have read a key.</summary>
+    public Tracker[] ReadersOf(ReadOnlySpan<byte> key) =>
+        _readers.Count > 0 && _readers.TryGetValue(Encoding.Latin1.GetString(key), out HashSet<Tracker>? readers) ? [.. readers] : [];
 
     /// <summary>Forgets that one client has read a key.</summary>
     /// <returns>False if it hadn't.</returns>
@@ -62,7 +61,10 @@ internal sealed class TrackedKeys
             return false;
         string oldest = _order.Dequeue();
         _bytes -= SizeOf(oldest);
-        readers = Remove(key = Encoding.Latin1.GetBytes(oldest));
+        key = Encoding.Latin1.GetBytes(oldest);
+        _readers.Remove(oldest, out HashSet<Tracker>? removed);
+        readers = removed!;
+        _bytes -= (long)readers.Count * BytesPerReader;
         return true;
     }
 

@@ -14,8 +14,12 @@ internal sealed class TrackedScriptCall : ShardCall
     private readonly long _began;
 
     private TrackedScriptCall(ShardCall call, ReadOnlySpan<byte> key)
-        : base(call.Session, call.Keyspace, call.Shard, key, call.IsWrite) =>
-        (_call, _tracker, _began) = (call, call.Session.State.Tracker, call.Session.Server.Tracking.BeginScript());
+        : base(call.Session, call.Keyspace, call.Shard, key, call.IsWrite)
+    {
+        _call = call;
+        _tracker = call.Session.State.Tracker;
+        _began = call.Session.Server.Tracking.BeginScript();
+    }
 
     public static void Send(ShardCall call, in Operation operation)
     {
@@ -33,9 +37,10 @@ internal sealed class TrackedScriptCall : ShardCall
         {
             reply = reader.ReadEncoded();
             if (_tracker is not null && _tracker == Session.State.Tracker && !TryTrack(_tracker, reader))
-                _tracker.Invalidate(key: null);
+                _tracker.Gate.InvalidateAllAfter(_call.CachedScript!);
         }
 
+        _call.WrittenVersion = WrittenVersion;
         _call.Complete(reply);
     }
 
@@ -46,7 +51,11 @@ internal sealed class TrackedScriptCall : ShardCall
         RespValue keys = reader.Read();
         bool isTracked = !keys.IsNull;
         for (long left = keys.Number / 2; left > 0 && isTracked; left--)
-            isTracked = Session.Server.Tracking.TryTrackRead(tracker, Encoding.UTF8.GetString(reader.Read().Text), reader.Read().Text, _began);
+        {
+            string keyspace = Encoding.UTF8.GetString(reader.Read().Text);
+            isTracked = Session.Server.Tracking.TryTrackRead(tracker, _call.CachedScript!, keyspace, reader.Read().Text, _began);
+        }
+
         return isTracked;
     }
 }

@@ -24,7 +24,7 @@ internal sealed record Reply(char Type, string? Text, Reply[]? Items = null)
     {
         string line = ReadLine(stream);
         char type = line[0];
-        if (type is not ('$' or '*' or '~' or '%'))
+        if (type is not ('$' or '*' or '~' or '%' or '>'))
             return new Reply(type, type == '_' ? null : line[1..]);
         int length = int.Parse(line[1..]);
         if (length < 0)

@@ -1,5 +1,4 @@
-using System.Text;
-using System.Threading.Channels;
+using System.Text.RegularExpressions;
 using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Xunit;
@@ -13,15 +12,15 @@ public sealed class TrackingTests : IDisposable
     private const string ReadOfOtherDatabase = "EVAL \"redis.call('SELECT', 2) return redis.call('GET', KEYS[1])\" 1 a";
 
     private readonly RespRig _rig = new();
-    private readonly Channel<byte[]?> _changes = Channel.CreateUnbounded<byte[]?>();
-    private readonly Channel<byte[]?> _otherChanges = Channel.CreateUnbounded<byte[]?>();
+    private readonly ManualKeyFeed _feed = new();
+    private readonly ManualKeyFeed _otherFeed = new();
     private readonly RespRig.Client _client;
 
     public TrackingTests()
     {
         _rig.Format.Adopt(FormatLevels.Extended);
-        _rig.Server.Tracking.Source = keyspace => Task.FromResult(
-            (keyspace == "default" ? _changes : keyspace == "db2" ? _otherChanges : Channel.CreateUnbounded<byte[]?>()).Reader.ReadAllAsync());
+        _rig.Server.Tracking.Source = (keyspace, listener) =>
+            (keyspace == "default" ? _feed : keyspace == "db2" ? _otherFeed : new ManualKeyFeed()).Open(listener);
         _client = _rig.Connect();
         _client.Call("HELLO 3");
     }
@@ -76,16 +75,122 @@ public sealed class TrackingTests : IDisposable
     public void A_clients_own_write_is_invalidated_before_its_reply()
     {
         _rig.LocalShards.UnionWith([0, 1, 2, 3]);
-        Assert.Equal($"+OK _ {Invalidation("a")} +OK", _client.Call("CLIENT TRACKING ON", "GET a", "SET a 1"));
+        Assert.Equal("+OK _", _client.Call("CLIENT TRACKING ON", "GET a"));
+        _feed.Delay("a");
+        Assert.Equal($"{Invalidation("a")} +OK", _client.Call("SET a 1"));
+    }
+
+    [Theory]
+    [InlineData("ON", "SET b 1 NX", "+OK")]
+    [InlineData("ON", "GET b", "_")]
+    [InlineData("ON", "PING", "+PONG")]
+    [InlineData("ON", "EVAL \"return 1\" 0", ":1")]
+    [InlineData("ON NOLOOP", "INCR b", ":1")]
+    [InlineData("ON BCAST", "SET b 1 NX", "+OK")]
+    public void A_reply_waits_for_the_invalidations_of_earlier_writes(string options, string command, string reply)
+    {
+        _client.Call($"CLIENT TRACKING {options}", "GET a");
+        _feed.Delay("a");
+        _feed.Pause();
+        Assert.Equal("", _client.Call(command));
+        _feed.Resume();
+        Assert.Equal($"{Invalidation("a")} {reply}", _client.Read());
+    }
+
+    [Fact]
+    public void A_message_waits_for_the_invalidations_of_earlier_writes()
+    {
+        _client.Call("CLIENT TRACKING ON", "GET a", "SUBSCRIBE c");
+        _feed.Delay("a");
+        _rig.Connect().Call("PUBLISH c m");
+        Assert.Equal($"{Invalidation("a")} >3 $7 message $1 c $1 m", _client.Read());
+    }
+
+    [Fact]
+    public void A_catch_up_covers_only_the_replies_that_were_complete_when_it_began()
+    {
+        _client.Call("CLIENT TRACKING ON", "GET a");
+        _feed.Pause();
+        _client.Call("INCR b", "INCR c");
+        _feed.Delay("a");
+        _feed.Resume();
+        Assert.Equal($":1 {Invalidation("a")} :1", _client.Read());
+    }
+
+    [Fact]
+    public void An_invalidation_is_repeated_between_a_read_and_the_next_reply()
+    {
+        _client.Call("CLIENT TRACKING ON", "GET a");
+        _client.Send("INCR b", "GET a", "INCR c");
+        _rig.Run("INCR c");
+        _rig.Run("GET a");
+        _feed.Delay("a");
+        Assert.Equal($"{Invalidation("a")} :1 _ {Invalidation("a")} :1", _client.Call());
+    }
+
+    [Fact]
+    public void Only_replies_with_data_catch_up_and_only_with_the_shards_that_the_client_has_used()
+    {
+        _client.Call("CLIENT TRACKING ON OPTIN", "GET b", "CLIENT CACHING YES", "GET a");
+        _feed.CatchUps.Clear();
+        _client.Call("CLIENT CACHING YES", "MULTI", "GET c", "EXEC");
+        Assert.Equal(["1 3"], _feed.CatchUps);
+    }
+
+    [Theory]
+    [InlineData("ON")]
+    [InlineData("ON BCAST")]
+    public void A_shard_that_does_not_respond_costs_the_cache_once(string options)
+    {
+        _client.Call($"CLIENT TRACKING {options}", "GET a");
+        _feed.Responds = false;
+        Assert.Equal($"{All} +PONG +PONG", _client.Call("PING", "PING"));
+        Assert.Equal($"{All} _ {Invalidation("a")}", _client.Call("GET a"));
+    }
+
+    [Fact]
+    public void Turning_tracking_off_releases_the_replies_after_their_invalidations()
+    {
+        _client.Call("CLIENT TRACKING ON", "GET a");
+        _feed.Delay("a");
+        _feed.Pause();
+        Assert.Equal("", _client.Call("INCR b", "CLIENT TRACKING OFF", "PING"));
+        _feed.Resume();
+        Assert.Equal($"{Invalidation("a")} :1 +OK +PONG", _client.Read());
+    }
+
+    [Theory]
+    [InlineData("ON NOLOOP", true)]
+    [InlineData("ON NOLOOP", false)]
+    [InlineData("ON BCAST NOLOOP", true)]
+    [InlineData("ON BCAST NOLOOP", false)]
+    public void Noloop_leaves_out_only_the_clients_own_changes(string options, bool precedesReply)
+    {
+        _client.Call($"CLIENT TRACKING {options}", "GET a");
+        _client.Send("INCR a");
+        _rig.Calls[0].WrittenVersion = 7;
+        _feed.Delay("a", version: 7);
+        if (precedesReply)
+            _feed.Report();
+        Assert.Equal(":1", _client.Call());
+
+        // The client may cache the value that it has written, so a concurrent change must also follow the reply.
+        _client.Send("INCR a");
+        _rig.Calls[0].WrittenVersion = 8;
+        _feed.Delay("a", version: 8);
+        _feed.Delay("a", version: 9);
+        if (precedesReply)
+            _feed.Report();
+        Assert.Equal($"{Invalidation("a")} :2 {Invalidation("a")}", _client.Call());
     }
 
     [Fact]
     public async Task A_gap_in_the_feed_invalidates_all_keys_and_its_failure_closes_the_connection()
     {
         _client.Call("CLIENT TRACKING ON", "GET a");
-        _changes.Writer.TryWrite(null);
+        _feed.Listener.OnGap();
         await ReadAsync(_client, All);
-        _changes.Writer.Complete(new InvalidOperationException());
+        _feed.Listener.OnFailed();
         await UntilAsync(() => _client.IsClosed);
     }
 
@@ -94,12 +199,14 @@ public sealed class TrackingTests : IDisposable
     [InlineData("EVAL \"redis.call('SELECT', 1) return redis.call('GET', 'a')\" 0")]
     public async Task A_cache_that_precedes_the_feed_of_its_database_is_invalidated(string commands)
     {
-        TaskCompletionSource<IAsyncEnumerable<byte[]?>> lateFeed = new();
+        TaskCompletionSource started = new();
         _client.Call("CLIENT TRACKING ON");
-        _rig.Server.Tracking.Source = _ => lateFeed.Task;
+        _rig.Server.Tracking.Source = (_, listener) => new ManualKeyFeed { Started = started.Task }.Open(listener);
         _client.Call(commands.Split(';'));
-        lateFeed.SetResult(Channel.CreateUnbounded<byte[]?>().Reader.ReadAllAsync(TestContext.Current.CancellationToken));
-        await ReadAsync(_client, All);
+        started.SetResult();
+        string output = "";
+        await UntilAsync(() => (output += _client.Read()).Contains("$1 a", StringComparison.Ordinal));
+        Assert.Matches($"^{Regex.Escape(All)} ?_ {Regex.Escape(Invalidation("a"))}$", output);
     }
 
     [Theory]
@@ -111,7 +218,8 @@ public sealed class TrackingTests : IDisposable
     {
         ConnectLast(database: 2);
         Assert.DoesNotContain("invalidate", _client.Call([$"CLIENT TRACKING {options}", .. commands.Split(';')]), StringComparison.Ordinal);
-        _otherChanges.Writer.TryWrite("a"u8.ToArray());
+        _otherFeed.Delay("a");
+        _otherFeed.Report();
         await ReadAsync(_client, Invalidation("a"));
     }
 
@@ -144,10 +252,11 @@ public sealed class TrackingTests : IDisposable
     [Theory]
     [InlineData("MOVE a 2", ">2 $10 invalidate *1 $1 a :0")]
     [InlineData("COPY b a DB 2", ">2 $10 invalidate *1 $1 a :0")]
-    [InlineData("SWAPDB 0 2", $"{All} +OK")]
+    [InlineData("SWAPDB 0 2", ">2 $10 invalidate *1 $1 a +OK")]
     public void A_clients_own_write_to_another_database_is_invalidated_before_its_reply(string write, string expected)
     {
         _client.Call("CLIENT TRACKING ON", "SELECT 2", "GET a", "SELECT 0");
+        _otherFeed.Delay("a");
         Assert.Equal(expected, _client.Call(write));
     }
 
@@ -161,6 +270,12 @@ public sealed class TrackingTests : IDisposable
         Assert.Equal("+OK _ _", _client.Call($"CLIENT TRACKING ON REDIRECT {receiver.Session.State.Id}", "GET a", "GET b"));
         Change("a");
         await ReadAsync(receiver, "*3 $7 message $20 __redis__:invalidate *1 $1 a");
+
+        _client.Call("GET c");
+        _feed.Delay("c");
+        _client.Send("PING");
+        await ReadAsync(_client, "+PONG");
+        Assert.Equal("*3 $7 message $20 __redis__:invalidate *1 $1 c", receiver.Read());
 
         other.Server.Clients.Remove(receiver.Session);
         Change("b");
@@ -222,5 +337,9 @@ public sealed class TrackingTests : IDisposable
         return last;
     }
 
-    private void Change(params string[] keys) => Array.ForEach(keys, key => _changes.Writer.TryWrite(Encoding.ASCII.GetBytes(key)));
+    private void Change(params string[] keys)
+    {
+        Array.ForEach(keys, key => _feed.Delay(key));
+        _feed.Report();
+    }
 }

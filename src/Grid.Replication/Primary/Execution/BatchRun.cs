@@ -120,8 +120,8 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     public readonly void Answer(OperationStatus status, ulong version = 0, long expiryUnixMs = 0, long number = 0) =>
         new OperationResult { Status = status, Version = version, ExpiryUnixMs = Now.ToWall(expiryUnixMs), Number = number }.Write(Reply);
 
-    public readonly void AnswerCommand(scoped ReadOnlySpan<byte> reply, ulong version) =>
-        new OperationResult { HasValue = true, Value = reply, Version = version }.Write(Reply);
+    public readonly void AnswerCommand(scoped ReadOnlySpan<byte> reply, ulong version, bool hasWritten = false) =>
+        new OperationResult { HasValue = true, Value = reply, Version = version, Number = hasWritten ? 1 : 0 }.Write(Reply);
 
     /// <summary>Returns whether an operation that needs a string found a collection, and if so writes the rejection.</summary>
     public readonly bool IsWrongType(EntryType found)

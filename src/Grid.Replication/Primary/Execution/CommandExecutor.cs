@@ -299,7 +299,7 @@ internal sealed class CommandExecutor(
         }
 
         run.Wrote(offset);
-        run.AnswerCommand(reply, EntryVersion.Pack(term.Epoch, offset));
+        run.AnswerCommand(reply, EntryVersion.Pack(term.Epoch, offset), hasWritten: true);
     }
 
     /// <summary>Encodes the changes, after staging those that do not fit in one mutation. Returns false if memory ran out.</summary>

@@ -29,6 +29,8 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
             return false;
         GridException? error = ResultErrors.Of(this, shard, result);
         ReportOver(error);
+        if (error is null && (Kind == OperationKind.Set || result.HasWritten))
+            call.WrittenVersion = result.Version;
         try
         {
             Complete(result, error);

@@ -119,6 +119,29 @@ public sealed class NearCacheTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public async Task The_holder_of_a_lock_sees_the_writes_that_preceded_it()
+    {
+        await CacheAsync("k");
+        _primary.LosesPolls = true;
+        _primary.Do(Op.Set("k", "new"));
+        Assert.Null(await GetAsync("k"));
+        await using (await _client.GetLock("lock", TimeSpan.FromHours(1)).AcquireAsync(Token))
+        {
+            Assert.Equal("new", await GetAsync("k"));
+            Assert.Equal("new"u8.ToArray(), await _keyspace.Bytes.GetAsync("k"u8, cancellationToken: Token));
+            Assert.Equal([new(true, "new")], await _keyspace.GetManyAsync(["k"], cancellationToken: Token));
+
+            // A lock that is older than the staleness of a read does not keep that read from the cache.
+            _primary.LosesPolls = false;
+            _time.Skip(TimeSpan.FromMinutes(2));
+            CallOptions fresher = new() { MaxStaleness = TimeSpan.FromMinutes(1) };
+            Assert.Equal("new", (await UntilHitAsync(() => _keyspace.GetAsync("k", fresher))).Value);
+        }
+
+        Assert.Equal("new", await CacheAsync("k"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
