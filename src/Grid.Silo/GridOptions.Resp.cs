@@ -32,6 +32,10 @@ public sealed partial class GridOptions : IRespSettings
     [Setting(FixedBecause = ReadAtStart)]
     public string RespSentinelName { get; set; } = "mymaster";
 
+    /// <summary>Whether Sentinels list the other silos as replicas, which then report that role. Use the same value on all silos.</summary>
+    [Setting(FixedBecause = ReadAtStart)]
+    public bool RespSentinelReplicas { get; set; } = true;
+
     /// <summary>
     /// The host name or IP address at which Sentinel and cluster clients reach this silo. Empty = RespAddress, or the silo's address if that
     /// is 0.0.0.0.

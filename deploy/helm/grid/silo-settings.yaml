@@ -100,6 +100,7 @@ Grid:RespAddress: restart
 Grid:RespClusterPort: restart
 Grid:RespSentinelPort: restart
 Grid:RespSentinelName: restart
+Grid:RespSentinelReplicas: restart
 Grid:RespAdvertisedHost: restart
 Grid:RespAdvertisedPortOffset: restart
 Grid:RespDatabases: restart

@@ -154,7 +154,7 @@ internal static class KeyCommands
 
         bool isEncoding = arguments.IsSubcommand("ENCODING"u8, 3);
         if (!isEncoding && !arguments.IsSubcommand("REFCOUNT"u8, 3))
-            throw new CommandException($"ERR unknown subcommand '{CommandException.Quote(arguments[1])}'. Try OBJECT ENCODING or REFCOUNT.");
+            throw CommandException.UnknownSubcommand(arguments[1], "OBJECT");
         Entry entry = context.Open(arguments[2]);
         if (!entry.Exists)
             context.Reply.Null();
@@ -168,7 +168,7 @@ internal static class KeyCommands
     private static void Measure(CommandContext context, CommandArguments arguments)
     {
         if (!arguments.Is(1, "USAGE"u8))
-            throw new CommandException($"ERR unknown subcommand '{CommandException.Quote(arguments[1])}'. Try MEMORY USAGE.");
+            throw CommandException.UnknownSubcommand(arguments[1], "MEMORY");
         if (arguments.Count == 2)
             throw CommandException.WrongArity("memory|usage");
         if (arguments.Count > 3 && (arguments.Count != 5 || !arguments.Is(3, "SAMPLES"u8) || arguments.Integer(4) < 0))

@@ -22,7 +22,7 @@ internal static class GroupCommands
         else if (arguments.IsSubcommand("HELP"u8, 2))
             Help(context.Reply);
         else
-            throw StreamSyntax.UnknownSubcommand(arguments, "XGROUP");
+            throw CommandException.UnknownSubcommand(arguments[1], "XGROUP");
     }
 
     private static void Create(CommandContext context, CommandArguments arguments)
@@ -31,7 +31,7 @@ internal static class GroupCommands
         Entry entry = context.Open(arguments[2]);
         StreamView? stream = createsStream ? StreamView.Find(entry) : RequireStream(context, arguments);
         if (arguments.Count > 8)
-            throw StreamSyntax.SubcommandSyntax(arguments, "XGROUP");
+            throw CommandException.SubcommandSyntax(arguments[1], "XGROUP");
         StreamId id = arguments[4] is [(byte)'$'] ? stream?.Header.LastId ?? StreamId.Min : arguments.Id(4);
         if (ConsumerGroup.Find(stream, arguments[3]) is not null)
             throw new CommandException("BUSYGROUP Consumer Group name already exists");
@@ -44,7 +44,7 @@ internal static class GroupCommands
         (_, long entriesRead) = ParseOptions(arguments, isCreate: false);
         ConsumerGroup group = RequireGroup(context, arguments);
         if (arguments.Count > 7)
-            throw StreamSyntax.SubcommandSyntax(arguments, "XGROUP");
+            throw CommandException.SubcommandSyntax(arguments[1], "XGROUP");
         group.State = new GroupState(arguments[4] is [(byte)'$'] ? group.Stream.Header.LastId : arguments.Bound(4), entriesRead);
         context.Reply.Ok();
     }
@@ -84,7 +84,7 @@ internal static class GroupCommands
             else if (i + 1 < arguments.Count && arguments.Is(i, "ENTRIESREAD"u8))
                 entriesRead = arguments.Integer(++i);
             else
-                throw StreamSyntax.SubcommandSyntax(arguments, "XGROUP");
+                throw CommandException.SubcommandSyntax(arguments[1], "XGROUP");
             if (entriesRead < GroupState.Unknown)
                 throw new CommandException("ERR value for ENTRIESREAD must be positive or -1");
         }

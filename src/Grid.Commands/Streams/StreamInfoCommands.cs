@@ -21,7 +21,7 @@ internal static class StreamInfoCommands
             context.Reply.Help("XINFO <subcommand> [<arg> ...]. Subcommands are:", "CONSUMERS <key> <group>", "GROUPS <key>",
                 "STREAM <key> [FULL [COUNT <count>]]", "HELP");
         else
-            throw StreamSyntax.UnknownSubcommand(arguments, "XINFO");
+            throw CommandException.UnknownSubcommand(arguments[1], "XINFO");
     }
 
     private static StreamView RequireStream(CommandContext context, CommandArguments arguments) =>
@@ -31,7 +31,7 @@ internal static class StreamInfoCommands
     {
         bool isFull = arguments.Count > 3;
         if (isFull && (arguments.Count is not (4 or 6) || !arguments.Is(3, "FULL"u8) || (arguments.Count == 6 && !arguments.Is(4, "COUNT"u8))))
-            throw StreamSyntax.SubcommandSyntax(arguments, "XINFO");
+            throw CommandException.SubcommandSyntax(arguments[1], "XINFO");
         long count = (arguments.Count == 6 ? arguments.Integer(5) : -1) switch { < 0 => DefaultFullCount, 0 => long.MaxValue, var given => given };
         (StreamHeader header, Ranks entries, Ranks groups) = (stream.Header, stream.Entries(StreamId.Min, StreamId.Max), ConsumerGroup.All(stream));
         reply.Map(isFull ? 9 : 10);

@@ -55,12 +55,6 @@ internal static class StreamSyntax
         return true;
     }
 
-    public static CommandException UnknownSubcommand(CommandArguments arguments, string command) =>
-        new($"ERR unknown subcommand '{CommandException.Quote(arguments[1])}'. Try {command} HELP.");
-
-    public static CommandException SubcommandSyntax(CommandArguments arguments, string command) =>
-        new($"ERR unknown subcommand or wrong number of arguments for '{CommandException.Quote(arguments[1])}'. Try {command} HELP.");
-
     public static CommandException NoKeyOrGroup(ReadOnlySpan<byte> key, ReadOnlySpan<byte> group, string suffix = "") =>
         new($"NOGROUP No such key '{CommandException.Quote(key)}' or consumer group '{CommandException.Quote(group)}'{suffix}");
 

@@ -21,6 +21,12 @@ internal sealed class CommandException(string message) : Exception(message)
     public static CommandException WrongArity(string command) =>
         new($"ERR wrong number of arguments for '{command.ToLowerInvariant()}' command");
 
+    public static CommandException UnknownSubcommand(ReadOnlySpan<byte> subcommand, string command) =>
+        new($"ERR unknown subcommand '{Quote(subcommand)}'. Try {command} HELP.");
+
+    public static CommandException SubcommandSyntax(ReadOnlySpan<byte> subcommand, string command) =>
+        new($"ERR unknown subcommand or wrong number of arguments for '{Quote(subcommand)}'. Try {command} HELP.");
+
     /// <summary>Creates the error for a key of another shard that the call cannot use.</summary>
     public static CommandException CrossShard(string reason = "A key's keyspace is changing its routing. Retry the call") =>
         new($"CROSSSLOT Keys in request don't hash to the same slot. {reason}") { IsFatal = true };

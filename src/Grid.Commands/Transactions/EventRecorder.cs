@@ -8,17 +8,26 @@ namespace Grid.Commands.Transactions;
 /// <remarks>For the text of events, see <see cref="KeyChangeKind.Events"/>.</remarks>
 internal sealed class EventRecorder
 {
-    private const string Deleted = "gdel ", Expires = "gexpire ";
+    private const string Deleted = "gdel ", Expires = "gexpire ", Created = "nnew ";
 
     /// <summary>The entries that the current command has written, with the events that its handler has added.</summary>
     private readonly Dictionary<Entry, string> _written = [];
 
-    public void OnWritten(Entry entry) => _written.TryAdd(entry, "");
+    /// <summary>Those of them that did not exist before the command.</summary>
+    private readonly HashSet<Entry> _missing = [];
+
+    /// <summary>Call this before an entry changes.</summary>
+    public void OnWritten(Entry entry)
+    {
+        if (_written.TryAdd(entry, "") && !entry.Exists)
+            _missing.Add(entry);
+    }
 
     /// <inheritdoc cref="Entry.NoteEvent"/>
     public void Add(Entry entry, string name)
     {
-        string added = _written.GetValueOrDefault(entry, "");
+        OnWritten(entry);
+        string added = _written[entry];
         _written[entry] = added.Contains(name, StringComparison.Ordinal) ? added : added + name;
     }
 
@@ -27,12 +36,19 @@ internal sealed class EventRecorder
     {
         foreach ((Entry entry, string added) in _written)
         {
-            if (entry.Keyspace != StagingKeyspace.Name)
-                entry.AddEvents(Encoding.ASCII.GetBytes(EventsOf(command, arguments, entry, added)));
+            if (entry.Keyspace == StagingKeyspace.Name)
+                continue;
+            string events = EventsOf(command, arguments, entry, added);
+            entry.AddEvents(Encoding.ASCII.GetBytes(events.Length > 0 && IsCreated(command, entry) ? Created + events : events));
         }
 
         _written.Clear();
+        _missing.Clear();
     }
+
+    /// <summary>Redis deletes the destination of these commands first, so it is always new.</summary>
+    private bool IsCreated(string command, Entry entry) =>
+        entry.Exists && (_missing.Contains(entry) || command is "RENAME" or "COPY" or "RESTORE");
 
     private static string EventsOf(string command, CommandArguments arguments, Entry entry, string added) =>
         Removal(command, arguments, entry) is { } removal ? removal + added + (entry.Exists ? "" : Deleted)

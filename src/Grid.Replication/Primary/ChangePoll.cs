@@ -5,6 +5,7 @@ using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
+using Grid.Replication.Primary.Execution;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Storage;
@@ -221,6 +222,9 @@ internal sealed class ChangePoll
         }
 
         bool reportsEvents = _withEvents && HasEvents(mutation);
+
+        // A compound mutation has no reason for a delete. Only an expiry has these events without a client.
+        bool isExpiry = mutation.Origin.IsNone && mutation.Changes.EndsWith(EntryWriter.LastFieldEvents);
         for (SpanReader changes = new(mutation.Changes); changes.Remaining > 0;)
         {
             KeyChange change = KeyChange.Read(ref changes);
@@ -243,6 +247,7 @@ internal sealed class ChangePoll
                     KeyChangeKind.Events => MutationKind.Compound,
                     _ => MutationKind.Expire,
                 },
+                Removal = isExpiry && change.Kind == KeyChangeKind.Delete ? EntryRemoval.Expired : default,
                 IsOfCollection = change.Kind is KeyChangeKind.Edit or KeyChangeKind.Create or KeyChangeKind.MoveTo,
                 Version = version,
                 Key = change.Key,

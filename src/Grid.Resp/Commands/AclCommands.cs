@@ -45,8 +45,15 @@ internal static class AclCommands
             return;
         }
 
-        reply.Map(2);
+        // Only the default user of a cluster without users has permissions in the syntax of Redis.
+        bool isUnrestricted = !session.Server.Users.HasUsers;
+        reply.Map(7);
         reply.Field("flags").Strings(found.Flags);
+        reply.Field("passwords").Array(0);
+        reply.Field("commands").Bulk(isUnrestricted ? "+@all" : "");
+        reply.Field("keys").Bulk(isUnrestricted ? "~*" : "");
+        reply.Field("channels").Bulk(isUnrestricted ? "&*" : "");
+        reply.Field("selectors").Array(0);
         reply.Field("grants").Strings(found.Grants);
     }
 
@@ -54,7 +61,7 @@ internal static class AclCommands
     {
         2 => [.. CommandCategories.All],
         3 => [.. CommandCategories.NamesIn(session.Server.Commands, arguments[2])],
-        _ => throw CommandException.WrongArity("acl|cat"),
+        _ => throw CommandException.SubcommandSyntax(arguments[1], "ACL"),
     });
 
     /// <summary>Lets cleanup code delete users that don't exist. Only Grid's own API changes users.</summary>
@@ -64,6 +71,8 @@ internal static class AclCommands
         for (int i = 2; i < arguments.Count; i++)
         {
             string name = Encoding.UTF8.GetString(arguments[i]);
+            if (name == "default")
+                throw new CommandException("ERR The 'default' user cannot be removed");
             if (Array.Exists(accounts, account => account.Name == name))
                 throw new CommandException($"ERR The Redis port can't delete the user '{name}'. Use 'grid user'.");
         }
@@ -73,9 +82,15 @@ internal static class AclCommands
 
     private static void GeneratePassword(RespSession session, CommandArguments arguments, RespWriter reply)
     {
-        long bits = arguments.Count == 2 ? 256 : arguments.Count == 3 ? arguments.Integer(2) : throw CommandException.Syntax();
+        if (arguments.Count > 3)
+            throw CommandException.SubcommandSyntax(arguments[1], "ACL");
+        long bits = arguments.Count == 2 ? 256 : arguments.Integer(2);
         if (bits is < 1 or > MaxPasswordBits)
-            throw new CommandException($"ERR ACL GENPASS takes a number of bits from 1 to {MaxPasswordBits}");
+        {
+            throw new CommandException(
+                $"ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to {MaxPasswordBits}");
+        }
+
         reply.Bulk(RandomNumberGenerator.GetHexString(((int)bits + 3) / 4, lowercase: true));
     }
 

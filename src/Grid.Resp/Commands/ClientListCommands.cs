@@ -53,8 +53,11 @@ internal static class ClientListCommands
 
     private static async Task ListAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        byte[][] lists = await PeerRequests.AskAllAsync(
-            session.Server, command => command.Add(ListRequest).Add(session.State.Id).AddFrom(request.Arguments, 2)).ConfigureAwait(false);
+        CommandArguments arguments = request.Arguments;
+        if (arguments.Count > 3 && arguments.Is(2, "ID"u8) && !NumberText.TryParse(arguments[3], out long _))
+            throw new CommandException("ERR Invalid client ID");
+        byte[][] lists = await PeerRequests.AskAsync(
+            session, command => command.Add(ListRequest).Add(session.State.Id).AddFrom(request.Arguments, 2)).ConfigureAwait(false);
         reply.Verbatim(string.Concat(lists.Select(static list => Encoding.UTF8.GetString(new RespReader(list).Read().Text))));
     }
 
@@ -62,7 +65,7 @@ internal static class ClientListCommands
     {
         bool isByAddress = request.Arguments.Count == 3;
         session.Server.Audit.Administers(session.State.User, "CLIENT KILL");
-        long killed = await PeerRequests.FindClientsAsync(session.Server, command =>
+        long killed = await PeerRequests.FindClientsAsync(session, command =>
         {
             command.Add(KillRequest).Add(session.State.Id);
             (isByAddress ? command.Add("SKIPME").Add("NO").Add("ADDR") : command).AddFrom(request.Arguments, 2);
@@ -77,12 +80,15 @@ internal static class ClientListCommands
 
     private static async Task UnblockAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        (int count, long id) = (request.Arguments.Count, request.Arguments.Integer(2));
+        int count = request.Arguments.Count;
+        if (count > 4)
+            throw CommandException.SubcommandSyntax(request.Arguments[1], "CLIENT");
         bool withError = count == 4 && request.Arguments.Is(3, "ERROR"u8);
-        if (count > 3 && !withError && !(count == 4 && request.Arguments.Is(3, "TIMEOUT"u8)))
+        if (count == 4 && !withError && !request.Arguments.Is(3, "TIMEOUT"u8))
             throw new CommandException("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+        long id = request.Arguments.Integer(2);
         reply.Integer(await PeerRequests.FindClientsAsync(
-            session.Server, command => command.Add(UnblockRequest).Add(id).Add(withError ? 1 : 0)).ConfigureAwait(false));
+            session, command => command.Add(UnblockRequest).Add(id).Add(withError ? 1 : 0)).ConfigureAwait(false));
     }
 
     /// <summary>Returns this silo's connections that match all filters of a request.</summary>
@@ -123,7 +129,7 @@ internal static class ClientListCommands
         }
 
         string value = Encoding.UTF8.GetString(arguments[index + 1]);
-        long number = name is "MAXAGE" or "IDLE" ? Positive(arguments, index + 1, name.ToLowerInvariant())
+        long number = name is "MAXAGE" or "IDLE" ? Seconds(arguments, index + 1, name.ToLowerInvariant())
             : name == "DB" ? arguments.Integer(index + 1) : 0;
         return name switch
         {
@@ -153,6 +159,10 @@ internal static class ClientListCommands
             ? number
             : throw new CommandException($"ERR {subject} should be greater than 0");
 
+    private static long Seconds(CommandArguments arguments, int index, string subject) => NumberText.TryParse(arguments[index], out long _)
+        ? Positive(arguments, index, subject)
+        : throw new CommandException($"ERR {subject} is not an integer or out of range");
+
     private static long SecondsSince(RespSession session, long timestamp) => (long)session.Server.Time.GetElapsedTime(timestamp).TotalSeconds;
 
     private static string FlagsOf(ClientState state)
@@ -167,11 +177,13 @@ internal static class ClientListCommands
         ClientState state = session.State;
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"id={state.Id} addr={session.Peer.RemoteEndPoint} laddr={session.Peer.LocalEndPoint} name={state.Name} " +
+            $"id={state.Id} addr={session.Peer.RemoteEndPoint} laddr={session.Peer.LocalEndPoint} fd=-1 name={state.Name} " +
             $"age={SecondsSince(session, state.CreatedAt)} idle={SecondsSince(session, state.ActiveAt)} " +
             $"flags={FlagsOf(state)} db={state.Database} sub={state.Subscriptions?.Count(SubscriptionKind.Channel) ?? 0} " +
             $"psub={state.Subscriptions?.Count(SubscriptionKind.Pattern) ?? 0} ssub={state.Subscriptions?.Count(SubscriptionKind.Shard) ?? 0} " +
-            $"multi={state.Transaction?.Commands.Count ?? -1} watch={state.Watched?.Versions.Count ?? 0} omem={session.Replies.Bytes} " +
+            $"multi={state.Transaction?.Commands.Count ?? -1} watch={state.Watched?.Versions.Count ?? 0} " +
+            $"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 " +
+            $"omem={session.Replies.Bytes} tot-mem={session.Replies.Bytes} events=r " +
             $"cmd={state.LastCommand} user={state.DisplayedUser} redir={state.Tracker?.Options.Redirect ?? -1} resp={(state.IsResp3 ? 3 : 2)} " +
             $"lib-name={state.LibraryName} lib-ver={state.LibraryVersion} tot-cmds={state.Commands}\n");
     }

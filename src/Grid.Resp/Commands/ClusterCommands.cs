@@ -27,8 +27,7 @@ internal static class ClusterCommands
     ];
 
     /// <summary>Creates the error for a command of the cluster port on another port.</summary>
-    public static CommandException Disabled() =>
-        new("ERR This instance has cluster support disabled. Cluster clients connect to Grid:RespClusterPort.");
+    public static CommandException Disabled() => new("ERR This instance has cluster support disabled");
 
     private static RespCommand Create(string name, int arity, Action<Topology, CommandArguments, RespWriter> run) => new(name, arity)
     {
@@ -45,6 +44,11 @@ internal static class ClusterCommands
         cluster_slots_fail:0
         cluster_known_nodes:{topology.SlotOwners.Append(topology.Local).Distinct().Count()}
         cluster_size:{topology.SlotOwners.Count}
+        cluster_current_epoch:0
+        cluster_my_epoch:0
+        cluster_stats_messages_sent:0
+        cluster_stats_messages_received:0
+        total_cluster_links_buffer_limit_exceeded:0
 
         """).ReplaceLineEndings("\r\n"));
 

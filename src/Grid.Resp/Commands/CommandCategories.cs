@@ -29,6 +29,6 @@ internal static class CommandCategories
         string name = CommandException.Quote(category).ToLowerInvariant();
         return All.Contains(name)
             ? commands.Indexed.Where(command => Of(command) == name).Select(static command => command.FullName)
-            : throw new CommandException($"ERR Unknown category '{name}'. Grid has {string.Join(", ", All)}.");
+            : throw new CommandException($"ERR Unknown category '{CommandException.Quote(category)}'");
     }
 }

@@ -14,6 +14,8 @@ internal static class ConfigCommands
     /// <summary>The arguments and the reply are the name, stamp and value of each <see cref="SettingChange"/> that a silo knows.</summary>
     public const string ExchangeRequest = "SETTINGS";
 
+    private const string NotAnInteger = "argument couldn't be parsed into an integer";
+
     /// <summary>These only choose an encoding in Redis, with its defaults. Setup scripts and tests set them, so Grid stores them.</summary>
     private static readonly (string Name, long Default)[] Encodings =
     [
@@ -29,13 +31,19 @@ internal static class ConfigCommands
         new("maxclients", static session => session.Server.Options.MaxRespConnections),
         new("maxmemory", static session => session.Server.Options.MemoryBytesMax),
         new("maxmemory-policy", EvictionPolicy),
-        new("notify-keyspace-events", static session => session.Server.Events.Classes, PrepareEvents),
+        new("notify-keyspace-events", static session => session.Server.Events.Classes, PrepareEvents) { Explain = ExplainEvents },
         new("proto-max-bulk-len", static _ => RequestParser.MaxBulkBytes),
         new("replica-read-only", static _ => "yes"),
         new("save", static _ => ""),
         new("slowlog-log-slower-than", static session => session.Server.SlowLog.ThresholdMicroseconds, PrepareSlowLog),
-        new("slowlog-max-len", static session => session.Server.SlowLog.MaxLength, PrepareSlowLogLength),
-        new("timeout", static session => session.Server.IdleTimeout.Seconds, PrepareTimeout),
+        new("slowlog-max-len", static session => session.Server.SlowLog.MaxLength, PrepareSlowLogLength)
+        {
+            Explain = static value => ExplainRange(value, SlowLog.LengthLimit),
+        },
+        new("timeout", static session => session.Server.IdleTimeout.Seconds, PrepareTimeout)
+        {
+            Explain = static value => ExplainRange(value, int.MaxValue),
+        },
         .. Encodings.SelectMany(static encoding => new[] { encoding.Name, encoding.Name.Replace("listpack", "ziplist", StringComparison.Ordinal) }
             .Distinct().Select(name => new Setting(name, session => session.Server.Settings.Find(encoding.Name) as object ?? encoding.Default, PrepareEncoding)
             {
@@ -91,20 +99,22 @@ internal static class ConfigCommands
     private static async Task SetAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         if (request.Arguments.Count % 2 != 0)
-            throw CommandException.WrongArity("config|set");
+            throw CommandException.Syntax();
         List<SettingChange> changes = [];
         for (int i = 2; i < request.Arguments.Count; i += 2)
         {
             (string name, string value) = (CommandException.Quote(request.Arguments[i]), CommandException.Quote(request.Arguments[i + 1]));
-            Setting? setting = Find(name);
+            Setting setting = Find(name) ?? throw new CommandException($"ERR Unknown option or number of arguments for CONFIG SET - '{name}'");
 
             // Setting a value that is already in effect is no change, even if the setting is read-only.
             if (setting is { Prepare: null } && FormattableString.Invariant($"{setting.Read(session)}") == value)
                 continue;
-            if (setting?.Prepare is null)
-                throw new CommandException($"ERR CONFIG SET failed: '{name}' cannot be set. Change Grid's settings in the silo's configuration.");
-            if (setting.Prepare(session.Server, value) is null)
-                throw new CommandException($"ERR CONFIG SET failed (possibly related to argument '{name}') - invalid value '{value}'");
+            if (setting.Prepare?.Invoke(session.Server, value) is null)
+            {
+                string reason = setting.Prepare is null ? "can't set immutable config" : setting.Explain(value);
+                throw new CommandException($"ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}");
+            }
+
             changes.Add(new SettingChange(setting.StoredAs, 0, value));
         }
 
@@ -119,7 +129,7 @@ internal static class ConfigCommands
     private static async Task ResetStatisticsAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         session.Server.Audit.Administers(session.State.User, "CONFIG RESETSTAT");
-        await PeerRequests.AskAllAsync(session.Server, static command => command.Add(PortStatistics.ResetRequest)).ConfigureAwait(false);
+        await PeerRequests.AskAsync(session, static command => command.Add(PortStatistics.ResetRequest)).ConfigureAwait(false);
         reply.Ok();
     }
 
@@ -143,6 +153,14 @@ internal static class ConfigCommands
             : Task.CompletedTask));
 
     private static Setting? Find(string name) => Array.Find(Settings, known => known.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+
+    private static string ExplainEvents(string value) => EventClasses.Parse(value.Replace("m", "", StringComparison.Ordinal)) is null
+        ? "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+        : "the event class 'm' is not supported, because Grid does not report key misses";
+
+    private static string ExplainRange(string value, long max) => NumberText.TryParse(Encoding.UTF8.GetBytes(value), out long _)
+        ? FormattableString.Invariant($"argument must be between 0 and {max} inclusive")
+        : NotAnInteger;
 
     private static Func<Task>? PrepareEvents(RespServer server, string value) =>
         EventClasses.Parse(value) is { } classes ? () => server.Events.SetClassesAsync(classes) : null;
@@ -178,5 +196,8 @@ internal static class ConfigCommands
     {
         /// <summary>The name of its changes, which differs for an alias.</summary>
         public string StoredAs { get; init; } = Name;
+
+        /// <summary>Returns the reason why a value is invalid, in the words of Redis.</summary>
+        public Func<string, string> Explain { get; init; } = static _ => NotAnInteger;
     }
 }

@@ -9,6 +9,10 @@ using Grid.Resp.Sessions;
 namespace Grid.Resp.Commands;
 
 /// <summary>FUNCTION and FCALL. As with scripts, the port sends the library's code with every call.</summary>
+/// <remarks>
+/// A cluster client sends a change to every node, and the first one applies it for all. On the cluster port, a change therefore succeeds if
+/// its result is already in place.
+/// </remarks>
 /// <param name="engine">The commands that shards run.</param>
 internal sealed class FunctionCommands(CommandTable engine)
 {
@@ -50,11 +54,14 @@ internal sealed class FunctionCommands(CommandTable engine)
     private static void CheckMaxArguments(RespRequest request, int count)
     {
         if (request.Arguments.Count > count)
-        {
-            throw new CommandException(
-                $"ERR unknown subcommand or wrong number of arguments for '{CommandException.Quote(request.Arguments[1])}'. Try FUNCTION HELP.");
-        }
+            throw CommandException.SubcommandSyntax(request.Arguments[1], "FUNCTION");
     }
+
+    /// <summary>On the cluster port, leaves out the libraries that are loaded with the same code.</summary>
+    private static IReadOnlyList<FunctionLibrary> FindNew(RespSession session, FunctionCatalog old, IReadOnlyList<FunctionLibrary> added) =>
+        session.State.Role == PortRole.Cluster
+            ? [.. added.Where(library => !old.Libraries.Any(loaded => loaded.Code.AsSpan().SequenceEqual(library.Code)))]
+            : added;
 
     private static (byte[]? Pattern, bool WithCode) ParseListOptions(CommandArguments arguments)
     {
@@ -106,14 +113,14 @@ internal sealed class FunctionCommands(CommandTable engine)
         }
 
         FunctionLibrary library = await _store.DescribeAsync(session, request.Arguments[last].ToArray()).ConfigureAwait(false);
-        await _store.ChangeAsync(session, old => old.With([library], replaces: last > 2)).ConfigureAwait(false);
+        await _store.ChangeAsync(session, old => old.With(FindNew(session, old, [library]), replaces: last > 2)).ConfigureAwait(false);
         reply.Bulk(library.Name);
     }
 
     private async Task DeleteAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         string name = Encoding.Latin1.GetString(request.Arguments[2]);
-        await _store.ChangeAsync(session, old => old.Contains(name)
+        await _store.ChangeAsync(session, old => old.Contains(name) || session.State.Role == PortRole.Cluster
             ? new FunctionCatalog(old.Libraries.Where(library => library.Name != name))
             : throw new CommandException("ERR Library not found")).ConfigureAwait(false);
         reply.Ok();
@@ -138,9 +145,13 @@ internal sealed class FunctionCommands(CommandTable engine)
         await _store.ChangeAsync(session, Merge, keepsOld: policy != "FLUSH").ConfigureAwait(false);
         reply.Ok();
 
-        FunctionCatalog Merge(FunctionCatalog old) => policy == "APPEND" && restored.Libraries.FirstOrDefault(one => old.Contains(one.Name)) is { } taken
-            ? throw new CommandException($"ERR Library {taken.Name} already exists")
-            : old.With(restored.Libraries, replaces: true);
+        FunctionCatalog Merge(FunctionCatalog old)
+        {
+            IReadOnlyList<FunctionLibrary> added = FindNew(session, old, restored.Libraries);
+            return policy == "APPEND" && added.FirstOrDefault(one => old.Contains(one.Name)) is { } taken
+                ? throw new CommandException($"ERR Library {taken.Name} already exists")
+                : old.With(added, replaces: true);
+        }
     }
 
     private async Task DumpAsync(RespSession session, RespRequest request, RespWriter reply) =>

@@ -134,9 +134,9 @@ internal sealed class FunctionStore : ICodeSource
         {
             return FunctionPayload.Read(payload, FunctionCatalog.MaxBytes);
         }
-        catch (RdbFormatException invalid)
+        catch (RdbFormatException)
         {
-            throw new CommandException($"ERR DUMP payload version or checksum are wrong, or it is not one of functions: {invalid.Detail}");
+            throw new CommandException("ERR DUMP payload version or checksum are wrong");
         }
     }
 

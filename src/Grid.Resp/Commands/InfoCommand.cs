@@ -8,13 +8,14 @@ using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
+using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
 using static System.FormattableString;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>INFO, with the fields that clients and tools read. Fields that Grid can't provide are left out.</summary>
+/// <summary>INFO, with the fields that clients and tools read. See also <see cref="FixedFields"/>.</summary>
 /// <remarks>Statistics are sums over all silos, except on the cluster port, whose clients add up the nodes themselves.</remarks>
 internal static class InfoCommand
 {
@@ -27,17 +28,17 @@ internal static class InfoCommand
     private static readonly Section[] Sections =
     [
         new("Server", static (session, _) => Server(session)) { IsOnSentinel = true },
-        new("Clients", static (_, sums) => Pick(sums,
-            "connected_clients", "maxclients", "blocked_clients", "tracking_clients", "pubsub_clients", "watching_clients", "total_watched_keys",
-            "total_blocking_keys", "total_blocking_keys_on_nokey"))
-        { NeedsSums = true },
+        new("Clients", static (_, sums) => Clients(sums)) { NeedsSums = true, IsOnSentinel = true },
         new("Memory", Memory) { NeedsSums = true },
-        new("Persistence", static (session, _) => [("loading", 0), ("aof_enabled", session.Server.Options.DataDirectory.Length > 0 ? 1 : 0)]),
-        new("Stats", Stats) { NeedsSums = true },
-        new("Replication", static (session, _) => session.Successor() is { } primary
-            ? [("role", "slave"), ("master_host", primary.Host), ("master_port", primary.Port), ("connected_slaves", 0)]
-            : [("role", "master"), ("connected_slaves", 0)]),
-        new("CPU", static (_, sums) => [Seconds(sums, "used_cpu_sys"), Seconds(sums, "used_cpu_user")]) { NeedsSums = true },
+        new("Persistence", static (session, _) => Persistence(session.Server)),
+        new("Stats", Stats) { NeedsSums = true, IsOnSentinel = true },
+        new("Replication", static (session, _) => Replication(session)),
+        new("CPU", static (_, sums) => [Seconds(sums, "used_cpu_sys"), Seconds(sums, "used_cpu_user"), .. FixedFields.Cpu])
+        {
+            NeedsSums = true,
+            IsOnSentinel = true,
+        },
+        new("Modules", static (_, _) => []),
         new("Commandstats", static (_, sums) => Commands(sums)) { NeedsSums = true, IsDefault = false },
         new("Errorstats", static (_, sums) => [.. sums.WithPrefix(PortStatistics.ErrorsPrefix)
             .Select(static error => (PortStatistics.ErrorsPrefix + error.Name, (object)Invariant($"count={error.Value}")))])
@@ -55,12 +56,34 @@ internal static class InfoCommand
     private static async Task MeasureAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         PortStatistics sums = await CollectAsync(session).ConfigureAwait(false);
-        (long total, long data) = (sums["used_memory"], sums["used_memory_dataset"]);
-        reply.Map(3);
-        reply.Field("total.allocated").Integer(total);
-        reply.Field("overhead.total").Integer(Math.Max(total - data, 0));
-        reply.Field("dataset.bytes").Integer(data);
+        long total = sums["used_memory"];
+        long data = sums["used_memory_dataset"];
+        long resident = sums["used_memory_rss"];
+        (string Name, long Value)[] counts =
+        [
+            ("peak.allocated", sums["used_memory_peak"]),
+            ("total.allocated", total),
+            ("clients.normal", sums["mem_clients_normal"]),
+            ("overhead.total", Math.Max(total - data, 0)),
+            ("keys.count", sums[PortStatistics.Keys]),
+            ("keys.bytes-per-key", (long)Ratio(total, sums[PortStatistics.Keys])),
+            ("dataset.bytes", data),
+            ("fragmentation.bytes", resident - total),
+            .. FixedFields.MemoryCounts.Select(static name => (name, 0L)),
+        ];
+        (string Name, double Value)[] ratios =
+        [
+            ("dataset.percentage", 100 * Ratio(data, total)),
+            ("peak.percentage", 100 * Ratio(total, sums["used_memory_peak"])),
+            ("fragmentation", Ratio(resident, total)),
+            .. FixedFields.MemoryRatios.Select(static name => (name, 1.0)),
+        ];
+        reply.Map(counts.Length + ratios.Length);
+        Array.ForEach(counts, count => reply.Field(count.Name).Integer(count.Value));
+        Array.ForEach(ratios, ratio => reply.Field(ratio.Name).Double(ratio.Value));
     }
+
+    private static double Ratio(long part, long whole) => whole == 0 ? 0 : part / (double)whole;
 
     private static Task<PortStatistics> CollectAsync(RespSession session) =>
         PortStatistics.CollectAsync(session.Server, includesOthers: session.State.Role == PortRole.Standalone);
@@ -81,6 +104,8 @@ internal static class InfoCommand
         StringBuilder text = new();
         foreach (Section section in sections)
             Append(text, section.Name, section.Fields(session, sums));
+        if (role == PortRole.Sentinel && (wantsDefault || wanted.Contains("Sentinel")))
+            Append(text, "Sentinel", SentinelCommands.Summarize(session.Server));
         if (role != PortRole.Sentinel && (wantsDefault || wanted.Contains("Keyspace")))
             Append(text, "Keyspace", session.ReportsKeys() ? await KeyspacesAsync(session).ConfigureAwait(false) : []);
         reply.Verbatim(text.ToString());
@@ -110,7 +135,32 @@ internal static class InfoCommand
             ("server_time_usec", (long)(session.Server.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds),
             ("uptime_in_seconds", (long)uptime.TotalSeconds),
             ("uptime_in_days", uptime.Days),
+            .. FixedFields.Server,
         ];
+    }
+
+    private static (string, object)[] Clients(PortStatistics sums) =>
+    [
+        .. Pick(sums, "connected_clients", "maxclients", "blocked_clients", "tracking_clients", "pubsub_clients", "watching_clients",
+            "total_watched_keys", "total_blocking_keys", "total_blocking_keys_on_nokey"),
+        .. FixedFields.Clients,
+    ];
+
+    /// <summary>A Redis server that has never saved a file reports its start as the last save.</summary>
+    private static (string, object)[] Persistence(RespServer server) =>
+    [
+        .. FixedFields.Persistence,
+        ("rdb_last_save_time", (server.Time.GetUtcNow() - server.Time.GetElapsedTime(server.StartedAt)).ToUnixTimeSeconds()),
+        ("aof_enabled", server.Options.DataDirectory.Length > 0 ? 1 : 0),
+    ];
+
+    private static (string, object)[] Replication(RespSession session)
+    {
+        RespNode? primary = session.ReportedPrimary();
+        (string, object)[] role = primary is null
+            ? [("role", "master")]
+            : [("role", "slave"), ("master_host", primary.Host), ("master_port", primary.Port), .. FixedFields.Replica];
+        return [.. role, ("master_replid", (primary ?? session.Server.Cluster.Topology.Local).Id), .. FixedFields.Replication];
     }
 
     private static (string, object)[] Pick(PortStatistics sums, params string[] names) => [.. names.Select(name => (name, (object)sums[name]))];
@@ -121,11 +171,19 @@ internal static class InfoCommand
     [
         .. Size("used_memory", sums["used_memory"]),
         .. Size("used_memory_rss", sums["used_memory_rss"]),
+        .. Size("used_memory_peak", sums["used_memory_peak"]),
+        ("used_memory_peak_perc", Invariant($"{100 * Ratio(sums["used_memory"], sums["used_memory_peak"]):F2}%")),
+        ("used_memory_overhead", Math.Max(sums["used_memory"] - sums["used_memory_dataset"], 0)),
         ("used_memory_dataset", sums["used_memory_dataset"]),
+        ("used_memory_dataset_perc", Invariant($"{100 * Ratio(sums["used_memory_dataset"], sums["used_memory"]):F2}%")),
         ("number_of_cached_scripts", sums["number_of_cached_scripts"]),
         .. Size("total_system_memory", sums["total_system_memory"]),
         .. Size("maxmemory", sums[PortStatistics.SilosWithoutLimit] > 0 ? 0 : sums["maxmemory"]),
         ("maxmemory_policy", ConfigCommands.EvictionPolicy(session)),
+        ("mem_fragmentation_ratio", Invariant($"{Ratio(sums["used_memory_rss"], sums["used_memory"]):F2}")),
+        ("mem_fragmentation_bytes", sums["used_memory_rss"] - sums["used_memory"]),
+        ("mem_clients_normal", sums["mem_clients_normal"]),
+        .. FixedFields.Memory,
     ];
 
     private static (string, object)[] Size(string name, long bytes) => [(name, bytes), ($"{name}_human", Invariant($"{bytes / (double)(1 << 20):F2}M"))];
@@ -135,6 +193,10 @@ internal static class InfoCommand
         .. Pick(sums, "total_connections_received", "total_commands_processed", "total_net_input_bytes", "total_net_output_bytes",
             "rejected_connections", "expired_keys", "evicted_keys", "keyspace_hits", "keyspace_misses", "total_error_replies", PortStatistics.Silos),
         ("grid_silos_silent", sums.SilentSilos),
+        .. Pick(sums, "pubsub_channels", "pubsub_patterns", "pubsubshard_channels", "instantaneous_ops_per_sec"),
+        ("instantaneous_input_kbps", Invariant($"{sums[PortStatistics.InputRate] / 1024.0:F2}")),
+        ("instantaneous_output_kbps", Invariant($"{sums[PortStatistics.OutputRate] / 1024.0:F2}")),
+        .. FixedFields.Stats,
     ];
 
     private static (string, object)[] Commands(PortStatistics sums) => [.. sums.WithPrefix(PortStatistics.CallsPrefix).Select(calls =>

@@ -36,7 +36,7 @@ internal static class MonitorCommand
 
             // Each run has its own ID, so that the end of an earlier one on this connection doesn't end it.
             long run = session.Server.Clients.NextId();
-            await AskAsync(session.Server, run, polls: true).ConfigureAwait(false);
+            await AskAsync(session, run, polls: true).ConfigureAwait(false);
             session.State.Monitor = run;
             _ = RunAsync(session, run);
         }
@@ -44,8 +44,8 @@ internal static class MonitorCommand
         reply.Ok();
     }
 
-    private static Task<byte[][]> AskAsync(RespServer server, long run, bool polls) =>
-        PeerRequests.AskAllAsync(server, command => command.Add(Request).Add(run).Add(polls ? 1 : 0));
+    private static Task<byte[][]> AskAsync(RespSession session, long run, bool polls) =>
+        PeerRequests.AskAsync(session, command => command.Add(Request).Add(run).Add(polls ? 1 : 0));
 
     private static async Task RunAsync(RespSession session, long run)
     {
@@ -55,7 +55,7 @@ internal static class MonitorCommand
             while (IsRunning())
             {
                 await Task.Delay(PollPeriod, server.Time).ConfigureAwait(false);
-                byte[][] replies = await AskAsync(server, run, polls: true).ConfigureAwait(false);
+                byte[][] replies = await AskAsync(session, run, polls: true).ConfigureAwait(false);
                 if (!IsRunning())
                     break;
                 server.Demand(session.State, Needed, "MONITOR");
@@ -75,7 +75,7 @@ internal static class MonitorCommand
             session.End();
         }
 
-        await ((Task)AskAsync(server, run, polls: false)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)AskAsync(session, run, polls: false)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         bool IsRunning() => session.State.Monitor == run && !session.Disconnected.IsCancellationRequested;
     }

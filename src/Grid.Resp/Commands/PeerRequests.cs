@@ -48,6 +48,18 @@ internal static class PeerRequests
             other.Reply ?? throw new CommandException($"TRYAGAIN Silo {other.Silo} did not respond. The command has run on the others.")))];
     }
 
+    /// <summary>Runs a request on the silos that a connection <see cref="PortRoles.CoversAllSilos">covers</see>.</summary>
+    /// <inheritdoc cref="AskAllAsync"/>
+    public static async Task<byte[][]> AskAsync(RespSession session, Action<CommandWriter> write) => session.CoversAllSilos()
+        ? await AskAllAsync(session.Server, write).ConfigureAwait(false)
+        : [RespErrors.ThrowIfError(await ServeAsync(session.Server, RespRequest.Build(write).Encoded).ConfigureAwait(false))];
+
+    /// <summary>Runs a request that acts on clients on the silos that a connection covers, and returns how many it found.</summary>
+    /// <inheritdoc cref="FindClientsAsync(RespServer, Action{CommandWriter})"/>
+    public static async Task<long> FindClientsAsync(RespSession session, Action<CommandWriter> write) => session.CoversAllSilos()
+        ? await FindClientsAsync(session.Server, write).ConfigureAwait(false)
+        : new RespReader((await AskAsync(session, write).ConfigureAwait(false))[0]).Read().Number;
+
     /// <summary>Runs a request that acts on clients on all silos, and returns how many it found.</summary>
     /// <exception cref="CommandException">A silo didn't respond, or none was found and a silo is suspended.</exception>
     public static async Task<long> FindClientsAsync(RespServer server, Action<CommandWriter> write)

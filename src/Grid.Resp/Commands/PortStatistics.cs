@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Hashing;
+using Grid.Client.Topics;
 using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
@@ -21,6 +22,9 @@ internal sealed class PortStatistics
     public const string ErrorsPrefix = "errorstat_";
     public const string Silos = "grid_silos";
     public const string SilosWithoutLimit = "unlimited";
+    public const string Keys = "keys";
+    public const string InputRate = "input_bytes_per_second";
+    public const string OutputRate = "output_bytes_per_second";
 
     /// <summary>Clients send INFO when they connect, so a failed silo must not delay it for long.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
@@ -75,9 +79,21 @@ internal sealed class PortStatistics
         ClientState[] clients = [.. server.Clients.All.Select(static client => client.State)];
         (PortCounters counters, SiloUsage usage, SiloUsage reset) = (server.Counters, server.Cluster.GetUsage(), server.UsageAtReset);
         CommandCounts[] commands = [.. counters.Commands];
+        long calls = commands.Sum(static command => command.Calls);
+        PortTraffic rates = server.Samples.RatesOf(new PortTraffic(calls, counters[PortCounter.InputBytes], counters[PortCounter.OutputBytes]));
+        TopicFilter[] filters = server.Topics.GetLocalFilters();
         return
         [
             (Silos, 1),
+            (Keys, usage.Keys),
+            (InputRate, rates.InputBytes),
+            (OutputRate, rates.OutputBytes),
+            ("instantaneous_ops_per_sec", rates.Commands),
+            ("pubsub_channels", filters.Count(static filter => filter is { IsPattern: false, IsSharded: false })),
+            ("pubsub_patterns", filters.Count(static filter => filter.IsPattern)),
+            ("pubsubshard_channels", filters.Count(static filter => filter.IsSharded)),
+            ("used_memory_peak", server.Samples.PeakOf(usage.UsedBytes)),
+            ("mem_clients_normal", server.Buffers.Bytes),
             ("connected_clients", clients.Length),
             ("maxclients", server.Options.MaxRespConnections),
             ("blocked_clients", clients.Count(static client => client.Blocked is { IsWaiting: true })),
@@ -95,7 +111,7 @@ internal sealed class PortStatistics
             ("number_of_cached_scripts", server.Scripts.Count),
             (SilosWithoutLimit, usage.LimitBytes > 0 ? 0 : 1),
             ("total_connections_received", counters[PortCounter.Connections]),
-            ("total_commands_processed", commands.Sum(static command => command.Calls)),
+            ("total_commands_processed", calls),
             ("total_net_input_bytes", counters[PortCounter.InputBytes]),
             ("total_net_output_bytes", counters[PortCounter.OutputBytes]),
             ("rejected_connections", counters[PortCounter.RejectedConnections]),

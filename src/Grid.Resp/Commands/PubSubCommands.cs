@@ -2,6 +2,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Topics;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
 
@@ -124,9 +125,15 @@ internal static class PubSubCommands
     {
         byte[][] patterns = Names(request.Arguments, 2);
         if (patterns.Length > 1)
-            throw CommandException.Syntax();
+            throw CommandException.SubcommandSyntax(request.Arguments[1], "PUBSUB");
         bool isSharded = request.Arguments.Is(1, "SHARDCHANNELS"u8);
-        byte[][] channels = await session.Server.Topics.GetChannelsAsync(patterns.FirstOrDefault(), isSharded).ConfigureAwait(false);
+        byte[]? pattern = patterns.FirstOrDefault();
+        IClusterTopics topics = session.Server.Topics;
+        byte[][] channels = session.CoversAllSilos()
+            ? await topics.GetChannelsAsync(pattern, isSharded).ConfigureAwait(false)
+            : [.. topics.GetLocalFilters()
+                .Where(filter => !filter.IsPattern && filter.IsSharded == isSharded && (pattern is null || Glob.IsMatch(pattern, filter.Name)))
+                .Select(static filter => filter.Name)];
         reply.Array(channels.Length);
         Array.ForEach(channels, channel => reply.Bulk(channel));
     }
@@ -139,10 +146,14 @@ internal static class PubSubCommands
         foreach (byte[] channel in channels)
         {
             reply.Bulk(channel);
-            reply.Integer(await session.Server.Topics.CountSubscribersAsync(channel, isSharded).ConfigureAwait(false));
+            reply.Integer(session.CoversAllSilos()
+                ? await session.Server.Topics.CountSubscribersAsync(channel, isSharded).ConfigureAwait(false)
+                : session.Server.Topics.CountLocalSubscribers(new TopicFilter(channel, IsSharded: isSharded)));
         }
     }
 
     private static async Task CountPatternsAsync(RespSession session, RespRequest request, RespWriter reply) =>
-        reply.Integer(await session.Server.Topics.CountPatternsAsync().ConfigureAwait(false));
+        reply.Integer(session.CoversAllSilos()
+            ? await session.Server.Topics.CountPatternsAsync().ConfigureAwait(false)
+            : session.Server.Topics.GetLocalFilters().Count(static filter => filter.IsPattern));
 }

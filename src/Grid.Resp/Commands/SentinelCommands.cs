@@ -36,15 +36,18 @@ internal static class SentinelCommands
             session.State.Subscriptions?.Notify("+switch-master"u8.ToArray(), message);
     }
 
-    private static RespCommand Create(string name, int arity, Action<RespServer, CommandArguments, RespWriter> run) => new($"SENTINEL {name}", arity)
+    /// <summary>Returns the fields of INFO's section Sentinel.</summary>
+    public static (string, object)[] Summarize(RespServer server)
     {
-        Handler = (session, arguments, reply) => run(
-            session.State.Role == PortRole.Sentinel
-                ? session.Server
-                : throw new CommandException("ERR unknown command 'sentinel' on this port. Sentinel clients connect to Grid:RespSentinelPort."),
-            arguments,
-            reply),
-    };
+        Topology topology = server.Cluster.Topology;
+        string primary = FormattableString.Invariant(
+            $"name={server.Options.RespSentinelName},status=ok,address={topology.Primary.Host}:{topology.Primary.Port}");
+        string counts = FormattableString.Invariant($"slaves={ReplicasOf(server).Length},sentinels={OtherSentinels(topology).Length + 1}");
+        return [.. FixedFields.Sentinel, ("master0", $"{primary},{counts}")];
+    }
+
+    private static RespCommand Create(string name, int arity, Action<RespServer, CommandArguments, RespWriter> run) =>
+        new($"SENTINEL {name}", arity) { Handler = (session, arguments, reply) => run(session.Server, arguments, reply) };
 
     private static bool IsMonitored(RespServer server, CommandArguments arguments) =>
         Encoding.UTF8.GetString(arguments[2]) == server.Options.RespSentinelName;
@@ -52,7 +55,7 @@ internal static class SentinelCommands
     private static void CheckName(RespServer server, CommandArguments arguments)
     {
         if (!IsMonitored(server, arguments))
-            throw new CommandException($"ERR No such master with that name. It is '{server.Options.RespSentinelName}' (Grid:RespSentinelName).");
+            throw new CommandException("ERR No such master with that name");
     }
 
     private static void Address(RespServer server, CommandArguments arguments, RespWriter reply)
@@ -79,10 +82,12 @@ internal static class SentinelCommands
     private static void Replicas(RespServer server, CommandArguments arguments, RespWriter reply)
     {
         CheckName(server, arguments);
-        RespNode[] replicas = ReplicasOf(server.Cluster.Topology);
+        RespNode primary = server.Cluster.Topology.Primary;
+        (string, object)[] fields = [.. FixedFields.SentinelReplica, ("master-host", primary.Host), ("master-port", primary.Port)];
+        RespNode[] replicas = ReplicasOf(server);
         reply.Array(replicas.Length);
         foreach (RespNode node in replicas)
-            Describe(FormattableString.Invariant($"{node.Host}:{node.Port}"), node, node.Port, "slave", moreFields: 0, reply);
+            Describe(FormattableString.Invariant($"{node.Host}:{node.Port}"), node, node.Port, "slave", fields, reply);
     }
 
     private static void Sentinels(RespServer server, CommandArguments arguments, RespWriter reply)
@@ -91,10 +96,14 @@ internal static class SentinelCommands
         RespNode[] others = OtherSentinels(server.Cluster.Topology);
         reply.Array(others.Length);
         foreach (RespNode node in others)
-            Describe(node.Id, node, node.SentinelPort, "sentinel", moreFields: 0, reply);
+            Describe(node.Id, node, node.SentinelPort, "sentinel", FixedFields.SentinelPeer, reply);
     }
 
-    private static RespNode[] ReplicasOf(Topology topology) => [.. topology.Nodes.Where(node => !node.IsLeaving && node != topology.Primary)];
+    private static RespNode[] ReplicasOf(RespServer server)
+    {
+        Topology topology = server.Cluster.Topology;
+        return server.Options.RespSentinelReplicas ? [.. topology.Nodes.Where(node => !node.IsLeaving && node != topology.Primary)] : [];
+    }
 
     private static RespNode[] OtherSentinels(Topology topology) =>
         [.. topology.Nodes.Where(node => node is { SentinelPort: not 0, IsLeaving: false } && node != topology.Local)];
@@ -102,18 +111,21 @@ internal static class SentinelCommands
     private static void DescribePrimary(RespServer server, RespWriter reply)
     {
         Topology topology = server.Cluster.Topology;
-        Describe(server.Options.RespSentinelName, topology.Primary, topology.Primary.Port, "master", moreFields: 2, reply);
-        reply.Field("num-slaves").Bulk(ReplicasOf(topology).Length);
-        reply.Field("num-other-sentinels").Bulk(OtherSentinels(topology).Length);
+        (string, object)[] fields =
+        [
+            .. FixedFields.SentinelPrimary,
+            ("num-slaves", ReplicasOf(server).Length),
+            ("num-other-sentinels", OtherSentinels(topology).Length),
+        ];
+        Describe(server.Options.RespSentinelName, topology.Primary, topology.Primary.Port, "master", fields, reply);
     }
 
-    private static void Describe(string name, RespNode node, int port, string flags, int moreFields, RespWriter reply)
+    private static void Describe(string name, RespNode node, int port, string flags, (string, object)[] more, RespWriter reply)
     {
-        reply.Map(5 + moreFields);
-        reply.Field("name").Bulk(name);
-        reply.Field("ip").Bulk(node.Host);
-        reply.Field("port").Bulk(port);
-        reply.Field("runid").Bulk(node.Id);
-        reply.Field("flags").Bulk(flags);
+        (string Name, object Value)[] fields =
+            [("name", name), ("ip", node.Host), ("port", port), ("runid", node.Id), ("flags", flags), .. FixedFields.SentinelLink, .. more];
+        reply.Map(fields.Length);
+        foreach ((string field, object value) in fields)
+            reply.Field(field).Bulk(FormattableString.Invariant($"{value}"));
     }
 }

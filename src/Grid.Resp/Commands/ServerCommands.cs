@@ -45,7 +45,7 @@ internal static class ServerCommands
             return;
         }
 
-        if (session.Successor() is { } primary)
+        if (session.ReportedPrimary() is { } primary)
         {
             reply.Array(5);
             reply.Bulk("slave"u8);
@@ -72,7 +72,9 @@ internal static class ServerCommands
         if (local is not (0 or 1))
             throw new CommandException("ERR value is out of range, value must between 0 and 1");
         bool isPersisted = session.Server.Options.RespPersistedWrites;
-        if (!isPersisted && (local > 0 || request.Arguments.NonNegative(2) > 0))
+        if (!isPersisted && local > 0)
+            throw new CommandException("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+        if (!isPersisted && request.Arguments.NonNegative(2) > 0)
             throw new CommandException("ERR WAITAOF cannot be used when appendonly is disabled. Set Grid:RespPersistedWrites.");
         int replicas = await WaitForReplicasAsync(session, request).ConfigureAwait(false);
         reply.Array(2);

@@ -52,10 +52,12 @@ internal static class SlowLogCommands
 
     private static async Task ListAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        long count = request.Arguments.Count > 2 ? request.Arguments.Integer(2) : DefaultCount;
-        if (count < -1)
+        if (request.Arguments.Count > 3 && request.Arguments.Is(0, "SLOWLOG"u8))
+            throw CommandException.SubcommandSyntax(request.Arguments[1], "SLOWLOG");
+        long count = DefaultCount;
+        if (request.Arguments.Count > 2 && !(NumberText.TryParse(request.Arguments[2], out count) && count >= -1))
             throw new CommandException("ERR count should be greater than or equal to -1");
-        SlowCommand[] entries = await CollectAsync(session.Server, clears: false).ConfigureAwait(false);
+        SlowCommand[] entries = await CollectAsync(session, clears: false).ConfigureAwait(false);
         entries = count >= 0 && count < entries.Length ? entries[..(int)count] : entries;
         reply.Array(entries.Length);
         foreach (SlowCommand entry in entries)
@@ -72,23 +74,23 @@ internal static class SlowLogCommands
     }
 
     private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply) =>
-        reply.Integer((await CollectAsync(session.Server, clears: false).ConfigureAwait(false)).Length);
+        reply.Integer((await CollectAsync(session, clears: false).ConfigureAwait(false)).Length);
 
     private static async Task ClearAsync(RespSession session, RespRequest request, RespWriter reply)
     {
-        await CollectAsync(session.Server, clears: true).ConfigureAwait(false);
+        await CollectAsync(session, clears: true).ConfigureAwait(false);
         reply.Ok();
     }
 
-    /// <summary>Returns the latest entries of all silos, newest first.</summary>
-    private static async Task<SlowCommand[]> CollectAsync(RespServer server, bool clears)
+    /// <summary>Returns the latest entries of the silos that the connection covers, newest first.</summary>
+    private static async Task<SlowCommand[]> CollectAsync(RespSession session, bool clears)
     {
-        byte[][] logs = await PeerRequests.AskAllAsync(server, command => command.Add(Request).Add(clears ? 1 : 0)).ConfigureAwait(false);
+        byte[][] logs = await PeerRequests.AskAsync(session, command => command.Add(Request).Add(clears ? 1 : 0)).ConfigureAwait(false);
         return [.. logs.SelectMany(static log => PeerRequests.ReadStrings(log).Chunk(FieldCount))
             .Select(static fields => new SlowCommand(
                 Number(fields[0]), new DateTimeOffset(Number(fields[1]), TimeSpan.Zero), new TimeSpan(Number(fields[2])), fields[3], fields[4], fields[5]))
             .OrderByDescending(static entry => entry.At)
-            .Take(server.SlowLog.MaxLength)];
+            .Take(session.Server.SlowLog.MaxLength)];
 
         static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
     }

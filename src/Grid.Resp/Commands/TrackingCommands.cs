@@ -112,10 +112,14 @@ internal static class TrackingCommands
     {
         if (options is { IsBroadcast: false, Prefixes.Length: > 0 })
             throw new CommandException("ERR PREFIX option requires BCAST mode to be enabled");
-        if ((options.IsOptIn && options.IsOptOut) || (options.IsBroadcast && (options.IsOptIn || options.IsOptOut)))
-            throw new CommandException("ERR Only one of BCAST, OPTIN and OPTOUT can be used");
-        if (current is not null && (current.IsBroadcast, current.IsOptIn, current.IsOptOut) != (options.IsBroadcast, options.IsOptIn, options.IsOptOut))
-            throw new CommandException("ERR You can't switch between BCAST, OPTIN and OPTOUT before turning tracking off");
+        if (current is not null && current.IsBroadcast != options.IsBroadcast)
+            throw CannotSwitch("BCAST mode on/off");
+        if (options.IsBroadcast && (options.IsOptIn || options.IsOptOut))
+            throw new CommandException("ERR OPTIN and OPTOUT are not compatible with BCAST");
+        if (options.IsOptIn && options.IsOptOut)
+            throw new CommandException("ERR You can't specify both OPTIN mode and OPTOUT mode");
+        if (current is not null && ((current.IsOptIn && options.IsOptOut) || (current.IsOptOut && options.IsOptIn)))
+            throw CannotSwitch("OPTIN/OPTOUT mode");
         byte[][] prefixes = [.. current?.Prefixes ?? [], .. options is { IsBroadcast: true, Prefixes: [] } ? [[]] : options.Prefixes];
         prefixes = [.. prefixes.DistinctBy(Encoding.Latin1.GetString)];
         if (prefixes.Length > MaxPrefixes || prefixes.Sum(static prefix => (long)prefix.Length) > MaxPrefixBytes)
@@ -123,11 +127,18 @@ internal static class TrackingCommands
         return options with { Prefixes = prefixes };
     }
 
+    private static CommandException CannotSwitch(string mode) =>
+        new($"ERR You can't switch {mode} before disabling tracking for this client, and then re-enabling it with a different mode.");
+
     private static void SetCaching(RespSession session, CommandArguments arguments, RespWriter reply)
     {
-        bool isYes = arguments.Is(2, "YES"u8) || (arguments.Is(2, "NO"u8) ? false : throw CommandException.Syntax());
-        if (session.State.Tracker is not { } tracker || !(isYes ? tracker.Options.IsOptIn : tracker.Options.IsOptOut))
-            throw new CommandException($"ERR CLIENT CACHING {(isYes ? "YES" : "NO")} requires tracking in {(isYes ? "OPTIN" : "OPTOUT")} mode");
+        Tracker tracker = session.State.Tracker ?? throw new CommandException(
+            "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled");
+        bool isYes = arguments.Choice(2, "YES"u8, "NO"u8);
+        if (isYes && !tracker.Options.IsOptIn)
+            throw new CommandException("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.");
+        if (!isYes && !tracker.Options.IsOptOut)
+            throw new CommandException("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.");
         tracker.Caching = isYes;
         reply.Ok();
     }

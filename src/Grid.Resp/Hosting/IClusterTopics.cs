@@ -20,6 +20,12 @@ internal interface IClusterTopics : ITopicBus
     /// <summary>Returns the number of distinct patterns that have a subscriber in the cluster.</summary>
     Task<int> CountPatternsAsync();
 
+    /// <summary>Returns the channels and patterns that have a subscriber on this silo.</summary>
+    TopicFilter[] GetLocalFilters();
+
+    /// <summary>Returns the number of subscriptions to a channel or pattern on this silo.</summary>
+    int CountLocalSubscribers(TopicFilter filter);
+
     /// <summary>Returns the number of subscriptions that match a channel. Right after the first use of topics, it can miss other silos.</summary>
     int CountKnownReceivers(byte[] channel, bool isSharded);
 }

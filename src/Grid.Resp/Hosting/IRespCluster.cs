@@ -25,4 +25,8 @@ internal interface IRespCluster
 /// <param name="Misses">The reads that found none.</param>
 /// <param name="Expired">The keys that have expired.</param>
 /// <param name="Evicted">The keys that were evicted.</param>
-internal readonly record struct SiloUsage(long UsedBytes, long LimitBytes, long DataBytes, long Hits, long Misses, long Expired, long Evicted);
+internal readonly record struct SiloUsage(long UsedBytes, long LimitBytes, long DataBytes, long Hits, long Misses, long Expired, long Evicted)
+{
+    /// <summary>The number of the databases' keys, without replicas.</summary>
+    public long Keys { get; init; }
+}

@@ -18,6 +18,8 @@ internal interface IRespSettings
 
     string RespSentinelName { get; }
 
+    bool RespSentinelReplicas { get; }
+
     int MaxRespConnections { get; }
 
     int ClientRequestsMax { get; }

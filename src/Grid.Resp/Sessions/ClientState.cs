@@ -25,6 +25,9 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
     /// <summary>The role of the port that the client has connected to.</summary>
     public PortRole Role { get; set; }
 
+    /// <summary>Whether the client has tried a Sentinel's command on another port, to find out what kind of server it has reached.</summary>
+    public bool DetectsServerKind { get; set; }
+
     /// <summary>The ID of the connection's MONITOR, or null if it has none.</summary>
     public long? Monitor { get; set; }
 

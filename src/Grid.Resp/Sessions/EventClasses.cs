@@ -17,12 +17,14 @@ internal sealed record EventClasses
 
     public bool UsesEventChannels => _letters.Contains('E', StringComparison.Ordinal);
 
-    public bool IsOn => (UsesKeyspaceChannels || UsesEventChannels) && _letters.Any(AllClasses.Contains);
+    public bool IsOn => (UsesKeyspaceChannels || UsesEventChannels) && (ReportsNewKeys || _letters.Any(AllClasses.Contains));
+
+    public bool ReportsNewKeys => _letters.Contains('n', StringComparison.Ordinal);
 
     /// <summary>Returns null if a letter is unknown or not supported.</summary>
     public static EventClasses? Parse(string text)
     {
-        const string Known = $"{AllClasses}KE";
+        const string Known = $"{AllClasses}nKE";
         string letters = text.Replace("A", AllClasses, StringComparison.Ordinal);
         return letters.All(Known.Contains) ? new EventClasses(string.Concat(Known.Where(letters.Contains))) : null;
     }
@@ -48,5 +50,6 @@ internal sealed record EventClasses
         return _letters.AsSpan().ContainsAny(classes) ? [name] : [];
     }
 
+    /// <summary>Unlike Redis before version 8, this also shows the class <c>n</c> with <c>A</c>, so that the value can be set again.</summary>
     public override string ToString() => _letters.Replace(AllClasses, "A", StringComparison.Ordinal);
 }

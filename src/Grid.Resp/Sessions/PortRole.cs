@@ -25,6 +25,12 @@ internal static class PortRoles
         session.State.Role != PortRole.Cluster || (session.Server.Cluster.Topology is var topology && topology.SlotOwners[0] == topology.Local);
 
     /// <summary>
+    /// Returns whether a connection's commands cover the connections, subscriptions and statistics of all silos. A cluster client asks
+    /// each node, and would get everything once from each.
+    /// </summary>
+    public static bool CoversAllSilos(this RespSession session) => session.State.Role != PortRole.Cluster;
+
+    /// <summary>
     /// Returns the primary that a connection should move to, or null if it can stay. Sentinel clients check the role after a switch, so a
     /// silo that is leaving presents itself as a replica, although it still accepts writes.
     /// </summary>
@@ -34,19 +40,30 @@ internal static class PortRoles
             ? topology.Primary
             : null;
 
-    /// <summary>Checks a command on a port that isn't standalone.</summary>
-    /// <exception cref="CommandException">A Sentinel doesn't have the command, or a cluster client must leave this silo.</exception>
-    public static void Admit(ClientState state, Topology topology, RespCommand command, CommandArguments arguments)
+    /// <summary>Returns the primary of which ROLE and INFO report this silo as a replica, or null if they report it as a primary.</summary>
+    /// <remarks>Sentinel clients check that a server has the role under which the Sentinels list it.</remarks>
+    public static RespNode? ReportedPrimary(this RespSession session)
     {
-        if (state.Role == PortRole.Sentinel)
-        {
-            if (command.Name.Split(' ')[0] is not ("SENTINEL" or "PING" or "ECHO" or "AUTH" or "HELLO" or "QUIT" or "RESET" or "CLIENT"
-                or "COMMAND" or "INFO" or "ROLE" or "SUBSCRIBE" or "UNSUBSCRIBE" or "PSUBSCRIBE" or "PUNSUBSCRIBE"))
-            {
-                throw new CommandException($"ERR unknown command '{command.FullName}' on a Sentinel. Connect to the primary that it names.");
-            }
-        }
-        else if (topology.Local.IsLeaving && state is { Transaction: null, Watched: null } && command.Spec is { } spec
+        if (session.State.Role != PortRole.Standalone)
+            return null;
+        Topology topology = session.Server.Cluster.Topology;
+        bool isListedAsReplica = session.Server.Options.RespSentinelReplicas
+            && topology.Primary != topology.Local
+            && topology.Nodes.Any(static node => node.SentinelPort != 0);
+        return isListedAsReplica && !RefusesReplicas(session.State) ? topology.Primary : session.Successor();
+    }
+
+    /// <summary>Returns whether a port has a command, which must not be a subcommand.</summary>
+    public static bool Offers(this PortRole role, RespCommand command) => role == PortRole.Sentinel
+        ? command.Name is "SENTINEL" or "PING" or "ECHO" or "AUTH" or "HELLO" or "QUIT" or "RESET" or "CLIENT" or "COMMAND" or "INFO"
+            or "ROLE" or "SUBSCRIBE" or "UNSUBSCRIBE" or "PSUBSCRIBE" or "PUNSUBSCRIBE"
+        : command.Name != "SENTINEL";
+
+    /// <summary>Checks a command on the cluster port.</summary>
+    /// <exception cref="CommandException">The client must leave this silo.</exception>
+    public static void RedirectIfLeaving(ClientState state, Topology topology, RespCommand command, CommandArguments arguments)
+    {
+        if (topology.Local.IsLeaving && state is { Transaction: null, Watched: null } && command.Spec is { } spec
             && ShardCommands.FindKeys(spec, arguments) is [int key, ..])
         {
             int slot = Topology.SlotOf(arguments[key]);
@@ -54,4 +71,12 @@ internal static class PortRoles
                 throw new CommandException(FormattableString.Invariant($"MOVED {slot} {owner.Host}:{owner.ClusterPort}"));
         }
     }
+
+    /// <summary>
+    /// StackExchange.Redis and Valkey GLIDE check the role even without Sentinels, and don't write to a replica. They must be able to use any
+    /// silo behind a load balancer. Older versions of StackExchange.Redis send no name, but try a Sentinel's command first.
+    /// </summary>
+    private static bool RefusesReplicas(ClientState state) => state.DetectsServerKind
+        || state.LibraryName.StartsWith("SE.Redis", StringComparison.Ordinal)
+        || state.LibraryName.StartsWith("Glide", StringComparison.Ordinal);
 }

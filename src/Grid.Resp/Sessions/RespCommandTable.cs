@@ -47,10 +47,11 @@ internal sealed class RespCommandTable
     public RespCommand Resolve(CommandArguments arguments) => CheckArity(Identify(arguments), arguments);
 
     /// <summary>Like <see cref="Resolve"/>, for any number of arguments.</summary>
-    /// <exception cref="CommandException">There is no such command.</exception>
-    public RespCommand Identify(CommandArguments arguments)
+    /// <exception cref="CommandException">There is no such command, or a port with the given role doesn't have it.</exception>
+    public RespCommand Identify(CommandArguments arguments, PortRole? role = null)
     {
-        RespCommand command = Find(arguments[0]) ?? throw Unknown(arguments);
+        if (Find(arguments[0]) is not { } command || role?.Offers(command) == false)
+            throw Unknown(arguments);
         return command.Subcommands.Count > 0 && arguments.Count > 1 ? FindSubcommand(command, arguments[1]) : command;
     }
 
@@ -72,8 +73,7 @@ internal sealed class RespCommandTable
                 return subcommand;
         }
 
-        string known = string.Join(", ", parent.Subcommands.Select(subcommand => subcommand.Name[(parent.Name.Length + 1)..]));
-        throw new CommandException($"ERR unknown subcommand '{CommandException.Quote(name)}'. {parent.Name} supports {known}.");
+        throw CommandException.UnknownSubcommand(name, parent.Name);
     }
 
     private static CommandException Unknown(CommandArguments arguments)

@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
+using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
@@ -21,7 +22,7 @@ internal sealed partial class RespServer(
     ILogger<RespServer> logger) : IDisposable
 {
     /// <summary>The Redis version whose commands clients may use.</summary>
-    public const string RedisVersion = "7.2.4";
+    public const string RedisVersion = "7.4.0";
 
     /// <summary>The number of unanswered commands of a connection from which no further command starts.</summary>
     public const int MaxPipelineDepth = 1024;
@@ -72,6 +73,8 @@ internal sealed partial class RespServer(
     public ScriptGroups ScriptGroups { get; } = new(data, time);
 
     public SlowLog SlowLog { get; } = new(time);
+
+    public PortSamples Samples { get; } = new(time);
 
     public long StartedAt { get; } = time.GetTimestamp();
 
@@ -132,7 +135,7 @@ internal sealed partial class RespServer(
         state.BeginCommand();
         try
         {
-            command = commands.Identify(arguments);
+            command = commands.Identify(arguments, state.Role);
             RespCommandTable.CheckArity(command, arguments);
             if (!command.Has(CommandTraits.DirectGet))
                 session.Gets.Flush();
@@ -164,7 +167,9 @@ internal sealed partial class RespServer(
             failing?.HasFailed = true;
             if (command is not null)
                 Counters.OnError(command, wasCalled);
-            ReplyWithError(session, Describe(failure));
+            state.DetectsServerKind |= command is null && arguments.Is(0, "SENTINEL"u8);
+            bool abortsTransaction = command?.Name == "EXEC" && !command.Accepts(arguments.Count);
+            ReplyWithError(session, abortsTransaction ? AbortTransaction(state) : Describe(failure));
         }
 
         if (read is not null && (read.Keys.Count > 0 || state.Tracker?.CachedScript == read))
@@ -198,6 +203,13 @@ internal sealed partial class RespServer(
 
     private static void ReplyWithError(RespSession session, string error) => session.Reply((_, _, reply) => reply.Error(error), default);
 
+    private static string AbortTransaction(ClientState state)
+    {
+        state.Transaction = null;
+        state.Watched = null;
+        return "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command";
+    }
+
     private static void Start(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
         if (command.Router is { } router)
@@ -223,9 +235,17 @@ internal sealed partial class RespServer(
         }
 
         if (state.Transaction is not null && command.Has(CommandTraits.NotInTransaction))
-            throw new CommandException($"ERR Command not allowed inside a transaction: {command.Name}");
-        if (state.Role != PortRole.Standalone)
-            PortRoles.Admit(state, cluster.Topology, command, arguments);
+        {
+            throw new CommandException(command.Name switch
+            {
+                "MULTI" => "ERR MULTI calls can not be nested",
+                "WATCH" => "ERR WATCH inside MULTI is not allowed",
+                _ => "ERR Command not allowed inside a transaction",
+            });
+        }
+
+        if (state.Role == PortRole.Cluster)
+            PortRoles.RedirectIfLeaving(state, cluster.Topology, command, arguments);
         Demand(state, command.Permissions, command.Name);
     }
 

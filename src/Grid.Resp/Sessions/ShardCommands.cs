@@ -45,9 +45,11 @@ internal static class ShardCommands
     /// <summary>Runs GET, or SET without options, as the shard's own operation, which is faster but has no user to check.</summary>
     public static void ForwardString(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
-        if (arguments.Count > 3 || session.Server.Users.PrincipalOf(session.State.User) != 0)
+        // Only a command records whether it has created its key.
+        bool needsEvents = command.Spec!.CanWrite && session.Server.Events.Classes.ReportsNewKeys;
+        if (arguments.Count > 3 || needsEvents || session.Server.Users.PrincipalOf(session.State.User) != 0)
             Forward(session, command, arguments, encoded);
-        else if (command.Spec!.CanWrite)
+        else if (command.Spec.CanWrite)
             ForwardOperation(session, "SET", new Operation { Kind = OperationKind.Set, Key = CheckKey(arguments[1]), Value = arguments[2] });
         else if (!session.TryGetDirectly(CheckKey(arguments[1])))
             ForwardGet(session, arguments[1]);

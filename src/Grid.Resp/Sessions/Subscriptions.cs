@@ -93,7 +93,7 @@ internal sealed class Subscriptions : IDisposable
         }
 
         Task topic = sources.HasTopic ? _session.Server.Topics.SubscribeAsync(filter, group) : Task.CompletedTask;
-        return Task.WhenAll(sources.Databases.Select(database => database.SubscribeAsync(filter, group)).Append(topic));
+        return Task.WhenAll(sources.Databases.Select(database => database.SubscribeAsync(filter, group.Events)).Append(topic));
     }
 
     /// <summary>Removes a subscription if it exists. None of its messages is delivered afterward.</summary>
@@ -109,7 +109,7 @@ internal sealed class Subscriptions : IDisposable
         }
 
         _ = _session.Server.Topics.UnsubscribeAsync(filter, group);
-        Array.ForEach(sources.Databases, database => database.Unsubscribe(filter, group));
+        Array.ForEach(sources.Databases, database => database.Unsubscribe(filter, group.Events));
     }
 
     /// <summary>Delivers a message of the port itself to each subscription that matches.</summary>
@@ -208,6 +208,10 @@ internal sealed class Subscriptions : IDisposable
         public SubscriptionKind Kind => kind;
 
         public Dictionary<TopicFilter, Sources> Sources { get; } = [];
+
+        /// <summary>Receives the group's keyspace notifications.</summary>
+        public ITopicSubscriber Events =>
+            field ??= owner._session.CoversAllSilos() ? this : new SlotEventFilter(this, owner._session.Server.Cluster);
 
         public void OnMessage(TopicFilter filter, byte[] channel, byte[] payload) => owner.Deliver(this, filter, channel, payload);
 

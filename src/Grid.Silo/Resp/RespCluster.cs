@@ -75,7 +75,10 @@ internal sealed class RespCluster(
             reports.Sum(static report => report.Hits),
             reports.Sum(static report => report.Misses),
             reports.Sum(static report => report.Expired),
-            reports.Sum(static report => report.Evicted));
+            reports.Sum(static report => report.Evicted))
+        {
+            Keys = reports.Sum(static report => report.Entries),
+        };
     }
 
     public async Task<(string Silo, byte[]? Reply)[]> AskOthersAsync(byte[] request, TimeSpan timeout)

@@ -27,7 +27,7 @@ internal static class RespSettingRules
         if (options.RespPersistedWrites && options.DataDirectory.Length == 0)
             yield return "Grid:RespPersistedWrites is true, but Grid:DataDirectory is empty; set a data directory on every silo.";
         if (EventClasses.Parse(options.RespKeyspaceEvents) is null)
-            yield return $"Grid:RespKeyspaceEvents is '{options.RespKeyspaceEvents}'; only the letters KEAg$lshztxed are supported.";
+            yield return $"Grid:RespKeyspaceEvents is '{options.RespKeyspaceEvents}'; only the letters KEAg$lshztxedn are supported.";
     }
 
     private static string? ProblemOf(string[] keyspaces)

@@ -69,6 +69,18 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
 
     public Task<int> CountPatternsAsync() => QueryAsync(() => _routes.PatternCount);
 
+    public TopicFilter[] GetLocalFilters()
+    {
+        lock (_lock)
+            return [.. _routes.All.Where(static route => route.LocalCount > 0).Select(static route => route.Filter)];
+    }
+
+    public int CountLocalSubscribers(TopicFilter filter)
+    {
+        lock (_lock)
+            return _routes.Find(filter)?.LocalCount ?? 0;
+    }
+
     public int CountKnownReceivers(byte[] channel, bool isSharded)
     {
         lock (_lock)

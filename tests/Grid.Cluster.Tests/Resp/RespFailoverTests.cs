@@ -1,5 +1,7 @@
+using System.Text;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
+using Grid.Resp.Hosting;
 using Grid.Silo;
 using Orleans.TestingHost;
 using StackExchange.Redis;
@@ -43,8 +45,15 @@ public sealed class RespFailoverTests
         string[] keys = [.. Enumerable.Range(0, 20).Select(static key => $"key{key}")];
         await Task.WhenAll(keys.Select(key => bySlots.GetDatabase().StringSetAsync(key, key)));
 
+        await AssertOneEventForEachKeyAsync(silos, keys);
+
+        // A client that knows only the address of a listed replica, as behind a load balancer, can still write.
+        await using (ConnectionMultiplexer direct = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{silos[(primary + 1) % 3].RespPort},{timeouts}"))
+            Assert.True(await direct.GetDatabase().StringSetAsync("key0", "key0"));
+
         using RespClient other = await RespClient.ConnectAsync(silos[(primary + 1) % 3].RespPort);
         using RespClient named = await RespClient.ConnectAsync(silos[primary].RespPort);
+        Assert.StartsWith("slave", await other.CallAsync("ROLE"), StringComparison.Ordinal);
         Assert.Equal("OK;OK", await named.CallAsync("CLIENT SETNAME worker", "CONFIG SET slowlog-max-len 7"));
         Assert.Contains("name=worker", await other.CallAsync("CLIENT LIST"), StringComparison.Ordinal);
         Assert.Contains("7", await other.CallAsync("CONFIG GET slowlog-max-len"), StringComparison.Ordinal);
@@ -62,6 +71,27 @@ public sealed class RespFailoverTests
             await Until.AnswersAsync("the client reads every key again", () => ReadsAllAsync(client.GetDatabase(), keys));
         await Until.AnswersAsync("the killed silo's clients are gone", async () =>
             await other.CallAsync("CLIENT LIST") is var list && list.Contains("id=", StringComparison.Ordinal) && !list.Contains("name=worker", StringComparison.Ordinal));
+    }
+
+    /// <summary>Subscribes on every node, as a cluster client does. Each must report exactly the keys of its own slots.</summary>
+    private static async Task AssertOneEventForEachKeyAsync(GridOptions[] silos, string[] keys)
+    {
+        List<string> reported = [];
+        foreach (GridOptions silo in silos)
+        {
+            using RespClient node = await RespClient.ConnectAsync(silo.RespClusterPort);
+            using RespClient writer = await RespClient.ConnectAsync(silo.RespPort);
+            string nodes = await node.CallAsync("CLUSTER NODES");
+            int[] slots = [.. nodes.Split('\n').Single(static line => line.Contains("myself", StringComparison.Ordinal))
+                .Split(' ')[^1].Split('-').Select(int.Parse)];
+            int owned = keys.Select(static key => Topology.SlotOf(Encoding.ASCII.GetBytes(key))).Count(slot => slot >= slots[0] && slot <= slots[1]);
+            await node.CallAsync("CONFIG SET notify-keyspace-events E$", "SUBSCRIBE __keyevent@0__:set");
+            await writer.CallAsync([.. keys.Select(static key => $"SET {key} {key}")]);
+            for (; owned > 0; owned--)
+                reported.Add((await node.ReadAsync())!.Split(' ')[^1]);
+        }
+
+        Assert.Equal(keys.Order(), reported.Order());
     }
 
     private static async Task<bool> ReadsAllAsync(IDatabase database, string[] keys)

@@ -55,9 +55,26 @@ public sealed class PrimaryCommandTests
         named.Ask(rig);
         rig.Do(Write("SETEX", "key", "9", "v"), Op.Delete("key"));
         Assert.Equal([(MutationKind.Set, "v"), (MutationKind.Delete, "")], Changes(plain));
-        Assert.Equal([(MutationKind.Compound, "$set gexpire "), (MutationKind.Delete, "")], Changes(named));
+        Assert.Equal([(MutationKind.Compound, "nnew $set gexpire "), (MutationKind.Delete, "")], Changes(named));
 
         IEnumerable<(MutationKind, string)> Changes(ChangeWatcher watcher) => watcher.Ask(rig)!.Changes.Select(static change => (change.Kind, change.Value));
+    }
+
+    [Theory]
+    [InlineData("HPEXPIRE h 100 FIELDS 1 f", MutationKind.Compound, "hhexpired gdel ")]
+    [InlineData("PEXPIRE h 100", MutationKind.Delete, "")]
+    public void A_hash_that_loses_its_last_field_has_other_events_than_one_that_expires(string expire, MutationKind kind, string events)
+    {
+        PrimaryRig rig = new(Alone);
+        ChangeWatcher plain = new(client: 98);
+        ChangeWatcher named = new() { Flags = OperationFlags.WithEvents };
+        rig.Do(Write("HSETEX", "h", "EX", "100", "FIELDS", "1", "f", "v"), Write(expire.Split(' ')));
+        plain.Ask(rig);
+        named.Ask(rig);
+        rig.Wait(100);
+        Assert.Equal(OperationStatus.NotFound, rig.Do(new Op(OperationKind.Peek, "h")).Done.Only.Status);
+        Assert.Equal([(MutationKind.Delete, EntryRemoval.Expired)], plain.Ask(rig)!.Changes.Select(static one => (one.Kind, one.Removal)));
+        Assert.Equal([(kind, events)], named.Ask(rig)!.Changes.Select(static one => (one.Kind, one.Value)));
     }
 
     [Fact]

@@ -9,7 +9,7 @@ namespace Grid.Tests.Resp;
 public sealed class CommandPageTests : IDisposable
 {
     private const string Path = "src/docs/reference/redis-commands.md";
-    private const string Header = "| Command | Permissions | Differences from Redis 7.2 |";
+    private const string Header = "| Command | Permissions | Differences from Redis 7.4 |";
 
     private readonly RespRig _rig = new();
 

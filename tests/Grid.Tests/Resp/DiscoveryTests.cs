@@ -1,7 +1,9 @@
 using System.Text;
+using Grid.Client.Topics;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 using Grid.Resp.Sessions;
+using Grid.Silo;
 using Xunit;
 
 namespace Grid.Tests.Resp;
@@ -77,12 +79,71 @@ public sealed class DiscoveryTests : IDisposable
     }
 
     [Fact]
+    public void Each_cluster_node_reports_only_its_own_clients_and_subscriptions()
+    {
+        RespRig.Client first = _first.Connect(PortRole.Cluster);
+        RespRig.Client second = _second.Connect(PortRole.Cluster);
+        RespRig.Client subscriber = _second.Connect(PortRole.Cluster);
+        first.Call("CONFIG SET slowlog-log-slower-than 0", "SLOWLOG RESET");
+        second.Call("CLIENT SETNAME there", "SET a 1");
+        subscriber.Call("SUBSCRIBE c", "PSUBSCRIBE p*", "SSUBSCRIBE s");
+        Assert.DoesNotContain("name=there", first.Call("CLIENT LIST"), StringComparison.Ordinal);
+        Assert.Contains("name=there", _first.Connect().Call("CLIENT LIST"), StringComparison.Ordinal);
+        Assert.DoesNotContain("there", first.Call("SLOWLOG GET -1"), StringComparison.Ordinal);
+        Assert.Contains("there", second.Call("SLOWLOG GET -1"), StringComparison.Ordinal);
+        Assert.Equal(
+            "*2 $1 c :1 *2 $1 s :1 :1 *1 $1 c *1 $1 s",
+            second.Call("PUBSUB NUMSUB c", "PUBSUB SHARDNUMSUB s", "PUBSUB NUMPAT", "PUBSUB CHANNELS", "PUBSUB SHARDCHANNELS"));
+        Assert.Equal(":0", first.Call("CLIENT KILL TYPE pubsub"));
+        Assert.Equal(":1", second.Call("CLIENT KILL TYPE pubsub"));
+    }
+
+    [Theory]
+    [InlineData("__keyspace@0__:foo", "set")]
+    [InlineData("__keyspace@0__:a:{foo}", "set")]
+    [InlineData("__keyevent@0__:set", "foo")]
+    public void Only_the_cluster_node_with_a_keys_slot_reports_its_events(string channel, string payload)
+    {
+        int[] received = [.. new[] { _first, _second }.Select(rig =>
+        {
+            CountingSubscriber subscriber = new();
+            new SlotEventFilter(subscriber, rig.Node).OnMessage(new([]), Encoding.ASCII.GetBytes(channel), Encoding.ASCII.GetBytes(payload));
+            return subscriber.Count;
+        })];
+        Assert.Equal([0, 1], received);
+    }
+
+    [Theory]
+    [InlineData("PING", "slave")]
+    [InlineData("CLIENT SETINFO LIB-NAME ioredis", "slave")]
+    [InlineData("CLIENT SETINFO LIB-NAME SE.Redis", "master")]
+    [InlineData("SENTINEL MASTERS", "master")]
+    public void A_listed_replica_reports_that_role_unless_the_client_would_refuse_to_write(string handshake, string role)
+    {
+        Assert.Contains("$2 ip $2 h1 $4 port $4 6379", _first.Connect(PortRole.Sentinel).Call("SENTINEL REPLICAS mymaster"), StringComparison.Ordinal);
+        Assert.StartsWith("*3 $6 master", _first.Connect().Call("ROLE"), StringComparison.Ordinal);
+        RespRig.Client client = _second.Connect();
+        client.Call(handshake);
+        Assert.Equal(role, client.Call("ROLE").Split(' ')[2]);
+        Assert.Contains($"role:{role}", client.Call("INFO replication"), StringComparison.Ordinal);
+        Assert.Equal("+OK", client.Call("SET a 1"));
+    }
+
+    [Fact]
+    public void Without_listed_replicas_every_silo_is_a_primary()
+    {
+        using RespRig third = new(new GridOptions { RespSentinelReplicas = false }, joins: _first);
+        Assert.Equal("*0", third.Connect(PortRole.Sentinel).Call("SENTINEL REPLICAS mymaster"));
+        Assert.StartsWith("*3 $6 master", third.Connect().Call("ROLE"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Sentinels_name_the_oldest_silo_that_stays()
     {
         (RespRig.Client client, RespRig.Client subscriber) = (_second.Connect(PortRole.Sentinel), _second.Connect(PortRole.Sentinel));
         Assert.Equal("*2 $2 h0 $4 6379 *-1", client.Call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "SENTINEL GET-MASTER-ADDR-BY-NAME other"));
         Assert.Contains("$2 ip $2 h0 $4 port $5 26379", client.Call("SENTINEL SENTINELS mymaster"), StringComparison.Ordinal);
-        Assert.StartsWith("-ERR unknown command 'get' on a Sentinel", client.Call("GET a"), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR unknown command 'GET', with args", client.Call("GET a"), StringComparison.Ordinal);
         subscriber.Call("SUBSCRIBE +switch-master");
 
         _first.Node.IsLeaving = true;
@@ -90,5 +151,16 @@ public sealed class DiscoveryTests : IDisposable
         Assert.Equal("*2 $2 h1 $4 6379", client.Call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"));
         Assert.Equal("*3 $7 message $14 +switch-master $24 mymaster h0 6379 h1 6379", subscriber.Read());
         Assert.StartsWith("*5 $5 slave $2 h1 :6379", _first.Connect().Call("ROLE"), StringComparison.Ordinal);
+    }
+
+    private sealed class CountingSubscriber : ITopicSubscriber
+    {
+        public int Count { get; private set; }
+
+        public void OnMessage(TopicFilter filter, byte[] channel, byte[] payload) => Count++;
+
+        public void OnGap() => throw new NotSupportedException();
+
+        public void OnClosed(Exception reason) => throw new NotSupportedException();
     }
 }

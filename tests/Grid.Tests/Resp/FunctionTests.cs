@@ -2,6 +2,8 @@ using System.Text;
 using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Resp.Commands;
+using Grid.Resp.Sessions;
+using Grid.Tests.Engine;
 using Xunit;
 
 namespace Grid.Tests.Resp;
@@ -162,6 +164,21 @@ public sealed class FunctionTests : IDisposable
         other.Server.Scripts.Load("return 1"u8);
         Assert.Equal("+OK", _first.Call("SCRIPT FLUSH"));
         Assert.Null(other.Server.Scripts.Find(Sha));
+    }
+
+    [Fact]
+    public void A_cluster_client_can_send_each_change_to_every_node()
+    {
+        _first.Session.State.Role = PortRole.Cluster;
+        _second.Session.State.Role = PortRole.Cluster;
+        Assert.Equal("$7 counter", Change(_second, Load("counter", Counter)));
+        Assert.Equal("-ERR Library 'counter' already exists", Change(_second, Load("counter", $"{Counter} ")));
+        _first.Send("FUNCTION DUMP");
+        _rig.RunAll();
+        string payload = string.Concat(Reply.Parse(_first.ReadRaw()).Text!.Select(static one => $"\\x{(int)one:x2}"));
+        foreach (string change in (string[])["FUNCTION DELETE counter", $"FUNCTION RESTORE \"{payload}\""])
+            Assert.Equal(["+OK", "+OK"], [Change(_first, change), Change(_second, change)]);
+        Assert.Equal(":2", _second.Call("FCALL add 1 a 2"));
     }
 
     private static string Load(string name, string code, string option = "") => $"FUNCTION LOAD {option} \"#!lua name={name}\\n{code}\"";

@@ -118,7 +118,7 @@ public sealed class OneServerTests : IDisposable
         HasFields("errorstat_WRONGTYPE:count=1", "errorstat_MY_CODE:count=1", "total_error_replies:5");
         HasFields(Counts("set", 2, 0, 0), Counts("lpush", 1, 0, 1), Counts("get", 0, 1, 0), Counts("select", 1, 0, 1));
 
-        Assert.Equal("*6 $15 total.allocated :40 $14 overhead.total :30 $13 dataset.bytes :10", _near.Call("MEMORY STATS"));
+        Assert.Matches(@"total\.allocated :40 .* overhead\.total :30 .* dataset\.bytes :10 ", _near.Call("MEMORY STATS"));
 
         Assert.Equal("+OK", _near.Call("CONFIG RESETSTAT"));
         _there.Node.Usage = new SiloUsage(30, LimitBytes: 0, 5, Hits: 6, 0, 0, 0);

@@ -55,10 +55,10 @@ public sealed class RespCommandTests : IDisposable
     [InlineData("MULTI;SET a 1;nonsense;EXEC", "-EXECABORT")]
     [InlineData("MULTI;KEYS *;SET a 1;EXEC", "needs format level 3")]
     [InlineData("SUBSCRIBE news;SET a 1", "-ERR Can't execute 'set'")]
-    [InlineData("CONFIG SET maxmemory 1", "-ERR CONFIG SET failed: 'maxmemory' cannot be set")]
+    [InlineData("CONFIG SET maxmemory 1", "-ERR CONFIG SET failed (possibly related to argument 'maxmemory') - can't set immutable config")]
     [InlineData("SCRIPT LOAD 'return ('", "-ERR Error compiling script")]
     [InlineData("CLIENT PAUSE 1", "-ERR unknown subcommand 'PAUSE'")]
-    [InlineData("ACL DELUSER nobody default", "-ERR The Redis port can't delete the user 'default'")]
+    [InlineData("ACL DELUSER nobody default", "-ERR The 'default' user cannot be removed")]
     [InlineData("ACL CAT slow", "-ERR Unknown category 'slow'")]
     public void A_rejected_command_writes_nothing(string commands, string error)
     {

@@ -1,4 +1,3 @@
-using Grid.Formats.Mutations;
 using Grid.Replication.Time;
 using Grid.Storage;
 
@@ -26,7 +25,7 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
             if (keyspaces.All.FirstOrDefault(keyspace => keyspace.Data == data) is not { } keyspace)
                 continue;
             bool hadMemory = isWhole
-                ? entries.AppendDelete(keyspace, key, KeyHash.Compute(key), why: EntryRemoval.Expired) != PrimaryTerm.NoMemory
+                ? entries.AppendExpired(keyspace, key, KeyHash.Compute(key), now) != PrimaryTerm.NoMemory
                 : _fields.Remove(keyspace, key, now.UnixMs);
             if (!hadMemory)
                 break;

@@ -58,7 +58,7 @@ internal sealed partial class BatchExecutor
                 run.Observe(EntryVersion.Offset(entry.Version));
                 return true;
             case EntryState.Expired:
-                run.FoundExpired(Entries.AppendDelete(keyspace, key, hash, why: EntryRemoval.Expired));
+                run.FoundExpired(Entries.AppendExpired(keyspace, key, hash, run.Now));
                 entry = default;
                 return false;
             default:

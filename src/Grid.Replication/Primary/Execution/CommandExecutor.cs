@@ -249,7 +249,7 @@ internal sealed class CommandExecutor(
                     keyspace.Data.Touch(entry.Hash);
                     break;
                 case EntryState.Expired:
-                    long offset = entries.AppendDelete(keyspace, entry.Key, entry.Hash, why: EntryRemoval.Expired);
+                    long offset = entries.AppendExpired(keyspace, entry.Key, entry.Hash, run.Now);
                     if (offset == PrimaryTerm.NoMemory)
                         return false;
                     run.Observe(offset);

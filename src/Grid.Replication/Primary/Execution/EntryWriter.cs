@@ -1,5 +1,8 @@
+using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
+using Grid.Replication.Time;
+using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
 
@@ -8,6 +11,9 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
 {
     /// <summary>The uncommitted deletes, in log order.</summary>
     private readonly Queue<(long Offset, PrimaryKeyspace Keyspace, ulong Hash)> _tombstones = new();
+
+    /// <summary>The events of a hash whose last field has expired.</summary>
+    public static ReadOnlySpan<byte> LastFieldEvents => "hhexpired gdel "u8;
 
     /// <summary>Appends a set to the log and applies it.</summary>
     /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
@@ -72,6 +78,30 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
 
         if (expired && keyspace.Data.Name != StagingKeyspace.Name)
             term.Output.CountExpired(keyspace.Data);
+        NoteDeleted(keyspace, hash, offset);
+        return offset;
+    }
+
+    /// <summary>Deletes an expired or idle entry. A hash whose last field has expired has other keyspace events than an expired key.</summary>
+    /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
+    public long AppendExpired(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, Instant now)
+    {
+        bool needsFieldEvents = term.ValueWatches.CoversEvents(now)
+            && !term.IsFollowed(keyspace.Data.Name)
+            && keyspace.Data.Name != StagingKeyspace.Name
+            && keyspace.Data.Lookup(key, hash, now.UnixMs, out EntryView entry) == EntryState.Expired
+            && !entry.IsExpiredAt(now.UnixMs);
+        if (!needsFieldEvents)
+            return AppendDelete(keyspace, key, hash, why: EntryRemoval.Expired);
+        PooledBuffer changes = PooledBuffer.Rent(2 * key.Length);
+        KeyChange deletion = new() { Kind = KeyChangeKind.Delete, Keyspace = keyspace.Data.Id, Key = key };
+        deletion.Write(changes);
+        (deletion with { Kind = KeyChangeKind.Events, Body = LastFieldEvents }).Write(changes);
+        long offset = AppendCompound(keyspace, hash, changes.Span, origin: default, result: 0, reply: []);
+        changes.Release();
+        if (offset == PrimaryTerm.NoMemory)
+            return offset;
+        term.Output.CountExpired(keyspace.Data);
         NoteDeleted(keyspace, hash, offset);
         return offset;
     }

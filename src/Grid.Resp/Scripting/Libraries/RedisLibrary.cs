@@ -64,7 +64,7 @@ internal static class RedisLibrary
     {
         for (int level = 0; level < LogLevels.Length; level++)
             redis[LogLevels[level].Name] = level;
-        (redis["REDIS_VERSION"], redis["REDIS_VERSION_NUM"]) = ("7.2.4", 0x070204);
+        (redis["REDIS_VERSION"], redis["REDIS_VERSION_NUM"]) = ("7.4.0", 0x070400);
         globals["redis"] = globals["server"] = redis;
     }
 
