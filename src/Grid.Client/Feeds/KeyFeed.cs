@@ -49,9 +49,10 @@ internal sealed class KeyFeed : IKeyFeed
         foreach (KeyFeedShard shard in _shards)
             shard.Feed.Add(shard);
         TimeSpan timeout = _dispatcher.Options.Timeout;
+        Task positions = Task.WhenAll(_shards.Select(static shard => shard.Started));
         try
         {
-            await Task.WhenAll(_shards.Select(static shard => shard.Started)).WaitAsync(timeout, _dispatcher.Clock.Time).ConfigureAwait(false);
+            await positions.WaitAsync(timeout, _dispatcher.Clock.Time).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

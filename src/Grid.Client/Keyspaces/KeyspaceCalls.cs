@@ -48,7 +48,7 @@ internal sealed class KeyspaceCalls
         return MayReadLocally(settings) ? settings.MaxStalenessMs : 0;
     }
 
-    /// <summary>Returns whether a read may use this process's memory. It must not miss the writes of a held lock's previous holder.</summary>
+    /// <summary>Returns whether a read may be local. It must not miss the writes of a held lock's previous holder.</summary>
     public bool MayReadLocally(in CallSettings settings) =>
         settings.ReadMode == ReadMode.Local && !Dispatcher.HeldLocks.HasAcquiredWithin(settings.MaxStalenessMs);
 

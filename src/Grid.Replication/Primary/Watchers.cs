@@ -85,7 +85,7 @@ internal sealed class Watchers(PrimaryTerm term)
         }
     }
 
-    /// <summary>Answers the polls that waited only for a proof. A transaction can release its locks without a commit in this shard.</summary>
+    /// <summary>Answers the polls that waited only for a proof. A transaction can release its locks without a commit here.</summary>
     public void OnTransactionsAdvanced(Instant now)
     {
         if (_mayHaveUrgent)

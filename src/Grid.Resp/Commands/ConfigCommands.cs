@@ -104,7 +104,8 @@ internal static class ConfigCommands
         for (int i = 2; i < request.Arguments.Count; i += 2)
         {
             (string name, string value) = (CommandException.Quote(request.Arguments[i]), CommandException.Quote(request.Arguments[i + 1]));
-            Setting setting = Find(name) ?? throw new CommandException($"ERR Unknown option or number of arguments for CONFIG SET - '{name}'");
+            Setting setting = Find(name)
+                ?? throw new CommandException($"ERR Unknown option or number of arguments for CONFIG SET - '{name}'");
 
             // Setting a value that is already in effect is no change, even if the setting is read-only.
             if (setting is { Prepare: null } && FormattableString.Invariant($"{setting.Read(session)}") == value)

@@ -80,7 +80,8 @@ internal sealed class PortStatistics
         (PortCounters counters, SiloUsage usage, SiloUsage reset) = (server.Counters, server.Cluster.GetUsage(), server.UsageAtReset);
         CommandCounts[] commands = [.. counters.Commands];
         long calls = commands.Sum(static command => command.Calls);
-        PortTraffic rates = server.Samples.RatesOf(new PortTraffic(calls, counters[PortCounter.InputBytes], counters[PortCounter.OutputBytes]));
+        PortTraffic totals = new(calls, counters[PortCounter.InputBytes], counters[PortCounter.OutputBytes]);
+        PortTraffic rates = server.Samples.RatesOf(totals);
         TopicFilter[] filters = server.Topics.GetLocalFilters();
         return
         [

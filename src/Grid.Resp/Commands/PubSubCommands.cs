@@ -132,7 +132,8 @@ internal static class PubSubCommands
         byte[][] channels = session.CoversAllSilos()
             ? await topics.GetChannelsAsync(pattern, isSharded).ConfigureAwait(false)
             : [.. topics.GetLocalFilters()
-                .Where(filter => !filter.IsPattern && filter.IsSharded == isSharded && (pattern is null || Glob.IsMatch(pattern, filter.Name)))
+                .Where(filter => !filter.IsPattern && filter.IsSharded == isSharded)
+                .Where(filter => pattern is null || Glob.IsMatch(pattern, filter.Name))
                 .Select(static filter => filter.Name)];
         reply.Array(channels.Length);
         Array.ForEach(channels, channel => reply.Bulk(channel));

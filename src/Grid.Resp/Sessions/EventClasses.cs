@@ -50,6 +50,6 @@ internal sealed record EventClasses
         return _letters.AsSpan().ContainsAny(classes) ? [name] : [];
     }
 
-    /// <summary>Unlike Redis before version 8, this also shows the class <c>n</c> with <c>A</c>, so that the value can be set again.</summary>
+    /// <summary>Returns a value that selects the same classes when it is set again.</summary>
     public override string ToString() => _letters.Replace(AllClasses, "A", StringComparison.Ordinal);
 }

@@ -73,8 +73,8 @@ internal static class PortRoles
     }
 
     /// <summary>
-    /// StackExchange.Redis and Valkey GLIDE check the role even without Sentinels, and don't write to a replica. They must be able to use any
-    /// silo behind a load balancer. Older versions of StackExchange.Redis send no name, but try a Sentinel's command first.
+    /// StackExchange.Redis and Valkey GLIDE check the role even without Sentinels, and don't write to a replica. They must be able to
+    /// use any silo behind a load balancer. Older versions of StackExchange.Redis send no name, but try a Sentinel's command first.
     /// </summary>
     private static bool RefusesReplicas(ClientState state) => state.DetectsServerKind
         || state.LibraryName.StartsWith("SE.Redis", StringComparison.Ordinal)

@@ -3,7 +3,7 @@ namespace Grid.Resp.Sessions;
 /// <summary>The commands and bytes of a port, in total or per second.</summary>
 internal readonly record struct PortTraffic(long Commands, long InputBytes, long OutputBytes);
 
-/// <summary>Derives the rates and the peak memory of INFO from its earlier calls, so that an idle port needs no timer. Thread-safe.</summary>
+/// <summary>Derives the rates and the peak memory of INFO from its earlier calls, without a timer. Thread-safe.</summary>
 internal sealed class PortSamples(TimeProvider time)
 {
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);

@@ -151,7 +151,7 @@ internal sealed class ReplyQueue(Action onOutput, RespBuffers.Account account)
     /// <summary>Takes back output from the gate. The caller holds the lock.</summary>
     public void Release(ReadOnlySpan<byte> bytes) => _output.Write(bytes);
 
-    /// <summary>Starts to write what <see cref="AppendAhead"/> and <see cref="Release"/> have added. The caller must not hold the lock.</summary>
+    /// <summary>Starts to write the output that the gate has added. The caller must not hold the lock.</summary>
     public void StartWriting()
     {
         bool isDue;

@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Hosting;

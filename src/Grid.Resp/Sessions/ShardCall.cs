@@ -37,7 +37,7 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <inheritdoc cref="Tracker.CachedScript"/>
     public CachedRead? CachedScript { get; } = session.State.Tracker?.CachedScript;
 
-    /// <summary>The version of the mutation that the call has made at its shard, or 0 if it has made none or the shard doesn't say.</summary>
+    /// <summary>The version of the mutation that the call has made at its shard, or 0 if none is known.</summary>
     public ulong WrittenVersion { get; set; }
 
     /// <summary>The format level that the cluster must have before it is sent, or 0 if it needs no more than any command.</summary>

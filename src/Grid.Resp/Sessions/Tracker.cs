@@ -100,7 +100,7 @@ internal sealed class Tracker
         }
     }
 
-    /// <summary>Sends the invalidations for all writes that have taken effect, or invalidates all keys if a shard does not respond.</summary>
+    /// <summary>Sends the invalidations for all earlier writes, or invalidates all keys if a shard does not respond.</summary>
     public async Task CatchUpAsync()
     {
         if (Receiver == Session.State.Id && !CanReceive(Session.State))

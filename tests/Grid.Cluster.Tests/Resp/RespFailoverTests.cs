@@ -48,7 +48,8 @@ public sealed class RespFailoverTests
         await AssertOneEventForEachKeyAsync(silos, keys);
 
         // A client that knows only the address of a listed replica, as behind a load balancer, can still write.
-        await using (ConnectionMultiplexer direct = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{silos[(primary + 1) % 3].RespPort},{timeouts}"))
+        string replica = $"127.0.0.1:{silos[(primary + 1) % 3].RespPort},{timeouts}";
+        await using (ConnectionMultiplexer direct = await ConnectionMultiplexer.ConnectAsync(replica))
             Assert.True(await direct.GetDatabase().StringSetAsync("key0", "key0"));
 
         using RespClient other = await RespClient.ConnectAsync(silos[(primary + 1) % 3].RespPort);
@@ -84,7 +85,8 @@ public sealed class RespFailoverTests
             string nodes = await node.CallAsync("CLUSTER NODES");
             int[] slots = [.. nodes.Split('\n').Single(static line => line.Contains("myself", StringComparison.Ordinal))
                 .Split(' ')[^1].Split('-').Select(int.Parse)];
-            int owned = keys.Select(static key => Topology.SlotOf(Encoding.ASCII.GetBytes(key))).Count(slot => slot >= slots[0] && slot <= slots[1]);
+            int owned = keys.Select(static key => Topology.SlotOf(Encoding.ASCII.GetBytes(key)))
+                .Count(slot => slot >= slots[0] && slot <= slots[1]);
             await node.CallAsync("CONFIG SET notify-keyspace-events E$", "SUBSCRIBE __keyevent@0__:set");
             await writer.CallAsync([.. keys.Select(static key => $"SET {key} {key}")]);
             for (; owned > 0; owned--)

@@ -170,7 +170,8 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
         await writer.CallAsync("CONFIG SET notify-keyspace-events Eghx", "SELECT 2", "SET key 1", "DEL key", "HSET key f 1", "PEXPIRE key 1");
         foreach (string name in (string[])["del", "hset", "expire", "expired"])
             Assert.Equal($"pmessage __keyevent@2__:* __keyevent@2__:{name} key", await subscriber.ReadAsync());
-        await writer.CallAsync("CONFIG SET notify-keyspace-events Eghxn", "SET key 1", "SET key 2", "DEL key", "HSETEX key PX 1 FIELDS 1 f 1");
+        await writer.CallAsync("CONFIG SET notify-keyspace-events Eghxn");
+        await writer.CallAsync("SET key 1", "SET key 2", "DEL key", "HSETEX key PX 1 FIELDS 1 f 1");
         foreach (string name in (string[])["new", "del", "new", "hset", "hexpire", "hexpired", "del"])
             Assert.Equal($"pmessage __keyevent@2__:* __keyevent@2__:{name} key", await subscriber.ReadAsync());
     }

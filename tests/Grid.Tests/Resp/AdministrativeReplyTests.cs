@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Grid.Tests.Resp;
 
-/// <summary>Compares the error texts and field names of the port's own commands with those of a real server, because clients read them.</summary>
+/// <summary>Compares the error texts and field names of the port's own commands with those of a real server.</summary>
 /// <remarks>To compare with Redis 8 or Valkey, set GRID_REDIS_SERVER to its path.</remarks>
 public sealed class AdministrativeReplyTests : IDisposable
 {
@@ -16,8 +16,8 @@ public sealed class AdministrativeReplyTests : IDisposable
     /// <summary>These block, change the protocol, or need the change feed or a timer of a silo.</summary>
     private static readonly string[] NotGenerated =
     [
-        "QUIT", "MONITOR", "SYNC", "REPLCONF", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "WAIT",
-        "WAITAOF", "CLIENT REPLY", "CLIENT TRACKING", "INFO", "AUTH", "LOLWUT",
+        "QUIT", "MONITOR", "SYNC", "REPLCONF", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE",
+        "WAIT", "WAITAOF", "CLIENT REPLY", "CLIENT TRACKING", "INFO", "AUTH", "LOLWUT",
     ];
 
     /// <summary>The errors that need particular options or earlier commands.</summary>
@@ -31,7 +31,10 @@ public sealed class AdministrativeReplyTests : IDisposable
         """.Split(["; ", "\n"], StringSplitOptions.None);
 
     /// <summary>Valkey has changed these errors. Grid has those of Redis, which it reports to be.</summary>
-    private static readonly string[] SequencesOfRedis = ["MULTI, MULTI", "MULTI, WATCH a", "CLIENT LIST ID x", "CLIENT KILL ID x", "EVALSHA x 0"];
+    private static readonly string[] SequencesOfRedis =
+        ["MULTI, MULTI", "MULTI, WATCH a", "CLIENT LIST ID x", "CLIENT KILL ID x", "EVALSHA x 0"];
+
+    private static readonly string[] OwnFields = ["server_name", "grid_version", "grid_silos", "grid_silos_silent", "grants"];
 
     private readonly RespRig _rig = new();
 
@@ -84,7 +87,7 @@ public sealed class AdministrativeReplyTests : IDisposable
         if (server.Version < new Version(7, 2))
             Assert.Empty(serverFields.Except(gridFields).Except(["aof_last_write_status"]));
         else if (!server.IsValkey)
-            Assert.Empty(gridFields.Except(serverFields).Except(["server_name", "grid_version", "grid_silos", "grid_silos_silent", "grants"]));
+            Assert.Empty(gridFields.Except(serverFields).Except(OwnFields));
     }
 
     private static IEnumerable<string> WithArguments(string name) =>
@@ -104,7 +107,8 @@ public sealed class AdministrativeReplyTests : IDisposable
         || (server is { IsValkey: false, Version.Major: >= 8 } && error.Contains("event class", StringComparison.Ordinal))
 
         // Valkey has these commands in standalone mode too.
-        || (server.IsValkey && command.Split(' ') is ["READONLY" or "READWRITE"] or ["CLUSTER", "KEYSLOT", _] or ["CLIENT", "UNBLOCK", _, _, _]);
+        || (server.IsValkey && command.Split(' ') is ["READONLY" or "READWRITE"] or ["CLUSTER", "KEYSLOT", _]
+            or ["CLIENT", "UNBLOCK", _, _, _]);
 
     private static string[] FieldsOf(string command, Reply reply) => command.Split(' ') switch
     {

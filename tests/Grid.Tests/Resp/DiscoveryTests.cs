@@ -120,7 +120,8 @@ public sealed class DiscoveryTests : IDisposable
     [InlineData("SENTINEL MASTERS", "master")]
     public void A_listed_replica_reports_that_role_unless_the_client_would_refuse_to_write(string handshake, string role)
     {
-        Assert.Contains("$2 ip $2 h1 $4 port $4 6379", _first.Connect(PortRole.Sentinel).Call("SENTINEL REPLICAS mymaster"), StringComparison.Ordinal);
+        string replicas = _first.Connect(PortRole.Sentinel).Call("SENTINEL REPLICAS mymaster");
+        Assert.Contains("$2 ip $2 h1 $4 port $4 6379", replicas, StringComparison.Ordinal);
         Assert.StartsWith("*3 $6 master", _first.Connect().Call("ROLE"), StringComparison.Ordinal);
         RespRig.Client client = _second.Connect();
         client.Call(handshake);

@@ -82,7 +82,7 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         return offset;
     }
 
-    /// <summary>Deletes an expired or idle entry. A hash whose last field has expired has other keyspace events than an expired key.</summary>
+    /// <summary>Deletes an expired or idle entry. A hash whose last field has expired has its own keyspace events.</summary>
     /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
     public long AppendExpired(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, Instant now)
     {
