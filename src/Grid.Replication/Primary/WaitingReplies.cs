@@ -1,6 +1,5 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 
