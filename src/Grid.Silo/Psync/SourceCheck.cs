@@ -45,7 +45,7 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
             foreach (int database in info.Databases)
                 await CheckDatabaseAsync(connection, database, cancellation).ConfigureAwait(false);
             if (info.Modules.Any())
-                _warnings.Add($"The source has the modules {string.Join(", ", info.Modules)}. The link stops at their first key or write.");
+                _warnings.Add($"The source has the modules {string.Join(", ", info.Modules)}. Grid cannot follow their keys or writes.");
         }
 
         SourceAddress[] others = [.. layout.Settings.Seeds.Union(layout.Others).Except(layout.Primaries.Select(static one => one.Address))];
@@ -150,14 +150,28 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
             {
                 _warnings.Add("Grid cannot check the source's commands, because it refuses COMMAND INFO.");
             }
-            else if (reply.Items is [{ Items: [_, _, var flags, ..] }] && flags.Items.Any(static flag => flag.Text == "write"))
+            else if (reply.Items is [{ Items: [_, _, var flags, var firstKey, ..] }])
             {
-                // The statistics do not show the database.
-                (layout.Settings.IsWholeServer ? _problems : _warnings).Add(
-                    $"Clients have called {name.Replace('|', ' ').ToUpperInvariant()}, which Grid cannot apply. If they no longer do, run " +
-                    "CONFIG RESETSTAT at the source.");
+                CheckCommand(name.Replace('|', ' ').ToUpperInvariant(), [.. flags.Items.Select(static flag => flag.Text)], firstKey.Number);
             }
         }
+    }
+
+    /// <summary>The link copies the keys of a write that Grid lacks, unless it names none, or they have a module's type.</summary>
+    private void CheckCommand(string name, HashSet<string> flags, long firstKey)
+    {
+        if (!flags.Contains("write"))
+            return;
+        if ((firstKey > 0 || flags.Contains("movablekeys")) && !flags.Contains("module"))
+        {
+            _warnings.Add($"Clients have called {name}, which Grid lacks. The link copies the keys that it changes from the source, " +
+                "but clients cannot call it after the promotion.");
+            return;
+        }
+
+        // The statistics do not show the database.
+        (layout.Settings.IsWholeServer ? _problems : _warnings).Add(
+            $"Clients have called {name}, which Grid cannot apply. If they no longer do, run CONFIG RESETSTAT at the source.");
     }
 
     private async Task CheckDatabaseAsync(SourceConnection connection, int database, CancellationToken cancellation)

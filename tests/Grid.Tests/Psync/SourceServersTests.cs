@@ -131,6 +131,18 @@ public sealed class SourceServersTests
         Assert.All(warnings, found => Assert.Contains(warning!, found));
     }
 
+    [Theory]
+    [InlineData("write", 1, "copies the keys")]
+    [InlineData("write movablekeys", 0, "copies the keys")]
+    [InlineData("write", 0, "cannot apply")]
+    [InlineData("write module", 1, "cannot apply")]
+    public async Task The_check_predicts_what_happens_at_a_write_that_Grid_lacks(string flags, int firstKey, string prediction)
+    {
+        string description = $"*1\r\n*4\r\n+newer\r\n:-2\r\n{ScriptedServer.Words(flags.Split(' '))}:{firstKey}\r\n";
+        using ScriptedServer primary = Serve($"{Primary} cmdstat_newer:calls=1,failed_calls=0", ("COMMAND", description));
+        Assert.Contains(prediction, Assert.Single((await CheckAsync(primary)).Warnings));
+    }
+
     private static SourceInfo InfoOf(string fields) => new(fields.Replace(' ', '\n'));
 
     private static ScriptedServer Serve(string info, params (string Command, string Reply)[] replies) => new(

@@ -91,7 +91,7 @@ public sealed partial class RedisSourceTests(RespSilo silo) : IClassFixture<Resp
         await Links.StopLinkAsync(Name, force: false);
         source.Call("ACL", "SETUSER", "default", "+command");
         FollowCheck check = await Links.FollowAsync(new FollowRequest { Source = $"redis://127.0.0.1:{source.Port}", IsDryRun = true });
-        Assert.Contains(check.Problems, static problem => problem.Contains("PFDEBUG", StringComparison.Ordinal));
+        Assert.Contains(check.Warnings, static warning => warning.Contains("PFDEBUG", StringComparison.Ordinal));
     }
 
     [Fact]
