@@ -7,6 +7,7 @@ using Grid.Server.Commands.Digests;
 using Grid.Server.Commands.Doctor;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Commands.Following;
+using Grid.Server.Commands.Init;
 using Grid.Server.Commands.Operations;
 using Grid.Server.Commands.Queries;
 using Grid.Server.Commands.Status;
@@ -78,6 +79,7 @@ internal static class GridCommand
     public static RootCommand Create(Command? serve = null) => new("Run and manage Grid, a clustered in-memory data grid.")
     {
         serve ?? ServeCommand.Create(),
+        InitCommand.Create(),
         ConfigCommand.Create(),
         StatusCommand.Create(),
         TopCommand.Create(),

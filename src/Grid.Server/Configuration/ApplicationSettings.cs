@@ -4,7 +4,6 @@ using Grid.Client.Hosting;
 using Grid.Silo;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace Grid.Server.Configuration;
@@ -43,9 +42,10 @@ internal static class ApplicationSettings
     public static ServerSettings? TryRead(
         ServerConfiguration configuration, out List<string> errors, out List<SettingWarning> warnings, bool startsSilo)
     {
-        HostSettings host = new(configuration.Root);
-        errors = [.. ErrorsOf(host), .. new GridOptionsValidator().Validate(null, host.Grid).Failures ?? []];
-        List<string> unknown = FindIneffectiveKeys(configuration);
+        SettingsReader reader = new(configuration);
+        HostSettings host = new(configuration.Root, reader: reader);
+        errors = [.. reader.Errors, .. new GridOptionsValidator().Validate(null, host.Grid).Failures ?? []];
+        List<string> unknown = [.. reader.Warnings, .. FindServerKeys(configuration.Root)];
         GridSecurityOptions security = ReadSecurity(configuration, errors, unknown);
         errors = [.. errors.Distinct()];
         warnings = [.. unknown.Select(static text => new SettingWarning(SettingWarningKind.General, text))];
@@ -107,19 +107,6 @@ internal static class ApplicationSettings
         return settings;
     }
 
-    private static IEnumerable<string> ErrorsOf(HostSettings host)
-    {
-        try
-        {
-            host.Check();
-            return [];
-        }
-        catch (OptionsValidationException invalid)
-        {
-            return invalid.Failures;
-        }
-    }
-
     /// <summary>Returns <see cref="ClusteringProvider.Auto"/> for a store that the application connects to itself.</summary>
     private static ClusteringProvider ProviderOf(IConfiguration configuration) => configuration["Orleans:Clustering:ProviderType"] switch
     {
@@ -129,19 +116,10 @@ internal static class ApplicationSettings
     };
 
     /// <summary>The application owns all other sections, so only those of <c>silo.json</c> are reported.</summary>
-    private static List<string> FindIneffectiveKeys(ServerConfiguration configuration)
-    {
-        SettingsReader reader = new(configuration);
-        reader.Read(SiloFactsSettings.Section, new SiloFactsSettings());
-        reader.Read(GridConstants.ConfigurationSection, new GridOptions());
-        foreach (IConfigurationSection entry in configuration.Root.GetSection(ClusteringSettings.Section).GetChildren())
-        {
-            if (SettingsCatalog.Find(entry.Path) is not null)
-                reader.Warnings.Add($"{entry.Path} has no effect in an application. List the seed silos in ConnectionStrings:grid.");
-        }
-
-        return reader.Warnings;
-    }
+    private static IEnumerable<string> FindServerKeys(IConfiguration configuration) =>
+        from entry in configuration.GetSection(ClusteringSettings.Section).GetChildren()
+        where SettingsCatalog.Find(entry.Path) is not null
+        select $"{entry.Path} has no effect in an application. List the seed silos in ConnectionStrings:grid.";
 
     private static GridSecurityOptions ReadSecurity(ServerConfiguration configuration, List<string> errors, List<string> warnings)
     {

@@ -29,10 +29,11 @@ internal sealed class HostSettings
     /// <summary>Reads the settings.</summary>
     /// <param name="configuration">The application's configuration.</param>
     /// <param name="tests">Detects a test server, in which the application probably runs alongside other instances.</param>
-    public HostSettings(IConfiguration configuration, TestHosts? tests = null)
+    /// <param name="reader">The reader that collects the errors and warnings, or null for a new one.</param>
+    public HostSettings(IConfiguration configuration, TestHosts? tests = null, SectionReader? reader = null)
     {
         _configuration = configuration;
-        _reader = new SectionReader(configuration);
+        _reader = reader ?? new SectionReader(configuration);
         Silo = _reader.Read(SiloFactsSettings.Section, new SiloFactsSettings());
         Grid = _reader.Read(GridConstants.ConfigurationSection, new GridOptions());
         _connection = ConnectionText.NameIn(configuration);

@@ -36,7 +36,7 @@ internal class SectionReader(IConfiguration configuration)
             else if (!properties.TryGetValue(entry.Key, out PropertyInfo? property))
                 Warnings.Add(DescribeUnknown(section, entry, properties.Keys));
             else if (entry.Value is not { } text)
-                Errors.Add($"{section}:{property.Name} must be a single value, not a section{From(entry)}.");
+                Errors.Add($"{section}:{property.Name} must be a single value, not a section{From(entry)}.{NullHint(entry)}");
             else if (TryConvert(IsPassword(property) ? text : text.Trim(), property.PropertyType) is { } value)
                 property.SetValue(target, value);
             else
@@ -52,6 +52,9 @@ internal class SectionReader(IConfiguration configuration)
         foreach ((string name, IReadOnlyList<IConfigurationSection> settings) in KeyspaceSection.Of(section, Errors))
             grid.Keyspaces[name] = Set($"{section.Path}:{name}", settings, new KeyspaceLimits());
     }
+
+    /// <summary>A .NET host cannot distinguish <c>null</c> in a JSON file from an empty section.</summary>
+    private static string NullHint(IConfigurationSection entry) => entry.GetChildren().Any() ? "" : " If it is null, remove the key.";
 
     /// <summary>Spaces are part of a password.</summary>
     private static bool IsPassword(PropertyInfo property) => property.IsDefined(typeof(PasswordPropertyTextAttribute));

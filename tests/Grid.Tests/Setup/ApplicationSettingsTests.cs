@@ -39,7 +39,7 @@ public sealed class ApplicationSettingsTests : IDisposable
     {
         Write(Production, """
             {
-              "Grid": { "Profile": "Production", "Replikas": 2, "FlushMs": "soon" },
+              "Grid": { "Profile": "Production", "Replikas": 2, "FlushMs": "soon", "Weight": null },
               "Silo": { "SiloPort": 0, "HttpPort": 8080 },
               "Security": { "Certficate": "silo.crt" },
               "Clustering": { "Silos": "a,b,c" },
@@ -54,6 +54,7 @@ public sealed class ApplicationSettingsTests : IDisposable
         [
             "Grid:FlushMs is 'soon'", "Grid:DataDirectory", "silos in ConnectionStrings:grid", "A fixed Silo:SiloPort", "Encryption",
             "Did you mean Grid:Replicas?", "Silo:HttpPort is not", "Did you mean Security:Certificate?", "Clustering:Silos has no effect",
+            "Grid:Weight must be a single value, not a section. If it is null",
         ];
         Assert.All(expected, part => Assert.Contains(part, all, StringComparison.Ordinal));
     }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Status;
@@ -115,6 +116,13 @@ internal static class DoctorCommand
             SiloChecks.Check(silos, NameOf, findings);
             foreach (SiloExamination silo in silos.Where(static silo => silo is { Problem: null, StopGraceSeconds: > 0 }))
                 CheckDrain(silo, $"{NameOf(silo.Silo)}: ", findings);
+        }
+        catch (CommandException refused) when (refused.InnerException is { } cause && ClientLogin.RefusalIn(cause) is not null)
+        {
+            findings.Add(isExpected ? Severity.Error : Severity.Warning, "cluster.unreachable",
+                $"The cluster was not checked: {refused.Message}",
+                "Use the settings of a user with the view permission, or let an administrator authorize the silos' certificate: " +
+                $"grid user add {(settings.Security.Name.Length > 0 ? settings.Security.Name : "NAME")} '*=view' --certificate");
         }
         catch (CommandException unreachable) when (unreachable.ExitCode == ExitCode.Unreachable)
         {

@@ -1,0 +1,181 @@
+using System.Security.Cryptography;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Grid.Client.Security;
+using Grid.Server.Commands.Certificates;
+using Grid.Server.Configuration;
+using Grid.Silo;
+
+namespace Grid.Server.Commands.Init;
+
+/// <summary>Writes the directory of a new cluster: settings, certificates, credentials and the files that start the silos.</summary>
+internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files)
+{
+    public const string DefaultName = "grid-cluster";
+    public const string ApplicationFile = "appsettings.Production.json";
+
+    /// <summary>The name of the first user, and of the directory with that user's credentials.</summary>
+    public const string Administrator = "admin";
+
+    /// <summary>The directory with the certificate authority.</summary>
+    public const string Certificates = "certificates";
+
+    /// <summary>The directory with the certificate that all instances of an application share.</summary>
+    public const string ApplicationCertificates = "silo";
+
+    /// <summary>The data directory on a host or in a container.</summary>
+    public const string DataPath = "/var/lib/grid";
+
+    /// <summary>The time that a silo may take to stop: the default drain and the shutdown after it, rounded up.</summary>
+    public const int StopSeconds = 60;
+
+    private const int CertificateDays = 365;
+    private const int SecretLength = 32;
+
+    /// <summary>The percentage of the memory for all silos on one machine.</summary>
+    private const int SharedMemoryPercent = 75;
+
+    private static readonly JsonSerializerOptions Readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private string Authority => Path.Combine(root, Certificates);
+
+    private string Gateways => $"gateways={plan.ListWith(plan.Ports.Gateway)}";
+
+    /// <summary>Writes all files or none.</summary>
+    /// <param name="plan">The cluster.</param>
+    /// <param name="output">The full path of the cluster's directory, or of the application's.</param>
+    /// <returns>The cluster's directory.</returns>
+    /// <exception cref="CommandException">A file exists or cannot be written.</exception>
+    public static string Write(ClusterPlan plan, string output)
+    {
+        output = Path.TrimEndingDirectorySeparator(output);
+        bool isApplication = plan.Runner == SiloRunner.Application;
+        string root = isApplication ? Path.Combine(output, DefaultName) : output;
+        try
+        {
+            if (isApplication && Path.Combine(output, ApplicationFile) is var settings && Path.Exists(settings))
+                throw Exists(settings, "Write to another directory with --output, and merge the new settings into your file.");
+            if (Path.Exists(root) && (!Directory.Exists(root) || Directory.EnumerateFileSystemEntries(root).Any()))
+                throw Exists(root, "It may hold the keys and data of a cluster. Choose another directory with --output.");
+            using NewFiles files = new();
+            new ClusterFiles(plan, root, files).WriteAll();
+            files.Commit();
+            return root;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(ExitCode.Failed, $"cannot create {root}: {failure.Message}", failure);
+        }
+    }
+
+    private static CommandException Exists(string path, string advice) =>
+        new(ExitCode.Failed, $"{path} already exists, so nothing was written. {advice}");
+
+    private static JsonObject SecurityWith(string certificate) => new() { ["Certificate"] = certificate, ["Name"] = CertificateDirectory.SiloName };
+
+    private void WriteAll()
+    {
+        // This comes first, so that a concurrent command fails before it has written anything else.
+        files.Write(root, ".gitignore", "# This directory holds private keys.\n*", NewFiles.Public);
+        CertificateDirectory authority = new(files.CreateDirectory(Authority), TimeProvider.System);
+        authority.Initialize([.. plan.Hosts], CertificateDays);
+        authority.Issue(Administrator, isSilo: false, [], CertificateDays);
+
+        string administrator = Path.Combine(root, Administrator);
+        CopyCertificate(Administrator, administrator);
+        JsonObject client = new()
+        {
+            ["ConnectionStrings"] = new JsonObject { ["grid"] = Gateways },
+            ["Security"] = SecurityWith($"{Administrator}.crt"),
+        };
+        files.Write(administrator, ServerConfiguration.FileName, client.ToJsonString(Readable));
+        if (plan.Runner == SiloRunner.Application)
+            WriteApplication();
+        else
+            WriteServers(administrator);
+    }
+
+    /// <summary>The administrator has only a certificate, so that the settings hold no secret and can be committed.</summary>
+    private void WriteApplication()
+    {
+        CopyCertificate("silo", Path.Combine(root, ApplicationCertificates));
+        JsonObject security = SecurityWith($"{DefaultName}/{ApplicationCertificates}/silo.crt");
+        security["Administrator"] = Administrator;
+        JsonObject settings = new()
+        {
+            ["ConnectionStrings"] = new JsonObject { ["grid"] = $"silos={plan.ListWith(plan.Ports.Silo)};{Gateways}" },
+            ["Silo"] = new JsonObject { ["SiloPort"] = plan.Ports.Silo, ["GatewayPort"] = plan.Ports.Gateway },
+            ["Grid"] = GridWith(plan.IsOnOneMachine ? $"{DefaultName}/data" : DataPath),
+            ["Security"] = security,
+        };
+        files.Write(Path.GetDirectoryName(root)!, ApplicationFile, settings.ToJsonString(Readable), NewFiles.Public);
+    }
+
+    private void WriteServers(string administrator)
+    {
+        string password = RandomNumberGenerator.GetHexString(SecretLength, lowercase: true);
+        string token = RandomNumberGenerator.GetHexString(SecretLength, lowercase: true);
+        string hash = PasswordHash.Of(password);
+        files.Write(administrator, "password", password);
+        files.Write(administrator, "token", token);
+        for (int silo = 0; silo < plan.Hosts.Count; silo++)
+            WriteServer(silo, hash, token);
+        files.Write(root, "start", StartScripts.Start(plan), NewFiles.Executable);
+        if (plan.Runner == SiloRunner.Script)
+            files.Write(root, "stop", StartScripts.Stop(plan), NewFiles.Executable);
+        if (plan.Runner == SiloRunner.Compose)
+            files.Write(root, "compose.yaml", ServiceFiles.Compose(plan), NewFiles.Public);
+    }
+
+    private void WriteServer(int silo, string passwordHash, string token)
+    {
+        string host = plan.Hosts[silo];
+        string folder = Path.Combine(root, "silos", ClusterPlan.FolderOf(host));
+        string localData = Path.Combine(root, "data", ClusterPlan.FolderOf(host));
+        JsonObject security = SecurityWith("silo.crt");
+        security["Administrator"] = Administrator;
+        security["AdministratorPassword"] = passwordHash;
+        JsonObject settings = new()
+        {
+            ["Silo"] = new JsonObject
+            {
+                ["Name"] = host,
+                ["Address"] = host,
+                ["SiloPort"] = plan.Ports.Silo,
+                ["GatewayPort"] = plan.Ports.Gateway,
+                ["HttpPort"] = plan.HttpPortOf(silo),
+                ["StopGraceSeconds"] = StopSeconds,
+            },
+            ["Clustering"] = new JsonObject { ["Provider"] = nameof(ClusteringProvider.Embedded), ["Silos"] = plan.ListWith(plan.Ports.Silo) },
+            ["Grid"] = GridWith(plan.Runner == SiloRunner.Script ? localData : DataPath),
+            ["Security"] = security,
+            ["Admin"] = new JsonObject { ["Token"] = token },
+        };
+        files.Write(folder, ServerConfiguration.FileName, settings.ToJsonString(Readable));
+        CopyCertificate("silo", folder);
+        if (plan.Runner == SiloRunner.Systemd)
+        {
+            files.Write(folder, "grid.service", ServiceFiles.SystemdUnit, NewFiles.Public);
+            files.Write(folder, "install", StartScripts.Install, NewFiles.Executable);
+        }
+        else
+        {
+            files.CreateDirectory(localData);
+        }
+    }
+
+    private JsonObject GridWith(string dataDirectory)
+    {
+        JsonObject grid = new() { ["Profile"] = nameof(GridProfile.Production), ["DataDirectory"] = dataDirectory };
+        if (plan.IsOnOneMachine)
+            grid["MemoryMax"] = $"{Math.Max(1, SharedMemoryPercent / plan.Hosts.Count)}%";
+        return grid;
+    }
+
+    private void CopyCertificate(string name, string folder)
+    {
+        foreach (string file in new[] { $"{name}.crt", $"{name}.key", "ca.crt" })
+            files.Write(folder, file, File.ReadAllText(Path.Combine(Authority, file)));
+    }
+}

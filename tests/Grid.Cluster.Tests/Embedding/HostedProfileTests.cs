@@ -1,0 +1,80 @@
+using Grid.Client;
+using Grid.OrleansProviders;
+using Grid.Silo;
+using Grid.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Embedding;
+
+/// <summary>Tests <c>Grid:Profile</c> in an application.</summary>
+public sealed class HostedProfileTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Production_in_code_refuses_to_start_and_lists_what_is_missing()
+    {
+        using IHost host = EmbeddedHost.Build(
+            static builder => builder.AddGrid(static grid => grid.Profile = GridProfile.Production), "Silo:SiloPort=0", "Silo:GatewayPort=0");
+
+        string message = (await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync(Token))).Message;
+
+        Assert.All(
+            ["Grid:DataDirectory", "Silo:SiloPort", "3 different silos in ConnectionStrings:grid", "Security:Certificate"],
+            part => Assert.Contains(part, message, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_application_with_the_production_profile_can_be_tested_in_process()
+    {
+        using IHost host = EmbeddedHost.Build(static builder => builder.AddGrid().Services.AddInProcessGrid(), "Grid:Profile=Production");
+        await host.StartAsync(Token);
+
+        IKeyspace<string, string> orders = EmbeddedHost.GridOf(host).GetKeyspace<string, string>("orders");
+        await orders.SetAsync("a", "1", cancellationToken: Token);
+
+        Assert.True(await orders.ExistsAsync("a", cancellationToken: Token));
+    }
+
+    [Fact]
+    public async Task A_full_cache_evicts_from_a_keyspace_without_settings_but_not_grain_state()
+    {
+        const int Pages = 400;
+        using InProcessGrid grid = new(configure: static options =>
+        {
+            options.Profile = GridProfile.Cache;
+            options.ShardCount = 2;
+            options.MemoryMax = "16MiB";
+        });
+        IKeyspace<int, byte[]> states = grid.GetKeyspace<int, byte[]>("orleans:Default");
+        IKeyspace<int, byte[]> pages = grid.GetKeyspace<int, byte[]>("pages");
+        byte[] value = new byte[64 << 10];
+        await states.SetAsync(0, value, cancellationToken: Token);
+
+        for (int page = 0; page < Pages; page++)
+            await pages.SetAsync(page, value, cancellationToken: Token);
+
+        Assert.InRange((await pages.GetStatisticsAsync(cancellationToken: Token)).Entries, 1, Pages - 1);
+        Assert.True(await states.ExistsAsync(0, cancellationToken: Token));
+        Assert.Equal(KeyspaceEviction.LeastRecentlyUsed, (await grid.GetKeyspaceSettingsAsync("pages", Token)).Eviction);
+    }
+
+    [Fact]
+    public void A_cache_refuses_to_evict_grain_state_in_a_keyspace_with_another_name()
+    {
+        Assert.Throws<OptionsValidationException>(() => ReadStorageOptions("Grid:Profile=Cache"));
+        Assert.NotNull(ReadStorageOptions("Grid:Profile=Cache", "Grid:Keyspaces:carts:Eviction=None"));
+
+        static GridGrainStorageOptions ReadStorageOptions(params string[] settings)
+        {
+            using IHost host = EmbeddedHost.Build(
+                static builder => builder.AddGrid().UseOrleans(
+                    static silo => silo.AddGridGrainStorage("carts", static storage => storage.Keyspace = "carts")),
+                settings);
+            return host.Services.GetRequiredService<IOptionsMonitor<GridGrainStorageOptions>>().Get("carts");
+        }
+    }
+}
