@@ -30,6 +30,10 @@ drainSeconds: 300
 # How long a stopping pod keeps serving, so that DNS removes it first.
 preStopSeconds: 5
 
+# Grid:Profile: Auto, Production, Cache or None. Production requires disk.enabled, and tls.enabled or settings.Security.AllowInsecure. Auto
+# selects it as soon as the release has those, unless allowUnsafe is set or MemoryMax is removed. The settings below override the profile.
+profile: Auto
+
 # The content of silo.json; see src/Grid.Server/Configuration/REFERENCE.md. The silos reload a changed setting, or are restarted one at a
 # time if the setting requires it.
 settings:

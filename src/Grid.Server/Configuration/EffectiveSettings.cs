@@ -46,7 +46,8 @@ internal static class EffectiveSettings
         if (configuration.Root[connectionKey] is { } connection)
         {
             _ = ConnectionText.Parse(connection, forSilo: true, out string? problem);
-            yield return new EffectiveSetting(connectionKey, problem is null ? connection : Mask, configuration.OriginOf(connectionKey).ToString());
+            string shown = problem is null ? connection : Mask;
+            yield return new EffectiveSetting(connectionKey, shown, configuration.OriginOf(connectionKey).ToString());
         }
 
         string[] asWritten = [$"{GridConstants.ConfigurationSection}:{nameof(GridOptions.Keyspaces)}", .. SettingsCatalog.ForeignSections];

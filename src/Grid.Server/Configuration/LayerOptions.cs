@@ -45,7 +45,7 @@ internal sealed class LayerOptions
         return isApplication ? ServerConfiguration.LoadApplication(file, overrides) : ServerConfiguration.Load(file, overrides);
     }
 
-    /// <summary>A file of <c>grid serve</c> can have an application's name. It then has a <c>Clustering</c> section instead of a connection string.</summary>
+    /// <summary>A file of <c>grid serve</c> can have an application's name. Its <c>Clustering</c> section identifies it.</summary>
     private static bool IsApplicationFile(string? file)
     {
         if (file is null || !ApplicationSettings.HasApplicationName(file))

@@ -260,7 +260,9 @@ internal sealed class ServerSettings
         GridOptions grid, GridSecurityOptions security, ClusteringSettings clustering, IPAddress? address)
     {
         bool isEmbedded = clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Embedded);
-        IEnumerable<HostPort> seeds = SilosOf(clustering).Select(static seed => HostPort.Parse(seed, ConnectionText.SiloPort)).OfType<HostPort>();
+        IEnumerable<HostPort> seeds = SilosOf(clustering)
+            .Select(static seed => HostPort.Parse(seed, ConnectionText.SiloPort))
+            .OfType<HostPort>();
         return new ProductionRequirements
         {
             Grid = grid,
@@ -296,7 +298,8 @@ internal sealed class ServerSettings
     }
 
     /// <summary>Locates the certificate files and validates the <c>Security</c> section.</summary>
-    internal static void CheckSecurity(List<string> errors, List<string> warnings, GridSecurityOptions security, ServerConfiguration configuration)
+    internal static void CheckSecurity(
+        List<string> errors, List<string> warnings, GridSecurityOptions security, ServerConfiguration configuration)
     {
         security.Certificate = configuration.Locate(security.Certificate);
         security.Key = configuration.Locate(security.Key);

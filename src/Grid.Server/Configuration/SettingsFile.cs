@@ -33,7 +33,7 @@ internal static class SettingsFile
         }
     }
 
-    /// <summary>Returns the values that a .NET host reads from a file. Its parser accepts fewer encodings, and keeps <c>null</c> values.</summary>
+    /// <summary>Returns the values that a .NET host reads from a file. Its parser is stricter about encodings and nulls.</summary>
     /// <exception cref="CommandException">The file is unreadable or is not a JSON object.</exception>
     public static Dictionary<string, string?> ReadAsApplication(string path)
     {

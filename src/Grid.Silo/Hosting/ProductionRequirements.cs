@@ -58,7 +58,7 @@ internal sealed record ProductionRequirements
             yield return "Encryption: set Security:Certificate, or set Security:AllowInsecure to true if the network is trusted.";
     }
 
-    /// <summary>Counts entries and not addresses. A name resolves to fewer addresses during an outage, when silos must be able to start.</summary>
+    /// <summary>Counts entries, because a name resolves to fewer addresses during an outage, when silos must still start.</summary>
     private string? CheckSeeds()
     {
         if (Seeds is null || Grid.Replicas == 0)

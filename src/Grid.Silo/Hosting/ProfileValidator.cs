@@ -8,7 +8,7 @@ using Orleans.Configuration;
 
 namespace Grid.Silo.Hosting;
 
-/// <summary>Checks <see cref="ProductionRequirements"/> before a silo starts, against the options that the host's code has also changed.</summary>
+/// <summary>Checks <see cref="ProductionRequirements"/> before a silo starts, including the options that are set in code.</summary>
 internal sealed class ProfileValidator(IOptions<GridOptions> grid, IServiceProvider services) : IConfigurationValidator
 {
     /// <exception cref="OrleansConfigurationException">A required setting is missing.</exception>

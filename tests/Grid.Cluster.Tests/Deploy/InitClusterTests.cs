@@ -47,24 +47,23 @@ public sealed class InitClusterTests : IDisposable
         _home.Dispose();
     }
 
-    [Theory]
-    [InlineData("")]
-    [InlineData("--systemd")]
-    public async Task Three_commands_start_a_secure_cluster_that_survives_the_death_of_all_silos(string option)
+    [Fact]
+    public async Task The_start_script_installs_services_that_survive_the_death_of_all_silos()
     {
         WriteHostPrograms();
+
+        string restart = await StartKillAndRestartAsync("--systemd", Ports.Row(5));
+
+        Assert.Contains("Keeping the existing", restart, StringComparison.Ordinal);
+        Assert.Equal(3, Directory.GetFiles(_home.Sub("hosts"), "*.key", SearchOption.AllDirectories).Length);
+    }
+
+    [Fact]
+    public async Task Three_commands_start_a_secure_cluster_that_survives_the_death_of_all_silos()
+    {
         int[] ports = Ports.Row(5);
-        string[] commands = ReadCommands();
-        Assert.Equal(3, commands.Length);
-        commands[0] += $" {option} --silo-port {ports[0]} --gateway-port {ports[1]} --http-port {ports[2]}";
-        foreach (string command in commands)
-            (await RunAsync(command)).Expect(ExitCode.Done);
-        await PersistAsync("order", "42");
+        await StartKillAndRestartAsync("", ports);
 
-        Assert.Equal(3, KillSilos());
-        (await RunAsync(commands[1])).Expect(ExitCode.Done);
-
-        Assert.Equal("42", (await RunAsync($"grid get order {AsAdministrator}")).Expect(ExitCode.Done).Output.Trim());
         string gateway = $"-g 127.0.0.1:{ports[1]}";
         (await RunAsync($"grid get order {gateway} --timeout 5")).Expect(ExitCode.Unreachable);
         CommandOutcome stranger = await RunAsync(
@@ -75,7 +74,8 @@ public sealed class InitClusterTests : IDisposable
         CommandOutcome refused = (await RunAsync(doctor)).Expect(ExitCode.No);
         string advice = refused.Output.Split('\n').Single(static line => line.Contains("grid user add", StringComparison.Ordinal));
         (await RunAsync($"{advice.Split(": ")[^1]} {AsAdministrator}")).Expect(ExitCode.Done);
-        Assert.Contains("[replicas.silos]", (await RunAsync($"{doctor} --allow-warnings")).Expect(ExitCode.Done).Output, StringComparison.Ordinal);
+        CommandOutcome examined = (await RunAsync($"{doctor} --allow-warnings")).Expect(ExitCode.Done);
+        Assert.Contains("[replicas.silos]", examined.Output, StringComparison.Ordinal);
 
         // The administrator's settings and the writes do not depend on the first host.
         Assert.Equal(1, KillSilos("127.0.0.1"));
@@ -94,6 +94,23 @@ public sealed class InitClusterTests : IDisposable
                 .Replace(Built, "grid", StringComparison.Ordinal)),
     ];
 
+    /// <returns>The output of the second start.</returns>
+    private async Task<string> StartKillAndRestartAsync(string option, int[] ports)
+    {
+        string[] commands = ReadCommands();
+        Assert.Equal(3, commands.Length);
+        commands[0] += $" {option} --silo-port {ports[0]} --gateway-port {ports[1]} --http-port {ports[2]}";
+        foreach (string command in commands)
+            (await RunAsync(command)).Expect(ExitCode.Done);
+        await PersistAsync("order", "42");
+
+        Assert.Equal(3, KillSilos());
+        CommandOutcome restart = (await RunAsync(commands[1])).Expect(ExitCode.Done);
+
+        Assert.Equal("42", (await RunAsync($"grid get order {AsAdministrator}")).Expect(ExitCode.Done).Output.Trim());
+        return restart.Output;
+    }
+
     private void WriteHostPrograms()
     {
         foreach ((string name, string script) in HostPrograms)
@@ -111,7 +128,8 @@ public sealed class InitClusterTests : IDisposable
         CancellationToken token = TestContext.Current.CancellationToken;
         string file = Path.Combine(_home.Sub(Clone), "grid-cluster", "admin", "silo.json");
         ServerSettings settings = ServerSettings.Read(ServerConfiguration.Load(file, Overrides.Parse([], [])));
-        await using ClusterConnection cluster = await ClusterConnection.OpenAsync(ConnectPlan.Make(settings, [], Until.Limit, verbose: false), token);
+        ConnectPlan plan = ConnectPlan.Make(settings, [], Until.Limit, verbose: false);
+        await using ClusterConnection cluster = await ClusterConnection.OpenAsync(plan, token);
         await cluster.Grid.GetKeyspace<string, string>("default", new KeyspaceOptions { Durability = Durability.Persisted })
             .SetAsync(key, value, cancellationToken: token);
     }

@@ -60,7 +60,7 @@ public sealed class OverlayEqualityTests : IDisposable
     /// <summary>Returns one line for each field.</summary>
     private static string[] Normalize(Manifests manifests)
     {
-        // The chart names the provider, limits the memory, and sets the heap limit that .NET would otherwise compute.
+        // The chart names the provider and the profile, limits the memory, and sets the heap limit that .NET would otherwise compute.
         JsonNode settings = manifests.Settings;
         settings["Clustering"]!.AsObject().Remove("Provider");
         settings["Grid"]!.AsObject().Remove("MemoryMax");
@@ -68,7 +68,7 @@ public sealed class OverlayEqualityTests : IDisposable
         manifests.OfKind("ConfigMap").Single()["data"] = settings;
         manifests.Container["env"]!.AsArray().RemoveAll(static variable => (string?)variable!["name"] switch
         {
-            "DOTNET_GCHeapHardLimit" or "GRID__Clustering__Provider" => true,
+            "DOTNET_GCHeapHardLimit" or "GRID__Clustering__Provider" or "GRID__Grid__Profile" => true,
             "GRID__Clustering__ConnectionString" => (bool?)variable["valueFrom"]!["secretKeyRef"]!["optional"] == true,
             _ => false,
         });

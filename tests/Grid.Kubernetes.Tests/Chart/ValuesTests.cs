@@ -48,6 +48,29 @@ public sealed class ValuesTests
     }
 
     [Theory]
+    [InlineData("tls.enabled=true", "Production")]
+    [InlineData("tls.enabled=true,profile=null", "Production")]
+    [InlineData("settings.Security.AllowInsecure=true", "Production")]
+    [InlineData("profile=Cache", "Cache")]
+    [InlineData("tls.enabled=true,profile=None", null)]
+    [InlineData("tls.enabled=false", null)]
+    [InlineData("tls.enabled=true,settings.Grid.MemoryMax=null", null)]
+    [InlineData("tls.enabled=true,disk.enabled=false,metadataStore.provider=Redis,metadataStore.secretName=store", null)]
+    public async Task The_profile_is_selected_only_if_the_pod_itself_meets_its_requirements(string values, string? profile)
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", values);
+        Dictionary<string, string?> variables = chart.Container["env"]!.AsArray()
+            .ToDictionary(static variable => (string)variable!["name"]!, static variable => variable!["value"]?.ToString());
+
+        Assert.Equal(profile, variables.GetValueOrDefault("GRID__Grid__Profile"));
+        Assert.Null(chart.Settings["Grid"]!["Profile"]);
+        if (profile != "Production")
+            return;
+        Assert.Contains("GRID__Grid__DataDirectory", variables.Keys);
+        Assert.NotEqual(variables.ContainsKey("GRID__Security__Certificate"), variables.ContainsKey("GRID__Security__AllowInsecure"));
+    }
+
+    [Theory]
     [InlineData("replicas=6", false)]
     [InlineData("autoscaling.enabled=true", false)]
     [InlineData("backup.enabled=true", false)]
@@ -64,6 +87,8 @@ public sealed class ValuesTests
     [InlineData("settings.Clustering.Voters=2", "/Voters")]
     [InlineData("memory=256Mi", "at least 512Mi")]
     [InlineData("fullnameOverride=my.grid", "must start with a letter")]
+    [InlineData("profile=Production,disk.enabled=false", "requires disk.enabled=true and tls.enabled=true")]
+    [InlineData("settings.Grid.Profile=Cache", "Use profile instead")]
     [InlineData("replicas=2", "2 silos cannot hold 3 copies")]
     [InlineData("settings.Grid.MinInSync=3", "every write would be rejected")]
     [InlineData("autoscaling.enabled=true,autoscaling.maxReplicas=5", "less than autoscaling.minReplicas")]

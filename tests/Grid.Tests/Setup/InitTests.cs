@@ -94,7 +94,8 @@ public sealed class InitTests : IDisposable
     {
         ClusterFiles.Write(Plan("127.0.0.1 127.0.0.2 127.0.0.3", SiloRunner.Application), Output);
 
-        ServerConfiguration configuration = ServerConfiguration.LoadApplication(Path.Combine(Output, ClusterFiles.ApplicationFile), Overrides.Parse([], []));
+        string file = Path.Combine(Output, ClusterFiles.ApplicationFile);
+        ServerConfiguration configuration = ServerConfiguration.LoadApplication(file, Overrides.Parse([], []));
         ServerSettings settings = ServerSettings.TryRead(configuration, out _, out List<SettingWarning> warnings, startsSilo: true)!;
 
         Assert.Empty(warnings);
@@ -136,7 +137,8 @@ public sealed class InitTests : IDisposable
 
     private static string Refusal(Func<object> action) => Assert.Throws<CommandException>(action).Message;
 
-    private static ServerConfiguration Load(string folder) => ServerConfiguration.Load(Path.Combine(folder, "silo.json"), Overrides.Parse([], []));
+    private static ServerConfiguration Load(string folder) =>
+        ServerConfiguration.Load(Path.Combine(folder, "silo.json"), Overrides.Parse([], []));
 
     private static ClusterPlan Plan(string hosts, SiloRunner? runner = null, ClusterPorts? ports = null) => ClusterPlan.Create(
         [hosts],

@@ -4,6 +4,7 @@ using Grid.Client.Hosting;
 using Grid.Server;
 using Grid.Server.Configuration;
 using Grid.Silo;
+using Grid.Silo.Grains;
 using Grid.Silo.Hosting;
 using Grid.Silo.Operators;
 using Grid.Storage;
@@ -39,7 +40,8 @@ public sealed class ProfileTests
         GridOptions before = new() { MinInSync = 0, BootstrapSilos = 1, MemoryMax = "", Profile = GridProfile.Production };
         GridOptions after = Start([.. Complete, "Grid:MinInSync=0", "Grid:BootstrapSilos=1", "Grid:MemoryMax="]).Grid;
 
-        Assert.All([before, after], static grid => Assert.Equal((2, 0, 1, ""), (grid.Replicas, grid.MinInSync, grid.BootstrapSilos, grid.MemoryMax)));
+        Assert.All([before, after], static grid =>
+            Assert.Equal((2, 0, 1, ""), (grid.Replicas, grid.MinInSync, grid.BootstrapSilos, grid.MemoryMax)));
         Assert.Equal(0, Start([.. Complete, "Grid:Replicas=0", "Clustering:Silos="]).Grid.MinInSync);
     }
 
@@ -153,7 +155,9 @@ public sealed class ProfileTests
     [InlineData(GridProfile.Cache, "10.0.0.2:11111@7", false)]
     public void The_status_of_several_machines_asks_for_a_profile(GridProfile profile, string other, bool isReported)
     {
-        List<string> warnings = StatusReport.Warnings(new GridOptions { Profile = profile }, [], [new("10.0.0.1:11111@5", null), new(other, null)], []);
+        SiloAnswer[] silos = [new("10.0.0.1:11111@5", null), new(other, null)];
+
+        List<string> warnings = StatusReport.Warnings(new GridOptions { Profile = profile }, [], silos, []);
 
         Assert.Equal(isReported, warnings.Contains(ProfileNotice.Text));
     }

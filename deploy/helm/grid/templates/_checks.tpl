@@ -20,6 +20,9 @@
 {{- if ge (int $v.settings.Grid.MinInSync) $copies -}}
   {{- fail "settings.Grid.MinInSync exceeds settings.Grid.Replicas, so every write would be rejected. Lower it." -}}
 {{- end -}}
+{{- if and (eq (include "grid.profile" .) "Production") (include "grid.missingForProduction" .) -}}
+  {{- fail (printf "profile is Production, which requires %s." (include "grid.missingForProduction" .)) -}}
+{{- end -}}
 {{- if and $v.resp.discovery (not $v.resp.enabled) -}}
   {{- fail "resp.discovery requires resp.enabled." -}}
 {{- end -}}
@@ -95,7 +98,7 @@
 {{- $catalog := .Files.Get "silo-settings.yaml" | fromYaml -}}
 {{- $owners := dict
   "Silo:Name" "" "Silo:Address" "" "Silo:Zone" "" "Silo:SiloPort" "" "Silo:GatewayPort" "" "Silo:HttpPort" "" "Silo:HttpAddress" ""
-  "Clustering:Silos" "" "Clustering:FirstSilo" "" "Security:Name" ""
+  "Clustering:Silos" "" "Clustering:FirstSilo" "" "Security:Name" "" "Grid:Profile" "profile"
   "Silo:StopGraceSeconds" "drainSeconds" "Grid:DrainMs" "drainSeconds" "Grid:BootstrapSilos" "replicas" "Grid:DataDirectory" "disk.enabled"
   "Grid:RespPort" "resp.enabled" "Grid:RespAddress" "resp.enabled" "Security:Certificate" "tls.enabled" "Security:Encryption" "tls.mode"
   "Grid:RespClusterPort" "resp.discovery" "Grid:RespSentinelPort" "resp.discovery"

@@ -47,6 +47,30 @@ is removed. Only 'helm template', which cannot read that number, omits the field
 {{- end -}}
 {{- end -}}
 
+{{/* The values that the Production profile requires and this release lacks, or nothing. */}}
+{{- define "grid.missingForProduction" -}}
+{{- $missing := list -}}
+{{- if not .Values.disk.enabled -}}
+  {{- $missing = append $missing "disk.enabled=true" -}}
+{{- end -}}
+{{- if not (or .Values.tls.enabled (dig "Security" "AllowInsecure" false .Values.settings)) -}}
+  {{- $missing = append $missing "tls.enabled=true (or settings.Security.AllowInsecure=true if the network is trusted)" -}}
+{{- end -}}
+{{- join " and " $missing -}}
+{{- end -}}
+
+{{/* Auto selects Production only if that changes no setting and every silo can start, so that it is safe in an upgrade. */}}
+{{- define "grid.profile" -}}
+{{- $profile := .Values.profile | default "Auto" -}}
+{{- if ne $profile "Auto" -}}
+{{- $profile -}}
+{{- else if or (include "grid.missingForProduction" .) .Values.allowUnsafe (not (get .Values.settings.Grid "MemoryMax")) -}}
+None
+{{- else -}}
+Production
+{{- end -}}
+{{- end -}}
+
 {{/* silo.json: the user's settings and the derived ones. */}}
 {{- define "grid.settings" -}}
 {{- $name := include "grid.name" . -}}

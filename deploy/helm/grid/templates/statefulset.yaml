@@ -71,6 +71,16 @@ spec:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
             - name: DOTNET_GCHeapHardLimit
               value: {{ include "grid.heapLimit" . | quote }}
+            {{- /* The profile and its requirements are all variables, because a pod that is not updated yet can restart with the new file. */}}
+            {{- $profile := include "grid.profile" . }}
+            {{- if ne $profile "None" }}
+            - name: GRID__Grid__Profile
+              value: {{ $profile }}
+            {{- end }}
+            {{- if and (eq $profile "Production") (not .Values.tls.enabled) }}
+            - name: GRID__Security__AllowInsecure
+              value: "true"
+            {{- end }}
             {{- if .Values.disk.enabled }}
             - name: GRID__Grid__DataDirectory
               value: /var/lib/grid

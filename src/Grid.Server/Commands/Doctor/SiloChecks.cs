@@ -18,7 +18,7 @@ internal static class SiloChecks
     private const int DescriptorsMin = 4096;
 
     /// <summary>Settings that may differ between silos.</summary>
-    private static readonly string[] OwnSettings = ["Weight", "DataDirectory", "RespAddress", "RespAdvertisedHost", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory"];
+    private static readonly string[] OwnSettings = ["Weight", "DataDirectory", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory"];
 
     public static void Check(IReadOnlyList<SiloExamination> silos, Func<string, string> nameOf, Findings findings)
     {
@@ -47,7 +47,8 @@ internal static class SiloChecks
         if (answered.Length > 0 && answered.All(static silo => silo is { Users: 0, Encryption.Length: > 0 }))
             findings.Note("security.users", "The cluster has no users, so any client with a certificate from its authority has full access.",
                 "Add users if anyone other than silos and operators has such a certificate (src/docs/operating/users.md).");
-        bool lacksProfile = answered.Any(static silo => silo.Settings.GetValueOrDefault(nameof(GridOptions.Profile)) == nameof(GridProfile.None));
+        bool lacksProfile = answered.Any(static silo =>
+            silo.Settings.GetValueOrDefault(nameof(GridOptions.Profile)) == nameof(GridProfile.None));
         if (lacksProfile && ProfileNotice.AreOnSeveralMachines(silos.Select(static silo => silo.Silo)))
             findings.Note("profile.none", ProfileNotice.Problem, ProfileNotice.Remedy);
         CheckSame("version.mix", "Grid builds", answered, static silo => silo.Version, nameOf,

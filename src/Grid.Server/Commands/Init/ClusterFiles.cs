@@ -36,7 +36,8 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     /// <summary>The percentage of the memory for all silos on one machine.</summary>
     private const int SharedMemoryPercent = 75;
 
-    private static readonly JsonSerializerOptions Readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Readable =
+        new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private string Authority => Path.Combine(root, Certificates);
 
@@ -72,7 +73,8 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     private static CommandException Exists(string path, string advice) =>
         new(ExitCode.Failed, $"{path} already exists, so nothing was written. {advice}");
 
-    private static JsonObject SecurityWith(string certificate) => new() { ["Certificate"] = certificate, ["Name"] = CertificateDirectory.SiloName };
+    private static JsonObject SecurityWith(string certificate) =>
+        new() { ["Certificate"] = certificate, ["Name"] = CertificateDirectory.SiloName };
 
     private void WriteAll()
     {

@@ -98,7 +98,9 @@ internal sealed record ClusterPlan(
 
     private static void CheckServiceNames(string[] hosts)
     {
-        if (hosts.FirstOrDefault(static host => IPAddress.TryParse(host, out _) || host is "localhost" or ClusterFiles.Administrator) is { } host)
+        string? host = hosts.FirstOrDefault(
+            static name => IPAddress.TryParse(name, out _) || name is "localhost" or ClusterFiles.Administrator);
+        if (host is not null)
             throw Invalid($"'{host}' cannot be the name of a silo's Compose service. Use names such as silo1 silo2 silo3.");
     }
 

@@ -22,9 +22,9 @@ internal static class InitCommand
             Description = $"A new or empty directory. Default: {ClusterFiles.DefaultName}. With --embedded, the application's directory.",
             HelpName = "DIRECTORY",
         };
-        Option<bool> systemd = new("--systemd") { Description = "Run the silos as systemd services. The default, except for loopback addresses." };
-        Option<bool> compose = new("--compose") { Description = "Run the silos with Docker Compose on this machine. Each HOST names a service." };
-        Option<bool> embedded = new("--embedded") { Description = $"Write {ClusterFiles.ApplicationFile} for an application that calls AddGrid()." };
+        Option<bool> systemd = new("--systemd") { Description = "Run the silos as systemd services. The default for network hosts." };
+        Option<bool> compose = new("--compose") { Description = "Run the silos with Docker Compose. Each HOST names a service." };
+        Option<bool> embedded = new("--embedded") { Description = "Write the settings of an application that calls AddGrid()." };
         Option<int> siloPort = Port("--silo-port", "The port for other silos.", ConnectionText.SiloPort);
         Option<int> gatewayPort = Port("--gateway-port", "The port for clients.", ConnectionText.GatewayPort);
         Option<int> httpPort = Port("--http-port", "The port for health probes, metrics and the admin page.", new SiloSettings().HttpPort);
@@ -71,12 +71,13 @@ internal static class InitCommand
         string status = plan.Runner == SiloRunner.Compose
             ? $"docker compose -f {Show(root, "compose.yaml")} run --rm {ClusterFiles.Administrator} status"
             : StatusCommandOf(root);
+        string credentials = Show(root, ClusterFiles.Administrator);
         HostPort page = new(plan.Runner == SiloRunner.Compose ? "127.0.0.1" : plan.Hosts[0], plan.Ports.Http);
         return $"""
             Created a cluster of {plan.Hosts.Count} silos in {root}.
               Start       {Show(root, "start")}    # {effect}
               Check       {status}
-              Admin page  https://{page}/ as '{ClusterFiles.Administrator}'; the password and token are in {Show(root, ClusterFiles.Administrator)}
+              Admin page  https://{page}/ as '{ClusterFiles.Administrator}'; the password and token are in {credentials}
             {DescribeSecrets(root)}
             """;
     }

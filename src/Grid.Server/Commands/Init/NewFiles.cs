@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Grid.Server.Commands.Init;
 
-/// <summary>Creates files and directories that only their owner can read. Never overwrites, and removes its work unless it is committed.</summary>
+/// <summary>Creates private files and directories. Never overwrites, and removes its work unless it is committed.</summary>
 internal sealed class NewFiles : IDisposable
 {
     /// <summary>The mode of a file that holds no secret.</summary>
@@ -74,7 +74,8 @@ internal sealed class NewFiles : IDisposable
         using WindowsIdentity owner = WindowsIdentity.GetCurrent();
         DirectorySecurity access = new();
         access.SetAccessRuleProtection(isProtected: true, preserveInheritance: false);
-        access.AddAccessRule(new FileSystemAccessRule(owner.User!, FileSystemRights.FullControl, Contents, PropagationFlags.None, AccessControlType.Allow));
+        access.AddAccessRule(
+            new FileSystemAccessRule(owner.User!, FileSystemRights.FullControl, Contents, PropagationFlags.None, AccessControlType.Allow));
         return access;
     }
 }
