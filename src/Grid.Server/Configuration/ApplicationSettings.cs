@@ -1,7 +1,6 @@
 using System.Net;
 using Grid.Client;
 using Grid.Client.Hosting;
-using Grid.Silo;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
 using Orleans.Configuration;
