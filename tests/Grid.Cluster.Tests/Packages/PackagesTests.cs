@@ -59,6 +59,18 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         });
     }
 
+    [Fact]
+    public void The_packages_require_each_other_in_exactly_their_own_version()
+    {
+        XElement[] packages = [.. Directory.GetFiles(workshop.Packages, "*.nupkg").Select(Metadata)];
+        string version = Assert.Single(packages.Select(package => Text(package, "version")).Distinct());
+        XElement[] dependencies = [.. packages.Descendants()
+            .Where(element => element.Name.LocalName == "dependency")
+            .Where(dependency => dependency.Attribute("id")!.Value.StartsWith("Grid.", StringComparison.Ordinal))];
+        Assert.Contains(dependencies, dependency => dependency.Attribute("id")!.Value == "Grid.Client");
+        Assert.All(dependencies, dependency => Assert.Equal($"[{version}]", dependency.Attribute("version")!.Value));
+    }
+
     [Theory]
     [InlineData("lib/net10.0", false)]
     [InlineData("runtimes/linux-x64/lib/net10.0", true)]
