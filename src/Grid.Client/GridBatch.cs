@@ -107,9 +107,27 @@ public sealed class GridBatch
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="delta">The amount to add. It can be negative.</param>
-    /// <returns>The new value.</returns>
+    /// <returns>The new value. If it has a fraction, the batch is applied, but reading this result throws.</returns>
     public GridBatchValue<long> Increment<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, long delta = 1)
-        where TKey : notnull => new(Open(keyspace, key, out byte[] bytes).IncrementAsync(bytes, delta).AsTask());
+        where TKey : notnull => new(Open(keyspace, key, out byte[] bytes).IncrementAsync<TValue>(bytes, delta).AsTask());
+
+    /// <summary>Adds to a <see cref="decimal"/>. A missing value starts at 0.</summary>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="delta">The amount to add. It can be negative.</param>
+    /// <returns>The new value.</returns>
+    public GridBatchValue<decimal> Increment<TKey>(IKeyspace<TKey, decimal> keyspace, TKey key, decimal delta)
+        where TKey : notnull => new(Open(keyspace, key, out byte[] bytes).AddAsync(bytes, delta).AsTask());
+
+    /// <summary>Adds to a <see cref="double"/>. A missing value starts at 0.</summary>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="delta">The amount to add. It can be negative.</param>
+    /// <returns>The new value.</returns>
+    public GridBatchValue<double> Increment<TKey>(IKeyspace<TKey, double> keyspace, TKey key, double delta)
+        where TKey : notnull => new(Open(keyspace, key, out byte[] bytes).AddAsync(bytes, delta).AsTask());
 
     /// <summary>Sets the time to live of an entry.</summary>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>

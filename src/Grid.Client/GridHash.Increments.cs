@@ -12,10 +12,24 @@ public sealed partial class GridHash<TField, TValue>
     private static NumberType<TValue>? Number => NumberType<TValue>.Instance;
 
     private static ValueTask<long> AddToInteger(GridHash<TField, TValue> hash, TField field, long delta, CallOptions options, CancellationToken token) =>
-        hash.Write(hash.Command("HINCRBY"u8, field).Add(delta), Replies.Counter, null, options, token);
+        hash.Write(
+            hash.IncrementCommand("HINCRBY"u8, field, delta, AddOptions.IntegerSum).Add(delta), Replies.Counter, null, options, token);
 
     private static ValueTask<double> AddToFloat(GridHash<TField, TValue> hash, TField field, double delta, CallOptions options, CancellationToken token) =>
-        hash.Write(hash.Command("HINCRBYFLOAT"u8, field).Add(delta), Replies.FloatCounter, null, options, token);
+        hash.Write(
+            hash.IncrementCommand("HINCRBYFLOAT"u8, field, delta, AddOptions.None).Add(delta), AddCommand.DoubleSum, null, options, token);
+
+    /// <summary>Adds to a field of a hash of decimals.</summary>
+    internal ValueTask<decimal> AddAsync(TField field, decimal delta, CallOptions options, CancellationToken token) =>
+        Write(AddCommand.Start<TValue>(Channel, Key.Span, delta).AddMember(_fields, field), AddCommand.DecimalSum, null, options, token);
+
+    /// <summary>
+    /// Starts an increment of text. A batch cannot fall back to a conditional write, so it also gets the command for other formats.
+    /// </summary>
+    private CommandBuilder IncrementCommand<T>(ReadOnlySpan<byte> name, TField field, T delta, AddOptions options)
+        where T : IFormattable => Number is null || Channel is ClusterChannel or ShardChannel
+        ? Command(name, field)
+        : Command(name, field).OrNewer(AddCommand.Start<TValue>(Channel, Key.Span, delta, options).AddMember(_fields, field));
 
     private ValueTask<T> Increment<T>(TField field, Addition<T> addition, CallOptions options, CancellationToken token)
         where T : struct => (Number, Channel) switch

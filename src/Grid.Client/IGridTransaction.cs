@@ -60,6 +60,22 @@ public interface IGridTransaction
     void Increment<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, long delta = 1)
         where TKey : notnull;
 
+    /// <summary>Adds to a <see cref="decimal"/> when the transaction commits. A missing value starts at 0.</summary>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="delta">The amount to add. It can be negative.</param>
+    void Increment<TKey>(IKeyspace<TKey, decimal> keyspace, TKey key, decimal delta)
+        where TKey : notnull => throw new NotSupportedException($"{GetType()} can add only integers.");
+
+    /// <summary>Adds to a <see cref="double"/> when the transaction commits. A missing value starts at 0.</summary>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="delta">The amount to add. It can be negative.</param>
+    void Increment<TKey>(IKeyspace<TKey, double> keyspace, TKey key, double delta)
+        where TKey : notnull => throw new NotSupportedException($"{GetType()} can add only integers.");
+
     /// <summary>Sets the time to live of an entry when the transaction commits.</summary>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
     /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>

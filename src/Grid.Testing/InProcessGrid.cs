@@ -56,11 +56,13 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     internal InProcessGrid(TimeProvider? timeProvider, GridSettings settings, GridClientOptions options, IServiceProvider? services)
     {
         TimeProvider time = timeProvider ?? TimeProvider.System;
-        _serializer = options.Serializer ?? new OrleansGridSerializer(() => services?.GetService<Serializer>() ?? DefaultSerializer.Value);
+        OrleansGridSerializer orleans = new(() => services?.GetService<Serializer>() ?? DefaultSerializer.Value);
+        _serializer = options.Serializer ?? orleans;
         ILogger logger = services?.GetService<ILoggerFactory>()?.CreateLogger(ProcedureCommands.LogCategory) ?? NullLogger.Instance;
         _procedures = new ProcedureCommands(settings, "in-process", logger);
         ProcedureCatalog.Load(services ?? NoServices, settings.Current.ProcedureAssemblies, _serializer).ForEach(_procedures.Add);
-        Lazy<CommandTable> commands = new(() => CommandTable.Standard.With(_procedures.Commands));
+        Lazy<CommandTable> commands =
+            new(() => CommandTable.Standard.With([.. _procedures.Commands, .. new NumberCommands(orleans).Commands]));
         CommandHost host = new() { Commands = () => commands.Value, Limits = () => settings.Current.ToCallLimits() };
         InProcessTransport transport = new(settings, time, host);
         InProcessKeyspaceSettings keyspaces = new(settings, transport);

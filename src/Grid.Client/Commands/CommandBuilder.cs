@@ -31,6 +31,9 @@ internal sealed class CommandBuilder : IDisposable
     /// <summary>The format level that the command needs, or 0 if it needs no more than any command.</summary>
     public int FormatLevel { get; private set; }
 
+    /// <inheritdoc cref="RecordedCommand.Newer"/>
+    public byte[]? Newer { get; private set; }
+
     /// <summary>The keys that the command may use. The client keeps it in order with all operations on them.</summary>
     public OperationScope Scope { get; private set; }
 
@@ -42,6 +45,7 @@ internal sealed class CommandBuilder : IDisposable
     {
         CommandBuilder builder = _idle ?? new();
         (_idle, builder.FormatLevel, builder.Scope) = (null, 0, OperationScope.Key);
+        builder.Newer = null;
         return builder.Add(name);
     }
 
@@ -53,6 +57,14 @@ internal sealed class CommandBuilder : IDisposable
         builder._serialized.Clear();
         Keyspaces.Checks.Key(bytes);
         return bytes;
+    }
+
+    /// <summary>Sets <see cref="Newer"/>, which only batches and transactions use, and disposes of its builder.</summary>
+    public CommandBuilder OrNewer(CommandBuilder newer)
+    {
+        using (newer)
+            Newer = newer.Written.ToArray();
+        return this;
     }
 
     /// <summary>Makes the client hold back the command, or the batch that contains it, until the cluster has a format level.</summary>

@@ -1,9 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Numerics;
 
 namespace Grid.Client.Serialization;
 
-/// <summary>Adds to the values of a numeric type that a serializer encodes, so that a shard cannot add to them.</summary>
+/// <summary>Adds to the values of a numeric type that a serializer encodes, so that the commands for text cannot add to them.</summary>
 /// <typeparam name="T">The type, which may be nullable.</typeparam>
 internal abstract class NumberType<T>
 {
@@ -11,6 +12,15 @@ internal abstract class NumberType<T>
     public static NumberType<T>? Instance { get; } = Form<T>.BuiltIn is not null ? null
         : Of<sbyte>() ?? Of<byte>() ?? Of<short>() ?? Of<ushort>() ?? Of<int>() ?? Of<uint>() ?? Of<long>() ?? Of<ulong>()
             ?? Of<Int128>() ?? Of<UInt128>() ?? Of<BigInteger>() ?? Of<Half>() ?? Of<float>() ?? Of<double>() ?? Of<decimal>();
+
+    /// <summary>The name by which a command identifies the type, such as <c>Decimal</c> or <c>Double?</c>.</summary>
+    public abstract string Name { get; }
+
+    public abstract bool HasFractions { get; }
+
+    /// <summary>Adds an amount in decimal text, with the precision of the type, which must have fractions.</summary>
+    /// <exception cref="ArithmeticException">The amount is not a number, or the sum is not finite or does not fit in the type.</exception>
+    public abstract (T Sum, string Result) Add(T value, ReadOnlySpan<byte> delta);
 
     /// <exception cref="ArithmeticException">The value is not an integer, or the sum does not fit in the type or in 64 bits.</exception>
     public abstract (T Sum, long Result) Add(T value, long delta);
@@ -25,7 +35,19 @@ internal abstract class NumberType<T>
     private sealed class Number<TNumber> : NumberType<T>
         where TNumber : struct, INumber<TNumber>
     {
-        private static readonly bool HasFractions = !TNumber.IsZero(TNumber.CreateSaturating(0.5));
+        public override string Name { get; } = typeof(TNumber).Name + (typeof(T) == typeof(TNumber) ? "" : "?");
+
+        public override bool HasFractions { get; } = !TNumber.IsZero(TNumber.CreateSaturating(0.5));
+
+        public override (T Sum, string Result) Add(T value, ReadOnlySpan<byte> delta)
+        {
+            if (!TNumber.TryParse(delta, NumberStyles.Float, CultureInfo.InvariantCulture, out TNumber amount))
+                throw new ArithmeticException("The amount does not fit in the type.");
+            TNumber sum = Unwrap(value) + amount;
+            return TNumber.IsFinite(sum)
+                ? ((T)(object)sum, sum.ToString(null, CultureInfo.InvariantCulture))
+                : throw new OverflowException("The sum is not finite.");
+        }
 
         public override (T Sum, long Result) Add(T value, long delta)
         {

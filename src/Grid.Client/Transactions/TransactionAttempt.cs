@@ -98,6 +98,12 @@ internal sealed class TransactionAttempt : IGridTransaction
     public void Increment<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, long delta)
         where TKey : notnull => Record(batch => batch.Increment(keyspace, key, delta));
 
+    public void Increment<TKey>(IKeyspace<TKey, decimal> keyspace, TKey key, decimal delta)
+        where TKey : notnull => Record(batch => batch.Increment(keyspace, key, delta));
+
+    public void Increment<TKey>(IKeyspace<TKey, double> keyspace, TKey key, double delta)
+        where TKey : notnull => Record(batch => batch.Increment(keyspace, key, delta));
+
     public void Expire<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, TimeSpan timeToLive)
         where TKey : notnull => Record(batch => batch.Expire(keyspace, key, timeToLive));
 
@@ -196,29 +202,26 @@ internal sealed class TransactionAttempt : IGridTransaction
         {
             // The caller holds the lock, under which no request may start.
             await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
-            HashSet<EntryName> entries = [.. command.Keys.Select(EntryName.Of)];
-            List<int> replayed;
-            RecordedCommand[] commands;
+            byte[]? reply;
             lock (_lock)
             {
                 ThrowIfOver();
-                replayed = _writes.Affecting(entries, position);
-                commands = [.. replayed.Select(i => Commands[i]), command];
+                reply = isDropped ? _writes.Predict(command, position) : null;
             }
 
-            byte[][] replies = await SendTrialAsync(entries, commands).ConfigureAwait(false);
-            lock (_lock)
-            {
-                foreach ((int i, EntryName entry) in entries.Index())
-                    Observe(command.Origin, entry, Replies.Version.Parse(replies[i], null, entry.Keyspace));
-                foreach ((int i, int write) in (isDropped ? replayed.Append(position) : replayed).Index())
-                    _writes.Pin(write, replies[entries.Count + i]);
-            }
-
-            T result = parser.Parse(replies[^1], state, command.Origin.Keyspace);
+            reply ??= await AskShardAsync(command, position).ConfigureAwait(false);
+            T result = parser.Parse(reply, state, command.Origin.Keyspace);
 
             // A tolerated error has changed nothing, but would fail the commit.
-            isDropped &= replies[^1] is [(byte)'-', ..];
+            if (!isDropped || reply is [(byte)'-', ..])
+                return result;
+            lock (_lock)
+            {
+                ThrowIfOver();
+                _writes.Learn(position, reply);
+            }
+
+            isDropped = false;
             return result;
         }
         finally
@@ -232,6 +235,37 @@ internal sealed class TransactionAttempt : IGridTransaction
         }
     }
 
+    /// <summary>Sends a command's trial, records what it reveals about the entries and the earlier writes, and returns its reply.</summary>
+    private async ValueTask<byte[]> AskShardAsync(RecordedCommand command, int position)
+    {
+        HashSet<EntryName> entries = [.. command.Keys.Select(EntryName.Of)];
+        List<ReplayStep> steps;
+        RecordedCommand[] commands;
+        lock (_lock)
+        {
+            ThrowIfOver();
+            steps = _writes.Plan(command, position, entries);
+            commands = [.. steps.Select(_writes.CommandOf), command];
+        }
+
+        bool hasNewer = Array.Exists(commands, static one => one.Newer is not null);
+        if (hasNewer && !await _dispatcher.HasSilosBelowAsync(FormatLevels.Fourth, _token).ConfigureAwait(false))
+            commands = Array.ConvertAll(commands, static one => one.Upgraded);
+        byte[][] replies = await SendTrialAsync(entries, commands).ConfigureAwait(false);
+        lock (_lock)
+        {
+            foreach ((int i, EntryName entry) in entries.Index())
+                Observe(command.Origin, entry, Replies.Version.Parse(replies[i], null, entry.Keyspace));
+            foreach ((int i, ReplayStep step) in steps.Index())
+            {
+                if (step.StandIn is null)
+                    _writes.Learn(step.Position, replies[entries.Count + i]);
+            }
+        }
+
+        return replies[^1];
+    }
+
     private ValueTask<byte[][]> SendTrialAsync(HashSet<EntryName> entries, RecordedCommand[] commands)
     {
         (ClusterChannel origin, byte[] key) = (commands[^1].Origin, commands[^1].Key);
@@ -240,7 +274,7 @@ internal sealed class TransactionAttempt : IGridTransaction
         foreach (EntryName entry in entries)
             trial.Add(entry.Keyspace).Add(entry.Key).Uses(new CallKey(entry.Keyspace, entry.Key, IsWritten: false), origin.Keyspace, key);
         foreach (RecordedCommand command in commands)
-            trial.Add(command.Origin.Keyspace).Add(command.Encoded);
+            trial.Add(command.Origin.Keyspace).Add(command.Encoded).NeedsFormatLevel(command.FormatLevel);
         return ChannelFor(origin).SendAsync(CommandEffect.Read, key, trial, Elements, null, Linearizable, _token);
     }
 

@@ -27,6 +27,13 @@ public sealed class ProcedureTests() : InProcessTest(static options => (options.
     }
 
     [Fact]
+    public async Task A_procedure_adds_a_fraction()
+    {
+        await Grid.GetKeyspace<string, decimal>("keys").SetAsync(ForeignKey, 0.5m);
+        Assert.Equal(75, await RunAsync(async context => (long)(100 * await context.IncrementAsync(ForeignKey, 0.25m))));
+    }
+
+    [Fact]
     public async Task A_procedure_reads_its_own_writes_in_any_keyspace_and_collection()
     {
         ulong version = (await Grid.GetKeyspace<string, long>("keys").SetAsync("{a}n", 1, SetOptions.ExpireAfter(Hour))).Version;

@@ -25,6 +25,63 @@ public sealed class SerializedNumberTests : InProcessTest
     }
 
     [Fact]
+    public async Task Fractions_are_added_exactly_in_single_calls_batches_and_transactions()
+    {
+        IKeyspace<string, decimal> balances = Grid.GetKeyspace<string, decimal>("balances");
+        IKeyspace<string, double> levels = Grid.GetKeyspace<string, double>("levels");
+        GridHash<string, decimal> prices = Keys.GetHash<string, decimal>("prices");
+        await balances.SetManyAsync([new("{a}", 10.5m), new(ForeignKey, 1234567890123456789.01m)]);
+        await levels.SetAsync("a", 0.1);
+        await prices.SetAsync("tea", 2.5m);
+
+        // This first batch runs before the cluster has the format level.
+        GridBatch batch = new();
+        GridBatchValue<long> whole = batch.Increment(balances, "{a}", -10);
+        await batch.ExecuteAsync();
+        Assert.Contains("0.5", Assert.Throws<GridSerializationException>(() => whole.Value).Message, StringComparison.Ordinal);
+
+        batch = new();
+        GridBatchValue<decimal> large = batch.Increment(balances, ForeignKey, 0.01m);
+        GridBatchValue<decimal> created = batch.Increment(balances, "new", 1e-20m);
+        GridBatchValue<double> level = batch.Increment(levels, "a", 0.2);
+        await batch.ExecuteAsync();
+        Assert.Equal((1234567890123456789.02m, 1e-20m, 0.1 + 0.2), (large.Value, created.Value, level.Value));
+
+        await Grid.RunTransactionAsync(async tx =>
+        {
+            tx.Increment(balances, "{a}", 0.25m);
+            tx.Increment(balances, "{a}", 1);
+            tx.Increment(balances, "new", 1);
+            tx.Increment(levels, "new", 0.5);
+            Assert.Equal(Found(1.75m), await tx.GetAsync(balances, "{a}"));
+            Assert.Equal(3.0, await tx.Enlist(prices).IncrementAsync("tea", 0.5));
+            Assert.Equal(3.1m, await tx.Enlist(prices).IncrementAsync("tea", 0.1m));
+        });
+        Assert.Equal((2m, 1m), (await balances.IncrementAsync("{a}", 0.25m), await balances.IncrementAsync("new", -1e-20m)));
+        Assert.Equal(0.75, await levels.IncrementAsync("new", 0.25));
+        Assert.Equal(Found(3.1m), await prices.GetAsync("tea"));
+
+        await balances.SetAsync("full", decimal.MaxValue);
+        await balances.Bytes.SetAsync("text"u8, "text"u8);
+        await Assert.ThrowsAsync<GridCounterException>(async () => await balances.IncrementAsync("full", 1m));
+        await Assert.ThrowsAsync<GridCounterException>(async () => await balances.IncrementAsync("text", 1m));
+        Assert.Throws<ArgumentOutOfRangeException>(() => new GridBatch().Increment(levels, "a", double.NaN));
+    }
+
+    [Fact]
+    public async Task A_transaction_reads_its_own_increment_of_a_serialized_number_before_the_cluster_has_the_format_level()
+    {
+        IKeyspace<string, decimal?> balances = Grid.GetKeyspace<string, decimal?>("balances");
+        await balances.SetAsync("a", 0.5m);
+        await Grid.RunTransactionAsync(async tx =>
+        {
+            tx.Increment(balances, "a");
+            Assert.Equal(Found<decimal?>(1.5m), await tx.GetAsync(balances, "a"));
+        });
+        Assert.Equal(Found<decimal?>(1.5m), await balances.GetAsync("a"));
+    }
+
+    [Fact]
     public async Task A_field_keeps_its_format()
     {
         GridHash<string, double> prices = Keys.GetHash<string, double>("prices");
@@ -100,6 +157,7 @@ public sealed class SerializedNumberTests : InProcessTest
         GridHash<string, T> hash = Keys.GetHash<string, T>("hash");
         await hash.SetAsync("f", value);
         await Assert.ThrowsAsync<GridCounterException>(() => increment(hash));
+        await Assert.ThrowsAsync<GridCounterException>(async () => await Grid.RunTransactionAsync(tx => increment(tx.Enlist(hash))));
         Assert.Equal(Found(value), await hash.GetAsync("f"));
     }
 
@@ -117,5 +175,17 @@ public sealed class SerializedNumberTests : InProcessTest
         await hash.SetAsync("set", nine);
         Assert.Equal((7, 8.0, 8), (await hash.IncrementAsync("set", -2), await hash.IncrementAsync("set", 1.0), await hash.IncrementAsync("new", 8)));
         Assert.Equal((eight, eight), (await hash.GetAsync("set"), await hash.GetAsync("new")));
+
+        GridBatch batch = new();
+        GridBatchValue<long>[] sums =
+        [
+            batch.Increment(keyspace, "set"),
+            batch.Increment(keyspace, "new"),
+            batch.Add(hash, static fields => fields.IncrementAsync("set")),
+        ];
+        await batch.ExecuteAsync();
+        Assert.All(sums, static sum => Assert.Equal(9, sum.Value));
+        Assert.Equal((Found(nine), Found(nine)), (await keyspace.GetAsync("set"), await hash.GetAsync("set")));
+        Assert.Equal(Time.GetUtcNow() + Hour, (await keyspace.GetExpiryAsync("set")).ExpiresAt);
     }
 }
