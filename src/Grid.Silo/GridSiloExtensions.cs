@@ -66,7 +66,7 @@ public static class GridSiloExtensions
         services.AddOptions<GridOptions>().ValidateOnStart();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridOptions>, GridOptionsValidator>());
 
-        services.AddSingleton(static sp => new PagePool(FreedMemory.Kept, sp.GetRequiredService<TimeProvider>()) { Heap = HeapGuard.OfProcess() });
+        services.AddSingleton(CreatePagePool);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, MemoryLimit>();
         services.AddSingleton<CopyHost>();
         services.AddSingleton<CopyClock>();
@@ -128,6 +128,7 @@ public static class GridSiloExtensions
         services.AddLoop<FreedMemory>();
         services.AddLoop<PreparedMemory>();
         JoinPreparation.AddTo(services);
+        TieringPause.AddTo(services);
         services.AddLoop<MemoryWarning>();
         services.AddLoop<UsageExchange>();
         services.AddSingleton<InitialCopiesReadiness>();
@@ -153,6 +154,7 @@ public static class GridSiloExtensions
         services.AddSingleton<IGrainDirectoryResolver, ShardDirectory>();
         ShardLocationCache.AddTo(services);
         Commands.ProcedureCommands.AddTo(services);
+        NumberCommands.AddTo(services);
 
         services.AddSingleton<ILocalCopies, LocalCopies>();
         PrimaryServices.AddTo(services);
@@ -220,6 +222,16 @@ public static class GridSiloExtensions
             sp.GetRequiredService<Serializer>()));
         builder.Services.AddSingleton<IRecordStorageWarnings, DevelopmentWarnings>();
         return builder;
+    }
+
+    private static PagePool CreatePagePool(IServiceProvider services)
+    {
+        bool usesHugePages = services.GetRequiredService<IOptions<GridProcessOptions>>().Value.UseHugePages;
+        return new PagePool(FreedMemory.Kept, services.GetRequiredService<TimeProvider>())
+        {
+            Heap = HeapGuard.OfProcess(),
+            SystemPages = usesHugePages ? HugePages.OfSystem : HugePages.OfSystem.WithOrdinaryPages(),
+        };
     }
 
     /// <summary>

@@ -53,6 +53,7 @@ internal static class SiloHost
         Use(silo, settings.Clustering.Stores[0], GridConstants.RecordStorage, settings);
         silo.Configure<GridZoneOptions>(place => place.Zone = settings.Silo.Zone);
         silo.Configure<GridGraceOptions>(grace => grace.StopGraceSeconds = settings.Silo.StopGraceSeconds);
+        silo.Configure<GridProcessOptions>(static process => process.PauseTieredCompilation = true);
         silo.Services.AddSingleton(Options.Create(settings.Security));
         silo.AddGrid(settings.ApplyTo);
         if (settings.Silo.Reminders)

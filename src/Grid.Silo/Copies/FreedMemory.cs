@@ -1,6 +1,7 @@
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Copies;
 
@@ -8,7 +9,8 @@ namespace Grid.Silo.Copies;
 /// Returns memory freed by deletes, expiry, clears and dropped copies to the operating system within 30 seconds. The memory is kept briefly
 /// for reuse, because a dropped replica is usually reloaded, and touching new memory takes a large share of a load's time.
 /// </summary>
-internal sealed class FreedMemory(PagePool pages, TimeProvider time, ILogger<FreedMemory> logger) : SiloLoop
+internal sealed class FreedMemory(PagePool pages, IOptions<GridProcessOptions> process, TimeProvider time, ILogger<FreedMemory> logger)
+    : SiloLoop
 {
     /// <summary>How long freed memory is kept: longer than a replica takes to attach again and start its sync.</summary>
     public static readonly TimeSpan Kept = TimeSpan.FromSeconds(10);
@@ -53,7 +55,7 @@ internal sealed class FreedMemory(PagePool pages, TimeProvider time, ILogger<Fre
             _garbageBytes += slabBytes + pages.Memory.TakeDropped();
             if (slabBytes >= CollectFromBytes || (_garbageBytes >= CollectWhenQuietFromBytes && _quietSeconds >= QuietSeconds))
                 (_collectionsToCome, _garbageBytes) = (CollectionsInARow, 0);
-            if (_collectionsToCome == 0)
+            if (_collectionsToCome == 0 || !process.Value.StartGarbageCollections)
                 continue;
             _collectionsToCome--;
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);

@@ -5,6 +5,7 @@ using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Rebalancing;
 
@@ -21,6 +22,7 @@ internal sealed partial class JoinPreparation(
     CallRehearsal calls,
     BackgroundThreads threads,
     GridSettings settings,
+    IOptions<GridProcessOptions> process,
     TimeProvider time,
     ILogger<JoinPreparation> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -71,7 +73,7 @@ internal sealed partial class JoinPreparation(
     private Task StartAsync(CancellationToken cancellation)
     {
         string[] others = [.. membership.Current.Joined.Where(silo => silo != membership.Local)];
-        if (others.Length > 0)
+        if (others.Length > 0 && process.Value.PrepareFirstSync)
             _preparing = Task.Run(() => PrepareAsync(others), CancellationToken.None);
         return Task.CompletedTask;
     }
@@ -102,10 +104,6 @@ internal sealed partial class JoinPreparation(
                 return;
             string largest = facts.MaxBy(static silo => silo.PageBytes).Silo;
             await Task.WhenAll(PrepareLocallyAsync(bytes), RehearseCallsAsync(largest)).ConfigureAwait(false);
-
-            // The next collection promotes everything that the startup has allocated, and would pause the writes that wait for this silo.
-            if (!membership.Current.Joined.Contains(membership.Local))
-                GC.Collect(1);
         }
         catch (Exception failure)
         {

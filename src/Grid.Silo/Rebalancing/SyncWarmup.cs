@@ -8,6 +8,7 @@ using Grid.Storage;
 using Grid.Transport;
 using Grid.Transport.Frames;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Rebalancing;
 
@@ -22,6 +23,7 @@ internal sealed partial class SyncWarmup(
     SerializerRehearsal serializers,
     CallRehearsal calls,
     BackgroundThreads threads,
+    IOptions<GridProcessOptions> process,
     TimeProvider time,
     ILogger<SyncWarmup> logger) : SiloLoop
 {
@@ -38,6 +40,8 @@ internal sealed partial class SyncWarmup(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
+        if (!process.Value.PrepareFirstSync)
+            return;
         await foreach (ClusterMembershipSnapshot _ in membership.Updates.WithCancellation(stopping))
         {
             IReadOnlyList<string> joining = membership.Current.Joining;

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Snapshots;
 
@@ -53,6 +55,14 @@ internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod)
     public static TieringPause OfProcess { get; } =
         new(TimeProvider.System, Environment.ProcessorCount < AmpleCpus ? CallNewMethod : static _ => { });
 
+    /// <summary>Whether pauses take place. They affect all code in the process, so its owner must ask for them.</summary>
+    public bool IsEnabled { get; set; }
+
+    /// <summary>
+    /// Makes the silo enable the pauses of its process if <see cref="GridProcessOptions.PauseTieredCompilation"/> is set.
+    /// </summary>
+    public static void AddTo(IServiceCollection services) => services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, PauseRequest>();
+
     /// <summary>Starts or prolongs the pause, unless the snapshot depends on code that only recompilation makes fast.</summary>
     /// <param name="snapshot">The snapshot. Zstandard is such code.</param>
     /// <param name="rawBytes">Its uncompressed size so far.</param>
@@ -66,6 +76,8 @@ internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod)
     /// <summary>Starts or prolongs the pause.</summary>
     public void Extend()
     {
+        if (!IsEnabled)
+            return;
         lock (_lock)
         {
             _lastStep = Math.Min(_steps + StepsPerExtension, MaxSteps);
@@ -102,6 +114,15 @@ internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod)
             }
 
             callNewMethod(_steps++);
+        }
+    }
+
+    private sealed class PauseRequest(IOptions<GridProcessOptions> process) : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public void Participate(ISiloLifecycle observer)
+        {
+            if (process.Value.PauseTieredCompilation)
+                OfProcess.IsEnabled = true;
         }
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Time;
 
@@ -7,7 +8,7 @@ namespace Grid.Silo.Time;
 /// threads per second, so the silo would miss its probes and be declared dead, which ends the application's process.
 /// </summary>
 /// <remarks>The runtime refuses the change if <c>System.Threading.ThreadPool.MinThreads</c> is configured, which turns the guard off.</remarks>
-internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) : SiloLoop
+internal sealed partial class ThreadPoolGuard(IOptions<GridProcessOptions> process, ILogger<ThreadPoolGuard> logger) : SiloLoop
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
 
@@ -28,6 +29,8 @@ internal sealed partial class ThreadPoolGuard(ILogger<ThreadPoolGuard> logger) :
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
+        if (!process.Value.RaiseThreadPoolMinimum)
+            return;
         await Turn.WaitAsync(stopping).ConfigureAwait(false);
         try
         {

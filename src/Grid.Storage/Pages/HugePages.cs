@@ -25,6 +25,13 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
     /// </summary>
     private bool AreUsable => (long)systemPageBytes / sizeof(long) * systemPageBytes == PageBytes;
 
+    /// <summary>Returns an instance that commits and releases memory, but never requests huge pages.</summary>
+    public HugePages WithOrdinaryPages() => new(systemPageBytes, (address, length, advice) =>
+    {
+        if (advice is not (PageAdvice.HugePage or PageAdvice.Collapse))
+            advise(address, length, advice);
+    });
+
     /// <summary>Requests huge pages for a pinned array and commits it by touching each page.</summary>
     public void Back(byte[] pinned)
     {

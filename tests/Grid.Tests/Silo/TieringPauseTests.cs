@@ -1,5 +1,6 @@
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
+using Grid.Silo;
 using Grid.Silo.Snapshots;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -14,7 +15,7 @@ public sealed class TieringPauseTests
     [Fact]
     public void A_pause_ends_soon_after_the_last_item_and_can_start_again()
     {
-        using TieringPause pause = new(_time, _ => _calls++);
+        using TieringPause pause = new(_time, _ => _calls++) { IsEnabled = true };
 
         pause.Extend();
         Advance(periods: 3 * TieringPause.StepsPerExtension, static () => { });
@@ -26,13 +27,25 @@ public sealed class TieringPauseTests
     }
 
     [Fact]
+    public void A_process_that_has_not_asked_for_it_is_never_paused()
+    {
+        using TieringPause pause = new(_time, _ => _calls++);
+
+        Advance(periods: 3, pause.Extend);
+
+        Assert.Equal(0, _calls);
+        Assert.False(new GridProcessOptions().PauseTieredCompilation);
+    }
+
+    [Fact]
     public void An_endless_sync_does_not_keep_the_process_from_being_optimized()
     {
         using TieringPause pause = new(_time, step =>
         {
             Assert.Equal(_calls++, step);
             TieringPause.CallNewMethod(step);
-        });
+        })
+        { IsEnabled = true };
 
         Advance(periods: 2 * TieringPause.MaxSteps, pause.Extend);
 
@@ -45,7 +58,7 @@ public sealed class TieringPauseTests
     [InlineData(VcsCodec.Zstd, 0, false)]
     public void Only_snapshots_that_do_not_need_recompiled_code_cause_a_pause(VcsCodec codec, long collectionBytes, bool pauses)
     {
-        using TieringPause pause = new(_time, _ => _calls++);
+        using TieringPause pause = new(_time, _ => _calls++) { IsEnabled = true };
 
         pause.OnChunk(new SyncAnnouncement(1, 0, Compressed: true, Guid.Empty, []) { Codec = codec }, rawBytes: 1000, collectionBytes);
         Advance(periods: 1, static () => { });

@@ -1,0 +1,36 @@
+namespace Grid.Silo;
+
+/// <summary>
+/// Controls what a silo does to the runtime of the process that hosts it. Configure it in the host's services. It is read when the silo
+/// starts.
+/// </summary>
+public sealed class GridProcessOptions
+{
+    /// <summary>
+    /// Whether the runtime's background recompilation is postponed while the first full syncs run, for at most 10 s in the life of a
+    /// process with fewer than 8 CPUs. It delays the optimization of the application's code too. The default is false, and <c>grid
+    /// serve</c> sets it.
+    /// </summary>
+    public bool PauseTieredCompilation { get; set; }
+
+    /// <summary>
+    /// Whether the thread pool's minimum is raised while all of its threads are blocked. Otherwise, an application that blocks them can
+    /// make the silo miss its probes and be declared dead. The default is true.
+    /// </summary>
+    public bool RaiseThreadPoolMinimum { get; set; } = true;
+
+    /// <summary>
+    /// Whether the silo starts garbage collections to return the memory of removed data to the operating system.
+    /// The default is true.
+    /// </summary>
+    public bool StartGarbageCollections { get; set; } = true;
+
+    /// <summary>Whether the silo asks Linux for transparent huge pages for the memory of its data. The default is true.</summary>
+    public bool UseHugePages { get; set; } = true;
+
+    /// <summary>
+    /// Whether the silo prepares its first full sync, when it joins a cluster with data or another silo joins. It commits memory and runs
+    /// the code of a sync once, which delays its start by at most 1.5 s. The default is true.
+    /// </summary>
+    public bool PrepareFirstSync { get; set; } = true;
+}
