@@ -191,6 +191,35 @@ public sealed class GridCommandException : GridException
     public string Code { get; }
 }
 
+/// <summary>
+/// The exception that is thrown when a write would give two entries the same value in a unique index, in which case nothing was changed, or
+/// when a unique index cannot be created because existing entries have duplicates.
+/// </summary>
+[GenerateSerializer]
+[Alias("Grid.GridDuplicateException")]
+public sealed class GridDuplicateException : GridException
+{
+    /// <summary>Initializes a new instance of the <see cref="GridDuplicateException"/> class.</summary>
+    /// <param name="index">The name of the index.</param>
+    /// <param name="message">The message that describes the error.</param>
+    public GridDuplicateException(string index, string message)
+        : base(message)
+    {
+        Index = index;
+    }
+
+    /// <summary>The <see cref="KeyspaceIndex.Name"/> of the unique index, such as <c>email</c>.</summary>
+    [Id(0)]
+    public string Index { get; }
+
+    /// <summary>
+    /// If the index could not be created, the serialized keys of the entries that share a value: up to 100 keys for each of up to 100
+    /// values. Empty for a write.
+    /// </summary>
+    [Id(1)]
+    public IReadOnlyList<IReadOnlyList<byte[]>> Duplicates { get; init; } = [];
+}
+
 /// <summary>The exception that is thrown when a procedure throws. The message has the original type and message. Nothing was changed.</summary>
 [GenerateSerializer]
 [Alias("Grid.GridProcedureException")]

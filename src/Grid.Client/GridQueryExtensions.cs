@@ -2,6 +2,7 @@ using System.Linq.Expressions;
 using System.Text.Json;
 using Grid.Client.Queries;
 using Grid.Client.Queries.Linq;
+using Grid.Formats.Queries;
 
 namespace Grid.Client;
 
@@ -46,11 +47,41 @@ public static class GridQueryExtensions
         CancellationToken cancellationToken = default)
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(members);
-        ArgumentNullException.ThrowIfNull(keyspace);
-        Translator translator = new QuerySource<TKey, TValue>(keyspace, json, default).Translator;
-        Expression selected = Inliner.Apply(members, QuerySource<TKey, TValue>.Value);
-        return new KeyspaceIndexes(keyspace.Bytes).CreateAsync(IndexColumns.Translate(translator, selected), cancellationToken);
+        IndexDefinition definition = Translate(keyspace, members, json);
+        return new KeyspaceIndexes(keyspace.Bytes).CreateAsync(definition, cancellationToken);
+    }
+
+    /// <summary>
+    /// Creates an index in which no two entries can have the same value, unless it exists, and waits until the existing entries have been
+    /// checked. A write that would create a duplicate then throws <see cref="GridDuplicateException"/>. An entry with a null member is
+    /// exempt.
+    /// </summary>
+    /// <remarks>
+    /// A write that gives an entry a new value asks every shard of the keyspace. The method needs any permission on the keyspace if the
+    /// same index exists, and otherwise the permissions to read and scan it and to administer the cluster.
+    /// </remarks>
+    /// <typeparam name="TKey">The type of the keys.</typeparam>
+    /// <typeparam name="TValue">The type of the values.</typeparam>
+    /// <typeparam name="TMembers">The type of the selector's result.</typeparam>
+    /// <param name="keyspace">The keyspace. It can have up to 16 indexes.</param>
+    /// <param name="members">Selects or computes a value, or up to eight as an anonymous object. None can be a list.</param>
+    /// <param name="json">The options that name the stored members. Pass them only if the keyspace has a custom serializer.</param>
+    /// <param name="cancellationToken">
+    /// Stops waiting. The index may then check writes, but is not ready until the method is called again.
+    /// </param>
+    /// <exception cref="GridDuplicateException">Existing entries have duplicates. The index remains as a plain index.</exception>
+    /// <exception cref="NotSupportedException">A member cannot be indexed, or the values are not stored as JSON.</exception>
+    public static ValueTask<KeyspaceIndex> CreateUniqueIndexAsync<TKey, TValue, TMembers>(
+        this IKeyspace<TKey, TValue> keyspace,
+        Expression<Func<TValue, TMembers>> members,
+        JsonSerializerOptions? json = null,
+        CancellationToken cancellationToken = default)
+        where TKey : notnull
+    {
+        IndexDefinition definition = Translate(keyspace, members, json) with { Unique = new Uniqueness() };
+        return definition.IsValid
+            ? new KeyspaceIndexes(keyspace.Bytes).CreateAsync(definition, cancellationToken)
+            : throw new NotSupportedException($"A unique index cannot have a list, as '{members}' does. Store each element as an entry.");
     }
 
     /// <summary>Drops an index. It needs the permission to administer the cluster.</summary>
@@ -80,11 +111,25 @@ public static class GridQueryExtensions
         ArgumentNullException.ThrowIfNull(keyspace);
         return new KeyspaceIndexes(keyspace.Bytes).ListAsync(cancellationToken);
     }
+
+    private static IndexDefinition Translate<TKey, TValue>(
+        IKeyspace<TKey, TValue> keyspace, LambdaExpression members, JsonSerializerOptions? json)
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(members);
+        ArgumentNullException.ThrowIfNull(keyspace);
+        Translator translator = new QuerySource<TKey, TValue>(keyspace, json, default).Translator;
+        return IndexColumns.Translate(translator, Inliner.Apply(members, QuerySource<TKey, TValue>.Value));
+    }
 }
 
 /// <summary>An index of a keyspace, as the primaries report it.</summary>
 /// <param name="Name">The JSON names of its members, such as <c>customer,placed</c>, or <c>lines[].sku</c> for those of a list.</param>
-/// <param name="IsReady">Whether every primary has built it.</param>
+/// <param name="IsReady">Whether every primary has built it and, if it is unique, the existing entries have been checked.</param>
 /// <param name="Items">The number of items: one for each entry, or for each distinct element of its list.</param>
 /// <param name="Bytes">The memory that it uses on the primaries.</param>
-public sealed record KeyspaceIndex(string Name, bool IsReady, long Items, long Bytes);
+public sealed record KeyspaceIndex(string Name, bool IsReady, long Items, long Bytes)
+{
+    /// <summary>Gets a value indicating whether the index rejects writes that would create a duplicate.</summary>
+    public bool IsUnique { get; init; }
+}

@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Commands.Batches;
 using Grid.Commands.Transactions;
+using Grid.Commands.Unique;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
@@ -52,6 +53,9 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     /// <summary>The format level for whose raise the last call failed, so that running it again later can succeed; otherwise 0.</summary>
     public int AwaitedFormatLevel { get; private set; }
 
+    /// <summary>Whether the last call failed because a shard has yet to build a unique index, so that it can succeed later.</summary>
+    public bool AwaitsIndex { get; private set; }
+
     /// <summary>How far the changes of the last call may exceed a memory limit.</summary>
     public LimitExemption Exemption => _exemption ?? LimitExemption.None;
 
@@ -70,6 +74,7 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     {
         (_call, Keyspace, _commands, AwaitedFormatLevel) = (call, call.Keyspace, 0, 0);
         _exemption = null;
+        AwaitsIndex = false;
         (transaction.Limits, HasYielded) = (call.Host.Limits(), false);
         _firstRandom = _random = transaction.Remote?.Seed ?? _random + (ulong)seed;
         transaction.Observer = this;
@@ -80,6 +85,8 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
             transaction.Events = transaction.NeedsEvents && TryUseFormatLevel(FormatLevels.Extended) ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
             Call(call.Keyspace, command, reply);
+            if (transaction is { UniqueIndexes: { } unique, WrittenBytes: > 0 } && !HasYielded)
+                UniqueCheck.Run(this, unique);
             if (transaction.Remote is not null)
                 EndRemoteEvaluation(reply.Buffer.Length);
             if (transaction.HasChanges)
@@ -280,6 +287,13 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
 
     /// <summary>Like <see cref="DemandFormatLevel"/>, but returns false if older silos prevent the level.</summary>
     public bool DemandFormatLevelIfPossible(int level, string feature) => AwaitFormatLevel(level, feature) is null;
+
+    /// <summary>Returns the error that ends a call until an index is built. The primary runs the call again for a while.</summary>
+    public CommandException AwaitIndex(string reason)
+    {
+        AwaitsIndex = true;
+        return new CommandException($"TRYAGAIN {reason}. Retry the write") { IsFatal = true };
+    }
 
     /// <summary>Parses a stored counter. Redis clients get the rules of Redis, and .NET clients those of their other increments.</summary>
     public bool TryParseCounter(ReadOnlySpan<byte> text, out long number) =>

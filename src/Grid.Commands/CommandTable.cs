@@ -13,6 +13,7 @@ using Grid.Commands.SortedSets;
 using Grid.Commands.Streams;
 using Grid.Commands.Strings;
 using Grid.Commands.Transfer;
+using Grid.Commands.Unique;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands;
@@ -47,6 +48,7 @@ internal sealed class CommandTable
         .. BatchCommands.All,
         .. StreamCommands.All,
         .. QueryCommands.All,
+        .. UniqueCommands.All,
         .. DumpCommands.All,
         .. PieceCommands.All,
     ]);

@@ -50,12 +50,30 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
     public ValueTask<bool> SetIndexAsync(string keyspace, string name, IndexDefinition? definition, CancellationToken cancellation)
     {
         lock (_lock)
-        {
-            KeyspacesState? next = IndexRules.Change(_state, keyspace, name, definition);
-            if (next is not null)
-                shards.Indexes = IndexRules.Decode(_state = next);
-            return new(next is not null);
-        }
+            return new(ApplyIndexes(IndexRules.Change(_state, keyspace, name, definition)));
+    }
+
+    public ValueTask<long> BeginVerificationAsync(string keyspace, string name, CancellationToken cancellation)
+    {
+        lock (_lock)
+            return new(IndexRules.FindVerifiable(_state, keyspace, name).Unique!.Id);
+    }
+
+    public ValueTask EndVerificationAsync(string keyspace, string name, long id, bool isVerified, CancellationToken cancellation)
+    {
+        lock (_lock)
+            ApplyIndexes(IndexRules.Conclude(_state, keyspace, name, id, isVerified));
+        return default;
+    }
+
+    /// <returns>Whether there was a change.</returns>
+    private bool ApplyIndexes(KeyspacesState? next)
+    {
+        if (next is null)
+            return false;
+        shards.Indexes = IndexRules.Decode(next);
+        Apply(next);
+        return true;
     }
 
     /// <summary>Changes a keyspace's routing. As in a cluster, the keyspace is frozen while its entries are counted.</summary>
@@ -72,5 +90,6 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
         return entries == 0 ? null : KeyspaceRules.HasEntries(keyspace, entries);
     }
 
-    private void Apply(KeyspacesState state) => options.Keep(KeyspaceRules.LimitsOf(_state = state), state.Routing?.ToRouting(options.Current.ShardCount));
+    private void Apply(KeyspacesState state) =>
+        options.Keep(KeyspaceRules.LimitsOf(_state = state), state.ToRouting(options.Current.ShardCount));
 }

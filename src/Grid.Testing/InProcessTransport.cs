@@ -157,8 +157,15 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
             if (_woken.TryDequeue(out int shard))
                 _shards[shard]!.Tick(now);
             else if (_messages.TryDequeue(out (int Shard, byte[] Bytes) message))
-                (_shards[message.Shard] ??= CreateShard(message.Shard, now)).Receive(message.Bytes, now);
+                Deliver(message.Shard, message.Bytes, now);
         }
+    }
+
+    private void Deliver(int shard, byte[] message, Instant now)
+    {
+        InProcessShard target = _shards[shard] ??= CreateShard(shard, now);
+        target.BuildIndexes(Indexes);
+        target.Receive(message, now);
     }
 
     private void SetTicking(bool isTicking)

@@ -94,6 +94,28 @@ public sealed class Queries(RunningGrid running)
         Assert.Single(large);
     }
 
+    [Fact]
+    public async Task A_unique_index_rejects_a_second_account()
+    {
+        List<string> errors = [];
+        IKeyspace<int, Account> accounts = running.Grid.GetKeyspace<int, Account>("unique-accounts");
+
+        #region query-unique
+        await accounts.CreateUniqueIndexAsync(a => a.Email!.ToUpperInvariant());   // Ignores case.
+        await accounts.SetAsync(1, new Account { Email = "ada@example.com" });
+        try
+        {
+            await accounts.SetAsync(2, new Account { Email = "Ada@Example.com" });
+        }
+        catch (GridDuplicateException)
+        {
+            errors.Add("This address already has an account.");
+        }
+        #endregion
+
+        Assert.Single(errors);
+    }
+
     private static async Task WatchAsync(IKeyspace<int, Purchase> purchases, Dictionary<int, Purchase> large, CancellationToken stopping)
     {
         #region query-live

@@ -16,7 +16,7 @@ public sealed class Types(RunningGrid running)
         IKeyspace<string, Order> orders = grid.GetKeyspace<string, Order>("orders");
         await orders.SetAsync("order:17", new Order("Ada", [new OrderLine("tea", 2)]));
 
-        // A type with [GenerateSerializer] uses the Orleans serializer, which is faster and more compact.
+        // A type with [GenerateSerializer] uses the Orleans serializer: faster and more compact, but invisible to queries and indexes.
         IKeyspace<Guid, Session> sessions = grid.GetKeyspace<Guid, Session>("sessions");
         Guid id = Guid.NewGuid();
         await sessions.SetAsync(id, new Session { User = "ada", Visits = 1 }, SetOptions.ExpireAfter(TimeSpan.FromMinutes(20)));

@@ -138,7 +138,7 @@ export function largest(view) {
 export function indexes(view) {
   if (!view.indexes) return null;
   const rows = view.indexes.map(index => h("tr", { key: index.name },
-    h("th", { scope: "row" }, h("code", null, index.name)),
+    h("th", { scope: "row" }, h("code", null, index.name), index.isUnique ? " (unique)" : ""),
     h("td", null, h("span", { class: index.isReady ? "badge good" : "badge warn" }, index.isReady ? "ready" : "building")),
     h("td", { class: "number" }, count(index.items)), h("td", { class: "number" }, bytes(index.bytes))));
   return [

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Formats.Commands;
+using Grid.Formats.Queries;
 
 namespace Grid.Client.Commands;
 
@@ -26,6 +27,8 @@ internal static class CommandErrors
             { Keyspace = keyspace },
             "OOM" => new GridOverloadedException($"{failed}: {reason}. Retry later, or give the silos more memory.") { Keyspace = keyspace },
             "TRYAGAIN" => new GridUnavailableException($"{failed}: {reason}.") { Keyspace = keyspace },
+            UniqueIndexes.ErrorCode =>
+                new GridDuplicateException(UniqueIndexes.IndexIn(reason), $"{failed}: {reason}.") { Keyspace = keyspace },
             "PROCEDURE" => new GridProcedureException($"{reason}. Nothing was changed.") { Keyspace = keyspace },
             "NOPROCEDURE" => new GridProcedureNotFoundException($"{reason}.") { Keyspace = keyspace },
             "ERR" when isCounter => new GridCounterException($"{failed}: {reason}.") { Keyspace = keyspace },

@@ -57,7 +57,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         IIndexGrain grain = await FindAsync<IIndexGrain>().ConfigureAwait(false);
         try
         {
-            byte[][] definitions = await ReadAsync(() => grain.GetIndexesAsync(keyspace))
+            byte[][] definitions = await ReadAsync(() => grain.GetIndexesAsync(keyspace, withUniqueness: true))
                 .WaitAsync(timeout, cancellation).ConfigureAwait(false);
             return [.. definitions.Select(static definition => IndexDefinition.Decode(definition))];
         }
@@ -67,13 +67,29 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         }
     }
 
-    public async ValueTask<bool> SetIndexAsync(string keyspace, string name, IndexDefinition? definition, CancellationToken cancellation)
+    public ValueTask<bool> SetIndexAsync(string keyspace, string name, IndexDefinition? definition, CancellationToken cancellation) =>
+        ChangeIndexAsync(keyspace, grain => grain.SetIndexAsync(keyspace, name, definition?.Encode()), cancellation);
+
+    public ValueTask<long> BeginVerificationAsync(string keyspace, string name, CancellationToken cancellation) =>
+        ChangeIndexAsync(keyspace, grain => grain.BeginVerificationAsync(keyspace, name), cancellation);
+
+    public async ValueTask EndVerificationAsync(string keyspace, string name, long id, bool isVerified, CancellationToken cancellation) =>
+        await ChangeIndexAsync(
+            keyspace, grain => grain.EndVerificationAsync(keyspace, name, id, isVerified), cancellation).ConfigureAwait(false);
+
+    /// <summary>Returns the exception for a rejected change.</summary>
+    public static GridException Rejection(string keyspace, string problem, bool isConflict)
+    {
+        string message = $"The settings of keyspace '{keyspace}' were not changed: {problem}.";
+        return isConflict ? new GridConflictException(message) { Keyspace = keyspace } : new GridException(message) { Keyspace = keyspace };
+    }
+
+    private async ValueTask<T> ChangeIndexAsync<T>(string keyspace, Func<IIndexGrain, Task<T>> change, CancellationToken cancellation)
     {
         IIndexGrain grain = await FindAsync<IIndexGrain>().ConfigureAwait(false);
         try
         {
-            return await grain.SetIndexAsync(keyspace, name, definition?.Encode())
-                .WatchedBy(watch).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            return await change(grain).WatchedBy(watch).WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
         catch (Exception silence) when (silence is TimeoutException or OrleansException)
         {
@@ -81,13 +97,6 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
                 $"The indexes of keyspace '{keyspace}' may or may not have been changed: {silence.Message} Retry the change.", silence)
             { Keyspace = keyspace };
         }
-    }
-
-    /// <summary>Returns the exception for a rejected change.</summary>
-    public static GridException Rejection(string keyspace, string problem, bool isConflict)
-    {
-        string message = $"The settings of keyspace '{keyspace}' were not changed: {problem}.";
-        return isConflict ? new GridConflictException(message) { Keyspace = keyspace } : new GridException(message) { Keyspace = keyspace };
     }
 
     /// <summary>Repeats a read once if its silo was lost. Orleans then chooses another one.</summary>

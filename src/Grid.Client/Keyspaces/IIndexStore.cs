@@ -11,4 +11,12 @@ internal interface IIndexStore
     /// <returns>Whether anything changed.</returns>
     /// <exception cref="GridException">The change was rejected, or its outcome is unknown.</exception>
     ValueTask<bool> SetIndexAsync(string keyspace, string name, IndexDefinition? definition, CancellationToken cancellation);
+
+    /// <summary>Returns the ID of a unique index once every silo checks writes against it.</summary>
+    /// <exception cref="GridException">The index cannot be verified now.</exception>
+    ValueTask<long> BeginVerificationAsync(string keyspace, string name, CancellationToken cancellation);
+
+    /// <summary>Marks a unique index as verified, or makes it a plain index, if it is unverified and still has the ID.</summary>
+    /// <exception cref="GridException">The outcome is unknown.</exception>
+    ValueTask EndVerificationAsync(string keyspace, string name, long id, bool isVerified, CancellationToken cancellation);
 }

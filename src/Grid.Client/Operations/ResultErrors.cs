@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Operations;
+using Grid.Formats.Queries;
 
 namespace Grid.Client.Operations;
 
@@ -83,6 +84,10 @@ internal static class ResultErrors
             OperationStatus.Invalid when result.Number != 0 => new GridWrongTypeException(
                 $"{operation.Kind} on {where} needs a string, but the key holds a {(EntryType)result.Number}{unchanged}. Use another key, or delete it first.")
             { Shard = shard, Keyspace = operation.Keyspace },
+            OperationStatus.Invalid when Encoding.UTF8.GetString(result.Value).Split(' ', 2) is [UniqueIndexes.ErrorCode, var violation] =>
+                new GridDuplicateException(
+                    UniqueIndexes.IndexIn(violation), $"{operation.Kind} on {where} was rejected{unchanged}: {violation}.")
+                { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Invalid when !result.Value.IsEmpty && Encoding.UTF8.GetString(result.Value).Split(' ', 2) is [var code, var reason] =>
                 new GridCommandException(code, $"{operation.Kind} on {where} was rejected{unchanged}: {reason}.")
                 { Shard = shard, Keyspace = operation.Keyspace },

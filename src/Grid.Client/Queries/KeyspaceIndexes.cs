@@ -11,10 +11,10 @@ namespace Grid.Client.Queries;
 /// <summary>Creates, drops and lists the indexes of a keyspace.</summary>
 internal sealed class KeyspaceIndexes(IKeyspace keyspace)
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long a new index may make no progress. It exceeds the time in which every silo reloads the definitions.</summary>
-    private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly ResultReader<List<KeyspaceIndex>?> ReadStatus = static (operation, in result) =>
     {
@@ -35,11 +35,52 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
 
     private IIndexStore Store => Keyspace.Of(keyspace).Indexes ?? throw new NotSupportedException("This client does not support indexes.");
 
-    /// <summary>Stores a definition, and waits until every primary has built the index.</summary>
+    /// <summary>Stores a definition, and waits until every primary has built the index and a unique one is verified.</summary>
+    /// <exception cref="GridDuplicateException">The index is unique, and existing entries have duplicates.</exception>
     public async ValueTask<KeyspaceIndex> CreateAsync(IndexDefinition definition, CancellationToken token)
     {
-        // During a rolling upgrade, an index with the rules of level 2 serves as far as the entries do not depend on the difference.
         await _calls.Dispatcher.OpenAsync(_calls.Settings(default).TimeoutMs, token).ConfigureAwait(false);
+        if (definition.Unique is not null)
+            await ReadShardsAsync(definition.Plain.Encode(), FormatLevels.Fourth, token).ConfigureAwait(false);
+
+        // Writes would wait for a unique index that is not built, so it begins as a plain one.
+        KeyspaceIndex built = await BuildAsync(definition.Plain, token).ConfigureAwait(false);
+        Uniqueness? state = await ReadUniquenessAsync(definition, token).ConfigureAwait(false);
+        if (definition.Unique is not null && state is not { IsVerified: true })
+            state = await MakeUniqueAsync(definition, token).ConfigureAwait(false);
+        return Describe(built, state);
+    }
+
+    private async ValueTask<Uniqueness?> ReadUniquenessAsync(IndexDefinition definition, CancellationToken token) =>
+        Array.Find(await Store.GetIndexesAsync(_calls.Name, token).ConfigureAwait(false), definition.Equals)?.Unique;
+
+    /// <summary>Makes all silos check writes, and then checks the entries that were written before.</summary>
+    private async ValueTask<Uniqueness> MakeUniqueAsync(IndexDefinition definition, CancellationToken token)
+    {
+        await Store.SetIndexAsync(_calls.Name, definition.Name, definition, token).ConfigureAwait(false);
+        long id = await Store.BeginVerificationAsync(_calls.Name, definition.Name, token).ConfigureAwait(false);
+        DuplicateSearch search = new(_calls, definition.Name, id, async () =>
+        {
+            if ((await ReadUniquenessAsync(definition, token).ConfigureAwait(false))?.Id != id)
+                throw Dropped(definition);
+        });
+        GridException? violation = await search.RunAsync(token).ConfigureAwait(false);
+        await Store.EndVerificationAsync(_calls.Name, definition.Name, id, isVerified: violation is null, token).ConfigureAwait(false);
+        if (violation is not null)
+            throw violation;
+        return await ReadUniquenessAsync(definition, token).ConfigureAwait(false) is { IsVerified: true } verified
+            ? verified
+            : throw Dropped(definition);
+    }
+
+    private GridException Dropped(IndexDefinition definition) => new(
+        $"The unique index '{definition.Name}' of keyspace '{_calls.Name}' was not created. Another caller has dropped it or has found " +
+        "duplicates, or a link has begun to follow into the keyspace. Create it again.")
+    { Keyspace = _calls.Name };
+
+    private async ValueTask<KeyspaceIndex> BuildAsync(IndexDefinition definition, CancellationToken token)
+    {
+        // During a rolling upgrade, an index with the rules of level 2 serves as far as the entries do not depend on the difference.
         if (definition.IsExtended && Level2Format.TryEncode(definition) is { } basic
             && await _calls.Dispatcher.HasSilosBelowAsync(FormatLevels.Extended, token).ConfigureAwait(false))
         {
@@ -48,13 +89,14 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
 
         // The first command raises the format level, which keeps out the silos that would drop the definition.
         byte[]? awaited = definition.IsExtended ? definition.Encode() : null;
-        await ReadShardsAsync(awaited, token).ConfigureAwait(false);
+        int level = awaited is null ? 0 : FormatLevels.Extended;
+        await ReadShardsAsync(awaited, level, token).ConfigureAwait(false);
         await Store.SetIndexAsync(_calls.Name, definition.Name, definition, token).ConfigureAwait(false);
         TimeProvider time = TimeProvider.System;
         (KeyspaceIndex? previous, long changedAt) = (null, 0);
         while (true)
         {
-            KeyspaceIndex index = Combine(definition.Name, await ReadShardsAsync(awaited, token).ConfigureAwait(false));
+            KeyspaceIndex index = Combine(definition.Name, await ReadShardsAsync(awaited, level, token).ConfigureAwait(false));
             if (index.IsReady)
                 return index;
             (previous, changedAt) = (index, index == previous ? changedAt : time.GetTimestamp());
@@ -75,9 +117,12 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     public async ValueTask<IReadOnlyList<KeyspaceIndex>> ListAsync(CancellationToken token)
     {
         IndexDefinition[] definitions = await Store.GetIndexesAsync(_calls.Name, token).ConfigureAwait(false);
-        List<KeyspaceIndex>?[] shards = definitions.Length == 0 ? [] : await ReadShardsAsync(awaited: null, token).ConfigureAwait(false);
-        return [.. definitions.Select(definition => Combine(definition.Name, shards))];
+        List<KeyspaceIndex>?[] shards = definitions.Length == 0 ? [] : await ReadShardsAsync(null, level: 0, token).ConfigureAwait(false);
+        return [.. definitions.Select(definition => Describe(Combine(definition.Name, shards), definition.Unique))];
     }
+
+    private static KeyspaceIndex Describe(KeyspaceIndex built, Uniqueness? state) =>
+        state is null ? built : built with { IsUnique = true, IsReady = built.IsReady && state.IsVerified };
 
     private static KeyspaceIndex Combine(string name, List<KeyspaceIndex>?[] shards)
     {
@@ -87,10 +132,11 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
 
     /// <summary>Returns the indexes of each shard's primary, or null for a shard without entries.</summary>
     /// <param name="awaited">A definition of format level 3. An index that it replaces is then not reported as ready.</param>
+    /// <param name="level">The format level that the cluster must have first, or 0.</param>
     /// <param name="token">Cancels the call.</param>
-    private async Task<List<KeyspaceIndex>?[]> ReadShardsAsync(byte[]? awaited, CancellationToken token)
+    private async Task<List<KeyspaceIndex>?[]> ReadShardsAsync(byte[]? awaited, int level, CancellationToken token)
     {
-        CallSettings settings = _calls.Settings(default) with { FormatLevel = awaited is null ? 0 : FormatLevels.Extended };
+        CallSettings settings = _calls.Settings(default) with { FormatLevel = level };
         await _calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
         return await Send().ConfigureAwait(false);
 

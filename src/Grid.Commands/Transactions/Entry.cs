@@ -64,6 +64,9 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>Whether the transaction changes the entry, by a move or by its <see cref="Change"/>.</summary>
     public bool IsChanged => _isMoved || Change is not null;
 
+    /// <summary>Whether the transaction changes the entry's expiry and nothing else.</summary>
+    public bool HasOnlyNewExpiry => _change == KeyChangeKind.Expire && !_isMoved;
+
     /// <summary>The net change after the moves, or null if there is none.</summary>
     public KeyChangeKind? Change => _change is null || Exists ? _change : _origin is not null ? KeyChangeKind.Delete : null;
 

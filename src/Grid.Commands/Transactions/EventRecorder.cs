@@ -83,6 +83,8 @@ internal sealed class EventRecorder
     {
         "SETNX" or "GETSET" or "MSET" or "MSETNX" or "BITOP" or "GRID.LIMIT" => "$set ",
         "SET" => HasExpiryOption(arguments, first: 3) ? "$set " + Expires : "$set ",
+        "GRID.SET" => arguments.Integer(6) != 0 ? "$set " + Expires : "$set ",
+        "GRID.ADD" => arguments.Count > 5 ? "hhincrbyfloat " : "$incrbyfloat ",
         "MSETEX" => HasExpiryOption(arguments, first: 2 + (2 * (int)arguments.Integer(1))) ? "$set " + Expires : "$set ",
         "SETEX" or "PSETEX" => "$set " + Expires,
         "GETEX" or "PERSIST" or "EXPIRE" or "PEXPIRE" or "EXPIREAT" or "PEXPIREAT" => entry.ExpiresAtMs == 0 ? "gpersist " : Expires,

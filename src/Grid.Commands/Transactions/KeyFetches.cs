@@ -1,3 +1,4 @@
+using Grid.Commands.Unique;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
@@ -47,6 +48,8 @@ internal static class KeyFetches
             PartKey key = reader.Current;
             if (KeyPage.IsPage(key.Keyspace, key.Key))
                 WritePage(transaction, reader, reply);
+            else if (UniqueProbe.IsProbe(key.Keyspace, key.Key))
+                WriteProbe(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: false), reply);
             else if (transaction.Owns(key.Keyspace, key.Key))
                 Write(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, reader.Flags.HasFlag(FetchFlags.IgnoresExpiry)), reader, reply);
             else
@@ -63,13 +66,23 @@ internal static class KeyFetches
     {
         ulong version = transaction.PageVersion;
         bool hasValue = !(version == request.KnownVersion && request.Flags.HasFlag(FetchFlags.HasValue)) && reply.Length < FullReplyBytes;
-        reply.WriteByte((byte)(hasValue ? FetchedState.StringWithValue : FetchedState.String));
+        WriteComputed(version, hasValue ? KeyPage.Parse(request.Current.Key).Read(transaction) : null, reply);
+    }
+
+    /// <summary>The answer is always sent, because an entry that gives up the value does not change the version.</summary>
+    private static void WriteProbe(Transaction transaction, Entry probe, PooledBuffer reply) =>
+        WriteComputed(UniqueProbe.IssueVersion(transaction, probe), UniqueProbe.Parse(probe.Key).Answer(transaction), reply);
+
+    /// <summary>Writes a string that is not stored.</summary>
+    private static void WriteComputed(ulong version, byte[]? value, PooledBuffer reply)
+    {
+        reply.WriteByte((byte)(value is null ? FetchedState.String : FetchedState.StringWithValue));
         reply.WriteUInt64(version);
 
         // It has no expiry, no stored bytes and no watcher.
         reply.Write([(byte)EntryType.String, 0, 0, 0]);
-        if (hasValue)
-            reply.WriteBytes(KeyPage.Parse(request.Current.Key).Read(transaction));
+        if (value is not null)
+            reply.WriteBytes(value);
     }
 
     private static void Write(Transaction transaction, Entry entry, in Reader request, PooledBuffer reply)

@@ -1,3 +1,4 @@
+using Grid.Commands.Unique;
 using Grid.Formats.Binary;
 
 namespace Grid.Commands.Transactions;
@@ -16,7 +17,9 @@ internal enum PartCheck
 }
 
 /// <summary>Why a part is not valid.</summary>
-/// <param name="Entry">The first entry that is not as the call read it, or null if a key does not belong to the shard.</param>
+/// <param name="Entry">
+/// The first entry that is not as the call read it, or null if a key does not belong to the shard or the home has missed a unique index.
+/// </param>
 /// <param name="IsEarly">Whether the entry is unchanged, but has expired only by the home's clock. The part can then be valid later.</param>
 internal readonly record struct PartConflict(Entry? Entry, bool IsEarly);
 
@@ -40,7 +43,8 @@ internal static class PartLoader
         {
             PartKey key = part.Current;
             bool ignoresExpiry = check == PartCheck.None || part.Read == KeyRead.PresentUntilExpiry || part.IsFollowing;
-            Entry? entry = check == PartCheck.None || transaction.Owns(key.Keyspace, key.Key)
+            bool isUnchecked = key.IsWritten && !part.IsFollowing && transaction.HasUniqueIndexAfter(key.Keyspace, part.LatestUniqueId);
+            Entry? entry = check == PartCheck.None || (transaction.Owns(key.Keyspace, key.Key) && !isUnchecked)
                 ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry)
                 : null;
             if (entry is null || !IsAsRead(transaction, entry, part.Read, part.Version, check))
@@ -65,6 +69,7 @@ internal static class PartLoader
         _ when KeyPage.IsPage(entry.Keyspace, entry.Key) => KeyPage.Validate(transaction, version),
         _ when check == PartCheck.None => true,
         KeyRead.None => true,
+        _ when UniqueProbe.IsProbe(entry.Keyspace, entry.Key) => UniqueProbe.Validate(transaction, entry, version),
         KeyRead.Present => entry.Version == version,
 
         // The call precedes the expiry, so no other call may have seen it. A fetch leaves a version, and other reads delete the entry.

@@ -16,11 +16,13 @@ internal readonly record struct ShardPart(int Shard, byte[] Bytes, bool HasChang
 /// <remarks>
 /// The layout is <c>[exemption u8] [keys varint] [key]... [move]...</c>. A key is <c>[keyspace] [key] [read u8] [version u64] [written u8]
 /// [change]</c>, where a key that was not read has no version, and one that was not written has no change. A move is <c>[source index]
-/// [destination index] [expiry]</c>. The high bit of the exemption marks the call of a link.
+/// [destination index] [expiry]</c>. The high bit of the exemption marks the call of a link. The next bit, which requires format level 4,
+/// means that <see cref="LatestUniqueId"/> follows the exemption as a varint.
 /// </remarks>
 internal ref struct TransactionPart
 {
     private const int FollowingBit = 0x80;
+    private const int UniqueBit = 0x40;
 
     private SpanReader _reader;
     private string _keyspace = "";
@@ -31,8 +33,14 @@ internal ref struct TransactionPart
     {
         _reader = new SpanReader(bytes);
         byte first = _reader.ReadByte();
-        (Exemption, IsFollowing, _remainingKeys) = ((LimitExemption)(first & ~FollowingBit), (first & FollowingBit) != 0, _reader.ReadVarInt());
+        Exemption = (LimitExemption)(first & ~(FollowingBit | UniqueBit));
+        IsFollowing = (first & FollowingBit) != 0;
+        LatestUniqueId = (first & UniqueBit) != 0 ? _reader.ReadVarLong() : 0;
+        _remainingKeys = _reader.ReadVarInt();
     }
+
+    /// <summary>The highest ID of the unique indexes against which the home has checked the call, or 0.</summary>
+    public long LatestUniqueId { get; }
 
     /// <inheritdoc cref="Transaction.IsFollowing"/>
     public bool IsFollowing { get; }
@@ -53,10 +61,16 @@ internal ref struct TransactionPart
 
     /// <summary>Encodes the part of some entries, which are all of one shard.</summary>
     public static byte[] Encode(
-        List<Entry> entries, List<(Entry Source, Entry Destination, long Expiry)> moves, LimitExemption exemption, bool isFollowing)
+        List<Entry> entries,
+        List<(Entry Source, Entry Destination, long Expiry)> moves,
+        LimitExemption exemption,
+        bool isFollowing,
+        long latestUniqueId)
     {
         PooledBuffer part = PooledBuffer.Rent(256);
-        part.WriteByte((byte)((int)exemption | (isFollowing ? FollowingBit : 0)));
+        part.WriteByte((byte)((int)exemption | (isFollowing ? FollowingBit : 0) | (latestUniqueId != 0 ? UniqueBit : 0)));
+        if (latestUniqueId != 0)
+            part.WriteVarLong(latestUniqueId);
         part.WriteVarInt(entries.Count);
         string keyspace = "";
         for (int index = 0; index < entries.Count; index++)

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Grid.Formats.Queries;
 
 namespace Grid.Formats.Operations;
 
@@ -36,6 +37,9 @@ internal sealed class KeyspaceRouting(long version, IReadOnlyDictionary<string, 
     /// <summary>The keyspaces that follow another system, or null if there are none. Only silos know them, and no version covers them.</summary>
     public FrozenDictionary<string, FollowedKeyspace>? Followed { get; init; }
 
+    /// <summary>The unique indexes, or null if there are none. Only silos know them, and no version covers them.</summary>
+    public UniqueIndexes? Unique { get; init; }
+
     /// <summary>The keyspaces that are kept in one shard.</summary>
     public IEnumerable<string> SingleShardKeyspaces =>
         _routes.Where(static route => route.Value.Shard != KeyspaceRoute.ByKey).Select(static route => route.Key);
@@ -57,7 +61,10 @@ internal sealed class KeyspaceRouting(long version, IReadOnlyDictionary<string, 
     public bool AllowsDirectReads(string keyspace) => !IsFrozen(keyspace) && FindFollowed(keyspace) is not { IsComplete: false };
 
     public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) =>
-        new(version, _routes) { Floor = Floor, Frozen = Frozen, Followed = followed };
+        new(version, _routes) { Floor = Floor, Frozen = Frozen, Followed = followed, Unique = Unique };
+
+    public KeyspaceRouting With(UniqueIndexes unique) =>
+        new(version, _routes) { Floor = Floor, Frozen = Frozen, Followed = Followed, Unique = unique };
 
     /// <summary>Returns whether a keyspace's routing may have changed after a client's version.</summary>
     public bool HasChangedSince(long clientVersion, string keyspace) => _routes.TryGetValue(keyspace, out KeyspaceRoute route)

@@ -145,7 +145,7 @@ public enum OperationStatus : byte
     /// <summary>
     /// The key or value is too large, or a field is out of range; nothing was changed. With an empty value, the user lacks permission.
     /// With a number, the operation needs a string, and the number is the <see cref="Collections.EntryType"/> that it found.
-    /// With any other value, the keyspace follows another system, and the value is the error that a command would get.
+    /// Any other value is the error that a command would get, for example in a followed keyspace or from a unique index.
     /// </summary>
     Invalid = 8,
 

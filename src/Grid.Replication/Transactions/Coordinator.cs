@@ -40,7 +40,14 @@ internal sealed class Coordinator(
             PooledBuffer.Rent(OperationResult.OverheadMax), batch.Header with { Durability = durability }, term.Copy.Name.Silo, batch.Now);
         (TransactionId id, long startedMs) = Locks.NextOwner(batch.Now);
         startedMs = evaluation.Transaction.PriorityMs ?? startedMs;
-        CrossShardCall call = new(id, startedMs, run, operation, keyspace) { Batch = batch.Open ??= new OpenBatch() };
+        run.RunsSetAsCommand = batch.RunsSetAsCommand;
+        CrossShardCall call = new(id, startedMs, run, operation, keyspace)
+        {
+            Batch = batch.Open ??= new OpenBatch(),
+
+            // A client that expects a call to stay within its shard also expects it to keep its place in the order.
+            IsWide = CrossShardCall.HasWideScope(operation) || evaluation.Transaction.HasProbedOthers,
+        };
         call.Batch.Add(call, batch.Reply.Length);
         calls.Add(call);
         OnEvaluated(call, evaluation);

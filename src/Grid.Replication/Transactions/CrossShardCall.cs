@@ -42,7 +42,10 @@ internal sealed class CrossShardCall : LockOwner
     public CrossShardCall(TransactionId id, long startedMs, in BatchRun run, in Operation operation, string keyspace)
         : base(id, startedMs, run.Now.MonotonicMs)
     {
-        (Run, Keyspace, Number, Kind, IsWide) = (run, keyspace, operation.Number, operation.Kind, HasWideScope(operation));
+        Run = run;
+        Keyspace = keyspace;
+        Number = operation.Number;
+        Kind = operation.Kind;
         _operation = [.. operation.Keyspace, .. operation.Key, .. operation.Value];
         (_keyspaceLength, _keyLength, _flags, _principal) = (operation.Keyspace.Length, operation.Key.Length, operation.Flags, operation.Principal);
         Bytes = _operation.Length;
@@ -58,7 +61,7 @@ internal sealed class CrossShardCall : LockOwner
     public OperationKind Kind { get; }
 
     /// <summary>Whether the client expects all of its later operations to wait for this one.</summary>
-    public bool IsWide { get; }
+    public required bool IsWide { get; init; }
 
     /// <summary>Whether the client holds back all of its operations that conflict with this one.</summary>
     public bool IsIndependent => Operation.Scope == OperationScope.Independent;

@@ -1,3 +1,4 @@
+using Grid.Commands.Unique;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
@@ -65,10 +66,13 @@ internal sealed class OpenBatch
         foreach ((int position, CrossShardCall call) in _calls)
         {
             ref BatchRun result = ref call.Run;
+            if (result.RunsSetAsCommand)
+                SetCommand.ConvertResult(result.Reply, start: 0);
+            OperationKind kind = result.RunsSetAsCommand ? OperationKind.Set : call.Kind;
             reply.Write(Run.Reply.Span[copied..position]);
             reply.Write(result.Reply.Span);
             copied = position;
-            term.Output.CountOperations(Token!, term.Copy.Store.Find(call.Keyspace), call.Kind, (OperationStatus)result.Reply.Span[0], 1);
+            term.Output.CountOperations(Token!, term.Copy.Store.Find(call.Keyspace), kind, (OperationStatus)result.Reply.Span[0], 1);
             result.Reply.Release();
             Run.Observe(result.Observed);
             Run.Writes |= result.Writes;

@@ -3,6 +3,7 @@ using Grid.Client;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
+using Grid.Formats.Queries;
 
 namespace Grid.Resp.Sessions;
 
@@ -20,6 +21,7 @@ internal static class RespErrors
         GridNotEnoughReplicasException => $"NOREPLICAS {failure.Message}",
         GridNotPersistedException => $"MISCONF {failure.Message}",
         GridCommandException { Code: FollowedKeyspace.ReadOnlyCode or FollowedKeyspace.LoadingCode } barred => $"{barred.Code} {failure.Message}",
+        GridDuplicateException => $"{UniqueIndexes.ErrorCode} {failure.Message}",
         GridWrongTypeException => CommandException.WrongType().Message,
 
         // Clients and blocking commands repeat a TRYAGAIN, which cannot help here.

@@ -86,7 +86,12 @@ internal readonly record struct RoutedKeyspace([property: Id(0)] string Name, [p
 
 /// <summary>A keyspace's settings without their version, and its encoded indexes in base 64.</summary>
 [GenerateSerializer, Immutable, Alias("Grid.KeyspaceFacts")]
-internal sealed record KeyspaceFacts([property: Id(0)] string Name, [property: Id(1)] KeyspaceSettings Settings, [property: Id(2)] string[] Indexes);
+internal sealed record KeyspaceFacts(
+    [property: Id(0)] string Name, [property: Id(1)] KeyspaceSettings Settings, [property: Id(2)] string[] Indexes)
+{
+    /// <summary>The names of the indexes that are unique, which their encoding here does not show. Null before version 0.4.0.</summary>
+    [Id(3)] public string[]? UniqueIndexes { get; init; }
+}
 
 /// <summary>A shard's primary.</summary>
 [GenerateSerializer, Immutable, Alias("Grid.ShardHead")]

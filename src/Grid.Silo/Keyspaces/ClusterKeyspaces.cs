@@ -77,17 +77,19 @@ internal sealed partial class ClusterKeyspaces(
             next.Links = [.. present.Links?.Where(other => other.Name != name) ?? []];
             if (link is not null)
                 next.Links.Add(link);
+            IndexRules.RevokeForNewLinks(present, next);
             return Task.FromResult(ReferenceEquals(link, present.FindLink(name)) ? null : next);
         });
         return link;
     }
 
-    /// <summary>Creates or replaces an index, or drops it if its definition is null. Returns whether anything changed.</summary>
+    /// <summary>Changes the indexes, and notifies the other silos. Returns whether anything changed.</summary>
+    /// <param name="change">One of the <see cref="IndexRules"/>. It is called again after a conflict.</param>
     /// <exception cref="GridException">The change is rejected.</exception>
-    public async Task<bool> ChangeIndexAsync(string keyspace, string name, IndexDefinition? definition)
+    public async Task<bool> ChangeIndexesAsync(Func<KeyspacesState, KeyspacesState?> change)
     {
         KeyspacesState? next = null;
-        await ChangeAsync(present => Task.FromResult(next = IndexRules.Change(present, keyspace, name, definition)));
+        await ChangeAsync(present => Task.FromResult(next = change(present)));
         return next is not null;
     }
 

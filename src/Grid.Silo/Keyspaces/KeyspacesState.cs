@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Grid.Client;
 using Grid.Formats.Operations;
+using Grid.Formats.Queries;
 using Grid.Silo.Metadata.Migration;
 
 namespace Grid.Silo.Keyspaces;
@@ -32,10 +33,14 @@ internal sealed class KeyspacesState : IVersioned
     /// <summary>Returns the link that makes a keyspace read-only, or null.</summary>
     public FollowLink? LinkOf(string keyspace) => Links?.Find(link => link.Phase != FollowPhase.Promoted && link.Keyspaces.Contains(keyspace));
 
-    /// <summary>Returns the routing that silos apply, with the followed keyspaces, or null for the initial one.</summary>
+    /// <summary>
+    /// Returns the routing that silos apply, with the followed keyspaces and the unique indexes, or null for the initial one.
+    /// </summary>
     public KeyspaceRouting? ToRouting(int shardCount)
     {
         KeyspaceRouting? routing = Routing?.ToRouting(shardCount);
+        if (UniqueIndexes.From(IndexRules.Decode(this)) is { } unique)
+            routing = (routing ?? KeyspaceRouting.Initial).With(unique);
         Dictionary<string, FollowedKeyspace> followed = [];
         foreach (FollowLink link in Links?.Where(static link => link.Phase != FollowPhase.Promoted) ?? [])
             link.Keyspaces.ForEach(keyspace => followed[keyspace] = new FollowedKeyspace(link.Name, link.Token, link.IsComplete));

@@ -1,8 +1,11 @@
 using System.Text;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Silo.Keyspaces;
+using Grid.Silo.Metadata;
 using Grid.Silo.Security;
 using Orleans.Concurrency;
 using Orleans.Serialization.Invocation;
@@ -11,7 +14,8 @@ namespace Grid.Silo.Operators;
 
 /// <summary>Reads and changes index definitions.</summary>
 [StatelessWorker, Reentrant, GrainType("grid-indexes")]
-internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate) : Grain, IIndexGrain, IIncomingGrainCallFilter
+internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate, ClusterFormat format, IRoutingParticipants cluster)
+    : Grain, IIndexGrain, IIncomingGrainCallFilter
 {
     public async Task Invoke(IIncomingGrainCallContext context)
     {
@@ -22,18 +26,37 @@ internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate) : Gr
             await gate.CheckAsync(context, typeof(IIndexGrain));
     }
 
-    public async Task<byte[][]> GetIndexesAsync(string keyspace)
+    public async Task<byte[][]> GetIndexesAsync(string keyspace, bool withUniqueness)
     {
         Checks.KeyspaceName(keyspace);
         KeyspacesState state = (await keyspaces.InspectAsync()).State;
-        return [.. IndexRules.Decode(state).GetValueOrDefault(keyspace, []).Select(static index => index.EncodeForListing())];
+        IndexDefinition[] indexes = IndexRules.Decode(state).GetValueOrDefault(keyspace, []);
+        return [.. indexes.Select(index => withUniqueness ? index.Encode() : index.EncodeForListing())];
     }
 
-    public Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition)
+    public async Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition)
     {
         Checks.KeyspaceName(keyspace);
-        return keyspaces.ChangeIndexAsync(keyspace, name, definition is null ? null : IndexDefinition.Decode(definition));
+        IndexDefinition? index = definition is null ? null : IndexDefinition.Decode(definition);
+        if (index?.Unique is not null && await format.RaiseAsync(FormatLevels.Fourth) is { } refusal)
+            throw new GridException($"A unique index of keyspace '{keyspace}' needs format level 4, but {refusal.Reason}.");
+        return await keyspaces.ChangeIndexesAsync(state => IndexRules.Change(state, keyspace, name, index));
     }
+
+    public async Task<long> BeginVerificationAsync(string keyspace, string name)
+    {
+        IndexDefinition index = IndexRules.FindVerifiable((await keyspaces.InspectAsync()).State, keyspace, name);
+
+        // Any silo can become a primary, so it is not enough that the current primaries know the index.
+        string[] silent = await cluster.ReloadEverywhereAsync();
+        return silent.Length == 0 ? index.Unique!.Id : throw new GridUnavailableException(
+            $"The unique index '{name}' of keyspace '{keyspace}' is not ready, because these silos did not confirm it: " +
+            $"{string.Join(", ", silent)}. Create it again.")
+        { Keyspace = keyspace };
+    }
+
+    public Task<bool> EndVerificationAsync(string keyspace, string name, long id, bool isVerified) =>
+        keyspaces.ChangeIndexesAsync(state => IndexRules.Conclude(state, keyspace, name, id, isVerified));
 
     /// <summary>Returns whether a user of a keyspace declares an index that exists, as applications do when they start.</summary>
     private async Task<bool> IsRedeclarationAsync(IIncomingGrainCallContext call) =>
@@ -42,5 +65,6 @@ internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate) : Gr
         && !user.Everywhere.HasFlag(GridPermissions.Administer)
         && (call.Request.GetArgument(0), call.Request.GetArgument(2)) is (string keyspace, byte[] definition)
         && user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridPermissions.View)
-        && IndexRules.Decode((await keyspaces.InspectAsync()).State).GetValueOrDefault(keyspace, []).Contains(IndexDefinition.Decode(definition));
+        && IndexDefinition.Decode(definition) is { Unique: null } declared
+        && IndexRules.Decode((await keyspaces.InspectAsync()).State).GetValueOrDefault(keyspace, []).Contains(declared);
 }

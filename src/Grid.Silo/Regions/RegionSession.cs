@@ -96,10 +96,21 @@ internal sealed class RegionSession(IFollowTarget target, RegionConnector connec
     /// <summary>Adds the source's indexes. An index of this cluster with the same name is kept, and none is dropped.</summary>
     private static async Task AddIndexesAsync(RegionCluster local, KeyspaceFacts theirs, KeyspaceFacts ours)
     {
-        static string NameOf(string index) => IndexDefinition.Decode(Convert.FromBase64String(index)).Name;
-        int capacity = IndexDefinition.MaxPerKeyspace - ours.Indexes.Length;
-        foreach (string index in theirs.Indexes.ExceptBy(ours.Indexes.Select(NameOf), NameOf).Take(capacity))
-            await local.Grains.GetGrain<IIndexGrain>(0).SetIndexAsync(ours.Name, NameOf(index), Convert.FromBase64String(index));
+        static IndexDefinition Decode(string index) => IndexDefinition.Decode(Convert.FromBase64String(index));
+        IIndexGrain grain = local.Grains.GetGrain<IIndexGrain>(0);
+        List<IndexDefinition> own = [.. ours.Indexes.Select(Decode)];
+        foreach (IndexDefinition index in theirs.Indexes.Select(Decode))
+        {
+            if (own.Count < IndexDefinition.MaxPerKeyspace && !own.Exists(other => other.Name == index.Name))
+            {
+                await grain.SetIndexAsync(ours.Name, index.Name, index.Encode());
+                own.Add(index);
+            }
+
+            bool lacksConstraint = theirs.UniqueIndexes?.Contains(index.Name) is true && ours.UniqueIndexes?.Contains(index.Name) is false;
+            if (lacksConstraint && own.Contains(index))
+                await grain.SetIndexAsync(ours.Name, index.Name, (index with { Unique = new() }).Encode());
+        }
     }
 
     private async Task KeepUpPeriodicallyAsync(RegionPair pair, PlannedSwitch planned, CancellationToken cancellation)

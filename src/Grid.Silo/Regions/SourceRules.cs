@@ -1,3 +1,4 @@
+using Grid.Formats.Queries;
 using Grid.Silo.Contracts;
 using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
@@ -7,10 +8,22 @@ namespace Grid.Silo.Regions;
 /// <summary>Decides whether this cluster can be the source of keyspaces. The messages are shown on the follower. Thread-safe.</summary>
 internal sealed class SourceRules(GridSettings settings, FollowLinks links, ClusterKeyspaces definitions)
 {
-    public KeyspaceFacts FactsOf(RoutedKeyspace keyspace) => new(
-        keyspace.Name,
-        definitions.SettingsOf(keyspace.Name) with { Version = null, SingleShard = null },
-        [.. definitions.State.Indexes?.GetValueOrDefault(keyspace.Name) ?? []]);
+    public KeyspaceFacts FactsOf(RoutedKeyspace keyspace)
+    {
+        KeyspacesState state = definitions.State;
+        IndexDefinition[] indexes = IndexRules.Decode(state).GetValueOrDefault(keyspace.Name, []);
+
+        // A source's unverified index can still become a plain one. A follower's is unverified for as long as it follows.
+        bool isFollowed = state.LinkOf(keyspace.Name) is not null;
+        IEnumerable<IndexDefinition> unique = indexes.Where(index => index.Unique is not null && (index.Unique.IsVerified || isFollowed));
+        return new KeyspaceFacts(
+            keyspace.Name,
+            definitions.SettingsOf(keyspace.Name) with { Version = null, SingleShard = null },
+            [.. indexes.Select(static index => Convert.ToBase64String(index.Plain.Encode()))])
+        {
+            UniqueIndexes = [.. unique.Select(static index => index.Name)],
+        };
+    }
 
     /// <summary>Returns why a key would not be in the same shard on both sides, or null.</summary>
     public string? FindRoutingProblem(RoutedKeyspace[] keyspaces)

@@ -47,6 +47,7 @@ internal static class MethodPermissions
             or nameof(IFollowGrain.StopLinkAsync) => GridPermissions.Administer,
         nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) or nameof(IIndexGrain.GetIndexesAsync) => GridPermissions.View,
         nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) or nameof(IIndexGrain.SetIndexAsync) => GridPermissions.Administer,
+        nameof(IIndexGrain.BeginVerificationAsync) or nameof(IIndexGrain.EndVerificationAsync) => GridPermissions.Administer,
         _ => null,
     };
 

@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Routing;
 using Grid.Cluster.Tests.Embedding;
+using Grid.Cluster.Tests.Queries;
 using Grid.Formats.Mutations;
 using Grid.Silo.Copies;
 using Grid.Storage;
@@ -29,13 +30,21 @@ public sealed class RegionTests
         await west.Grid.GetKeyspace<string, string>("local").SetAsync("home", "west", cancellationToken: Token);
         Task<long> transfers = TransferUntilReadOnlyAsync(east);
 
+        await east.Members.CreateUniqueIndexAsync(m => m.Email, cancellationToken: Token);
+        await east.Members.SetAsync(1, new Member("ada"), cancellationToken: Token);
+
         // Each follows the other for different keyspaces.
-        await west.FollowAsync(east, "dr", "bank", "jobs");
+        await west.FollowAsync(east, "dr", "bank", "jobs", "members");
         await east.FollowAsync(west, "back", "local");
+        Assert.True(Assert.Single(await west.Members.GetIndexesAsync(Token)) is { IsUnique: true, IsReady: false });
         int popped = (await east.Jobs.PopAsync(cancellationToken: Token)).Value;
         await AssertBalancedAsync(west);
         Assert.Equal("west", (await east.Grid.GetKeyspace<string, string>("local").GetAsync("home", cancellationToken: Token)).Value);
         Assert.Equal(0, (await west.Links.VerifyLinkAsync("dr")).Different);
+
+        GridException early = await Assert.ThrowsAsync<GridException>(
+            async () => await west.Members.CreateUniqueIndexAsync(m => m.Email, cancellationToken: Token));
+        Assert.Contains("cannot be verified while link 'dr'", early.Message, StringComparison.Ordinal);
 
         // A wrong reverse address is no reason to accept a loss, and leaves the source writable.
         PromoteRequest wrong = new() { Reverse = east.Url, Timeout = Until.Limit };
@@ -49,6 +58,11 @@ public sealed class RegionTests
         ulong eastVersion = (await east.Bank.GetEntryAsync("count", cancellationToken: Token)).Version;
         ulong westVersion = (await west.Bank.SetAsync("count", 0, cancellationToken: Token)).Version;
         Assert.True(EntryVersion.Epoch(westVersion) > EntryVersion.Epoch(eastVersion));
+
+        await Assert.ThrowsAsync<GridDuplicateException>(
+            async () => await west.Members.SetAsync(2, new Member("ada"), cancellationToken: Token));
+        Assert.True((await west.Members.CreateUniqueIndexAsync(m => m.Email, cancellationToken: Token)).IsReady);
+        Assert.False(Assert.Single(await east.Members.GetIndexesAsync(Token)).IsReady);
 
         // The former source follows without a sync, during which these reads would fail.
         await west.Grid.GetKeyspace("jobs").ClearAsync(cancellationToken: Token);
@@ -67,7 +81,7 @@ public sealed class RegionTests
 
         // The fenced cluster is repaired in place.
         await east.Bank.DeleteManyAsync(["ghost", "0", "1"], cancellationToken: Token);
-        await west.FollowAsync(east, "dr", "bank", "jobs");
+        await west.FollowAsync(east, "dr", "bank", "jobs", "members");
         Assert.Equal(-1, (await west.Bank.GetAsync("count", cancellationToken: Token)).Value);
         Assert.Equal(0, (await west.Links.VerifyLinkAsync("dr")).Different);
         await Task.WhenAll(hosts.Select(EmbeddedHost.StopAsync));
@@ -115,6 +129,8 @@ public sealed class RegionTests
         private readonly Balancer _balancer = new(EmbeddedHost.GatewayOf(host));
 
         public IGrid Grid => EmbeddedHost.GridOf(host);
+
+        public IKeyspace<int, Member> Members => Grid.GetKeyspace<int, Member>("members");
 
         public IKeyspace<string, long> Bank => Grid.GetKeyspace<string, long>("bank");
 

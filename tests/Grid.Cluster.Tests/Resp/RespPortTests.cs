@@ -41,6 +41,29 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
     }
 
     [Fact]
+    public async Task Redis_commands_keep_a_unique_index()
+    {
+        using RespClient client = await RespClient.ConnectAsync(silo.Port);
+        IKeyspace<string, Queries.Member> members = EmbeddedHost.GridOf(silo.Host).GetKeyspace<string, Queries.Member>("orders");
+        await members.CreateUniqueIndexAsync(m => m.Email, cancellationToken: Token);
+        const string Ada = """'{"email":"ada"}'""";
+        const string Bob = """'{"email":"bob"}'""";
+        Assert.Equal("OK;OK;OK;OK;1", await client.CallAsync("SELECT 1", $"SET a {Ada}", "RENAME a b", $"SET c {Bob}", "HSET h email cy"));
+        string[] writes =
+        [
+            $"SET d {Ada}", $"SET d {Ada} NX EX 10", $"SETNX d {Ada}", $"GETSET c {Ada}", $"APPEND d {Ada}",
+            "SETRANGE c 10 ada", "COPY b d",
+            $"MSET e {{}} d {Ada}", "HSET h email ada", "COPY h d", $"EVAL \"return redis.call('SET', KEYS[1], ARGV[1])\" 1 d {Ada}",
+        ];
+        foreach (string write in writes)
+            Assert.StartsWith("UNIQUE ", await client.CallAsync(write), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "OK;QUEUED;QUEUED;UNIQUE ", await client.CallAsync("MULTI", "DEL h", $"SET d {Ada}", "EXEC"), StringComparison.Ordinal);
+        Assert.Equal("3;OK;OK;OK", await client.CallAsync("DBSIZE", "FLUSHDB", $"SET d {Ada}", "FLUSHDB"));
+        await members.DropIndexAsync("email", Token);
+    }
+
+    [Fact]
     public async Task A_pipeline_that_is_written_before_it_is_read_completes()
     {
         // More than the port's output and all socket buffers hold together.

@@ -96,6 +96,14 @@ public sealed partial class UserTests : IAsyncLifetime
         KeyspaceIndex index = await sales.CreateIndexAsync(static sale => sale.Total, cancellationToken: Token);
         Assert.Equal(("total", 1), (index.Name, index.Items));
         Assert.Equal([index], await sales.GetIndexesAsync(Token));
+
+        await DeniedAsync(() => sales.CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token).AsTask());
+        await DeniedAsync(() => raw.BeginVerificationAsync("sales", "total"));
+        await DeniedAsync(() => raw.EndVerificationAsync("sales", "total", id: 1, isVerified: false));
+        await EmbeddedHost.GridOf(_first).GetKeyspace<string, Sale>("sales")
+            .CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token);
+        Assert.True((await sales.CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token)).IsUnique);
+        await Assert.ThrowsAsync<GridDuplicateException>(() => sales.SetAsync("2", new Sale("bob", 5), cancellationToken: Token).AsTask());
         await host.StopAsync(CancellationToken.None);
     }
 

@@ -24,7 +24,7 @@ public sealed class DefinitionTransferTests(OneSilo shared)
         await orders.SetAsync("kept", new Order("ada"), cancellationToken: Token);
         await orders.Bytes.GetList<int>("list").PushAsync(1, cancellationToken: Token);
         Assert.True(await orders.PersistAsync("kept", default, Token) && await orders.PersistAsync("list", default, Token));
-        await orders.CreateIndexAsync(order => order.Customer, cancellationToken: Token);
+        await orders.CreateUniqueIndexAsync(order => order.Customer, cancellationToken: Token);
         await grid.GetKeyspace<string, Order>("defined-empty").CreateIndexAsync(order => order.Customer, cancellationToken: Token);
         await grid.ConfigureKeyspaceAsync("defined-other", new KeyspaceSettings { TimeToLive = TimeSpan.FromDays(1) }, Token);
         await grid.GetKeyspace("defined-other").SetAsync("own"u8, "1"u8, cancellationToken: Token);
@@ -42,6 +42,9 @@ public sealed class DefinitionTransferTests(OneSilo shared)
         Assert.Equal((true, Limits, 1), (original.SingleShard, original.Limits, original.Indexes.Count));
         foreach (string name in new[] { "defined-restored", "defined-imported" })
             Assert.Equal((original with { Name = name }).ToJson(), (await KeyspaceDefinition.ReadAsync(grid, name, Token)).ToJson());
+        await Assert.ThrowsAsync<GridDuplicateException>(
+            async () =>
+                await grid.GetKeyspace<string, Order>("defined-restored").SetAsync("second", new Order("ada"), cancellationToken: Token));
         Assert.Single((await KeyspaceDefinition.ReadAsync(grid, "defined-empty-restored", Token)).Indexes);
         Assert.Equal((1, 2), (conflict.GetProperty("restored").GetArrayLength(), conflict.GetProperty("notRestored").GetArrayLength()));
         Assert.Equal(TimeSpan.FromDays(1), (await grid.GetKeyspaceSettingsAsync("defined-other", Token)).TimeToLive);

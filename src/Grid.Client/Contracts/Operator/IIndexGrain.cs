@@ -5,11 +5,25 @@ namespace Grid.Client.Contracts.Operator;
 internal interface IIndexGrain : IGrainWithIntegerKey
 {
     /// <summary>Returns a keyspace's encoded definitions.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="withUniqueness">
+    /// Whether the caller can decode unique indexes. Callers before version 0.4.0 get them as plain ones.
+    /// </param>
     [Alias("GetIndexes")]
-    Task<byte[][]> GetIndexesAsync(string keyspace);
+    Task<byte[][]> GetIndexesAsync(string keyspace, bool withUniqueness = false);
 
     /// <summary>Creates or replaces an index, or drops it if <paramref name="definition"/> is null. Returns whether anything changed.</summary>
     /// <exception cref="GridException">The change was rejected.</exception>
     [Alias("SetIndex")]
     Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition);
+
+    /// <summary>Returns the ID of a unique index once every silo checks writes against it. It requires format level 4.</summary>
+    /// <exception cref="GridException">The index cannot be verified now.</exception>
+    [Alias("BeginVerification")]
+    Task<long> BeginVerificationAsync(string keyspace, string name);
+
+    /// <summary>Marks a unique index as verified, or makes it a plain index.</summary>
+    /// <returns>False if nothing changed, because the index is verified or no longer has the ID.</returns>
+    [Alias("EndVerification")]
+    Task<bool> EndVerificationAsync(string keyspace, string name, long id, bool isVerified);
 }

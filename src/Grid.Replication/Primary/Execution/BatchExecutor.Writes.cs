@@ -46,6 +46,8 @@ internal sealed partial class BatchExecutor
         }
 
         bool creates = operation.Kind is OperationKind.Set or OperationKind.Increment;
+        if (creates && run.Unique is not null && TryExecuteConstrained(ref run, keyspace, operation))
+            return;
         if (keyspace is null && creates && !_term.TryReserve(Mutation.LengthMax(KeyspaceNameBytesMax, 0) + Mutation.LengthMax(0, 0), out _))
         {
             run.AnswerNoMemory();

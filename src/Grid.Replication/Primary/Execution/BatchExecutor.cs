@@ -126,6 +126,7 @@ internal sealed partial class BatchExecutor
             run.DiskProblem = _replies.WhyNotPersisted();
         run.NeedsRoutingCheck = Commands.KeyCheck?.BeginBatch(header) ?? false;
         run.Following = Commands.KeyCheck?.Routing is { Followed: not null } routing ? routing : null;
+        run.Unique = Commands.KeyCheck?.Routing.Unique;
         OperationRun alike = default;
         try
         {

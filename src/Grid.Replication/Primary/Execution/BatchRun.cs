@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Operations;
+using Grid.Formats.Queries;
 using Grid.Replication.Sessions;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
@@ -77,6 +78,12 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
 
     /// <summary>The routing if the cluster follows any keyspace, and otherwise null.</summary>
     public KeyspaceRouting? Following;
+
+    /// <summary>The unique indexes, or null if the cluster has none.</summary>
+    public UniqueIndexes? Unique;
+
+    /// <summary>Whether the current command stands for a set, whose result the client expects.</summary>
+    public bool RunsSetAsCommand;
 
     /// <summary>Whether the batch has reached a command that the format level does not allow.</summary>
     public bool IsAboveFormatLevel;

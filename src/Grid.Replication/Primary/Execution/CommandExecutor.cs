@@ -77,6 +77,8 @@ internal sealed class CommandExecutor(
                 run.MustWait = run.HasYielded = true;
             else if (context.AwaitedFormatLevel != 0 && !run.IsOverdue)
                 (run.MustWait, run.AwaitedFormatLevel) = (true, context.AwaitedFormatLevel);
+            else if (context.AwaitsIndex && MayAwaitIndex(run, detached))
+                AwaitIndex(ref run, detached);
             else if (_usesOutdatedRemoteKey)
                 run.Answer(OperationStatus.RoutingChanged);
             else if (detached is not null || transaction.Remote is not null)
@@ -182,6 +184,17 @@ internal sealed class CommandExecutor(
         }
 
         return filter == 0 ? null : filter;
+    }
+
+    /// <summary>A call across shards stops waiting while it still has time to report the reason.</summary>
+    private static bool MayAwaitIndex(in BatchRun run, CrossShardCall? detached) =>
+        detached is null ? !run.IsOverdue : run.Now.MonotonicMs - detached.SinceMs < run.MaxWaitMs / 2;
+
+    /// <summary>Makes a call run again on a later tick, and ask the other shards again.</summary>
+    private static void AwaitIndex(ref BatchRun run, CrossShardCall? detached)
+    {
+        run.MustWait = true;
+        detached?.View = null;
     }
 
     /// <summary>The request does not pass the gate, where it would wait for the writers that its own reservation holds back.</summary>

@@ -80,6 +80,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         && run.Reply.Length <= BatchExecutor.ReplyBytesMax - (MaxSets * OperationResult.OverheadMax)
         && keyspace.Bounds is null
         && run.Following?.FindFollowed(keyspace.Data.Name) is null
+        && run.Unique?.Of(keyspace.Data.Name) is null or []
         && !term.Locks.IsInUse
         && limits.HasNoPressure
         && term.LogEnd < EntryVersion.OffsetMax - MaxSets;

@@ -234,6 +234,10 @@ internal static class RestoreCommand
         {
             throw new CommandException(ExitCode.Failed, $"{Stopped()}: {changed.Message}.", changed);
         }
+        catch (GridDuplicateException duplicate)
+        {
+            throw new CommandException(ExitCode.Failed, $"{Stopped()}: {duplicate.Message} Drop the index first. {Again}", duplicate);
+        }
         catch (GridException failure)
         {
             throw new CommandException(ExitCode.Failed, $"{Stopped()}: a write failed: {failure.Message} Wait until 'grid status' shows the shards online. {Again}", failure);

@@ -30,13 +30,21 @@ internal static class IndexCommand
             Arity = ArgumentArity.OneOrMore,
             CustomParser = Parse,
         };
+        Option<bool> unique = new("--unique") { Description = "Reject writes that would give two entries the same value." };
         return WithAction(
-            new("create", "Create an index unless it exists, and wait until it is built.") { members },
+            new("create", "Create an index unless it exists, and wait until it is built.") { members, unique },
             async (keyspace, parsed, json, cancellation) =>
             {
                 if (await Members.ResolveAsync(new QuerySource(keyspace, default), parsed.GetValue(members)!, cancellation) is not { } columns)
                     return ExitCode.Usage;
-                Print(await new KeyspaceIndexes(keyspace).CreateAsync(new IndexDefinition(columns), cancellation), json);
+                IndexDefinition definition = new(columns) { Unique = parsed.GetValue(unique) ? new Uniqueness() : null };
+                if (!definition.IsValid)
+                {
+                    Terminal.Note("a unique index cannot have an array.");
+                    return ExitCode.Usage;
+                }
+
+                Print(await new KeyspaceIndexes(keyspace).CreateAsync(definition, cancellation), json);
                 return ExitCode.Done;
             });
     }
@@ -84,9 +92,10 @@ internal static class IndexCommand
 
     private static void Print(KeyspaceIndex index, bool json)
     {
+        string state = index.IsReady ? "ready" : "building";
         if (json)
             Terminal.WriteJson(index, oneLine: true);
         else
-            Console.Out.WriteLine($"{index.Name}\t{(index.IsReady ? "ready" : "building")}\t{index.Items} items\t{index.Bytes} bytes");
+            Console.Out.WriteLine($"{index.Name}\t{state}\t{index.Items} items\t{index.Bytes} bytes{(index.IsUnique ? "\tunique" : "")}");
     }
 }

@@ -137,7 +137,8 @@ internal sealed class DefinitionRestorer(IGrid grid)
         {
             reason = await step();
         }
-        catch (GridException refused) when (refused is GridAccessDeniedException || refused.GetType() == typeof(GridException))
+        catch (GridException refused) when (refused is GridAccessDeniedException or GridDuplicateException
+            || refused.GetType() == typeof(GridException))
         {
             reason = refused.Message.TrimEnd('.');
         }

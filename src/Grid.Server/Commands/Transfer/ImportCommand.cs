@@ -142,6 +142,10 @@ internal static class ImportCommand
             throw Stopped(
                 $"{impossible.Message}. Load it into a redis-server and import the RDB file that the server saves.", impossible);
         }
+        catch (GridDuplicateException duplicate)
+        {
+            throw Stopped($"{duplicate.Message} Change the other entry or drop the index, and run the same command again.", duplicate);
+        }
         catch (GridException failure)
         {
             throw Stopped(

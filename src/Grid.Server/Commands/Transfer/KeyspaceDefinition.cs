@@ -69,7 +69,9 @@ internal sealed record KeyspaceDefinition
             Name = name,
             SingleShard = settings.SingleShard is true,
             Limits = settings.Version > 0 ? LimitsOf(settings) : null,
-            Indexes = [.. indexes.Select(static index => index.Encode())],
+
+            // The state of a unique index has no meaning in another cluster.
+            Indexes = [.. indexes.Select(static index => (index.Unique is null ? index : index with { Unique = new() }).Encode())],
         };
     }
 

@@ -49,6 +49,17 @@ public sealed class QueryFormatTests
     }
 
     [Fact]
+    public void A_unique_index_keeps_its_encoding_and_is_a_plain_one_for_older_clients()
+    {
+        const string Columns = "02020105746F74616C00";
+        IndexDefinition index = Index(o => o.Total) with { Unique = new Uniqueness(Id: 300, IsVerified: true) };
+        Assert.Equal("55AC0201" + Columns, Convert.ToHexString(index.Encode()));
+        Assert.Equal(index.Unique, IndexDefinition.Decode(index.Encode()).Unique);
+        Assert.Equal(Columns, Convert.ToHexString(index.EncodeForListing()));
+        Assert.Throws<MalformedException>(() => IndexDefinition.Decode(Convert.FromHexString("550100" + Level2Index)));
+    }
+
+    [Fact]
     public void The_formats_of_level_3_are_read_and_written_unchanged()
     {
         IndexDefinition index = Index(o => new { o.Currency, Skus = o.Lines.Select(line => line.Sku.ToUpperInvariant()) });

@@ -40,6 +40,9 @@ internal sealed class ShardGroup : IShardMessenger
         }
     }
 
+    /// <summary>The routing that each shard's silo knows.</summary>
+    public KeyspaceRouting[] Routings { get; } = [.. Enumerable.Repeat(KeyspaceRouting.Initial, ShardCount)];
+
     public List<Envelope> InFlight { get; } = [];
 
     /// <summary>Every message that was sent.</summary>
@@ -159,7 +162,7 @@ internal sealed class ShardGroup : IShardMessenger
         ShardRecord record = before.WithPrimary(copy.Name, epoch, [], Guid.NewGuid()) with { Unwritten = false };
         PrimaryRig rig = _rigs[copy.Shard] = new PrimaryRig(_options, copy, record, [], primary =>
         {
-            primary.ServeOnlyOwnKeys(ShardCount, static (key, _) => key[0] - '0');
+            primary.ServeOnlyOwnKeys(ShardCount, static (key, _) => key[0] - '0', () => Routings[copy.Shard]);
             primary.ConnectShards(this);
         });
         rig.Wait(Math.Max(50, nowMs - rig.Ms));

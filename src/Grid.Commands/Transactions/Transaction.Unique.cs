@@ -1,0 +1,74 @@
+using Grid.Commands.Unique;
+using Grid.Formats.Mutations;
+using Grid.Formats.Queries;
+using Grid.Storage;
+
+namespace Grid.Commands.Transactions;
+
+/// <content>The state that the check of unique indexes needs.</content>
+internal sealed partial class Transaction
+{
+    /// <summary>The readers of the indexes in <see cref="_readersFor"/>. They outlive the call.</summary>
+    private Dictionary<IndexDefinition, UniqueValueReader>? _readers;
+    private UniqueIndexes? _readersFor;
+
+    /// <summary>The unique indexes that the silo knew when the call began, or null if there are none.</summary>
+    public UniqueIndexes? UniqueIndexes => _routing.Unique;
+
+    /// <summary>Whether the call has read a probe of another shard, which its client cannot have foreseen.</summary>
+    public bool HasProbedOthers =>
+        UniqueIndexes is not null && _remoteEntries.Exists(static entry => UniqueProbe.IsProbe(entry.Keyspace, entry.Key));
+
+    /// <summary>Returns the reader of one of the <see cref="UniqueIndexes"/>.</summary>
+    internal UniqueValueReader ReaderOf(IndexDefinition index)
+    {
+        if (_readers is null || _readersFor != UniqueIndexes)
+        {
+            _readers = new(ReferenceEqualityComparer.Instance);
+            _readersFor = UniqueIndexes;
+        }
+
+        if (!_readers.TryGetValue(index, out UniqueValueReader? reader))
+            _readers.Add(index, reader = new UniqueValueReader(index));
+        return reader;
+    }
+
+    /// <summary>Returns the opened entries of all shards that match, or null if none does.</summary>
+    internal List<Entry>? FindEntries<TState>(TState state, Func<Entry, TState, bool> matches)
+    {
+        List<Entry>? found = null;
+        foreach (List<Entry> entries in (ReadOnlySpan<List<Entry>>)[Entries, _remoteEntries])
+        {
+            foreach (Entry entry in entries)
+            {
+                if (matches(entry, state))
+                    (found ??= []).Add(entry);
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns the entry of a probe on its shard.</summary>
+    internal Entry OpenProbe(UniqueProbe probe)
+    {
+        byte[] key = probe.ToKey();
+        return probe.Shard == ShardsOf(probe.Keyspace).Own
+            ? OpenStaged(key)
+            : OpenRemote(FindRemote(probe.Shard, StagingKeyspace.Name, key, KeyHash.Compute(key)));
+    }
+
+    /// <summary>Returns whether a keyspace has a unique index that another shard did not know when it evaluated a call.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="latestId">The other shard's <see cref="UniqueIndexes.LatestId"/>.</param>
+    internal bool HasUniqueIndexAfter(string keyspace, long latestId)
+    {
+        foreach (IndexDefinition index in UniqueIndexes?.Of(keyspace) ?? [])
+        {
+            if (index.Unique!.Id > latestId)
+                return true;
+        }
+
+        return false;
+    }
+}
