@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Formats.Queries;
