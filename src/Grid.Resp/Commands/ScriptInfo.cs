@@ -32,7 +32,12 @@ internal static class ScriptInfo
         StringBuilder text = new();
         if (sections.Count > 0)
         {
-            RespRequest others = RespRequest.Build(command => sections.Aggregate(command.Add(info.Name), static (all, name) => all.Add(name)));
+            RespRequest others = RespRequest.Build(command =>
+            {
+                command.Add(info.Name);
+                foreach (string section in sections)
+                    command.Add(section);
+            });
             await info.AsyncHandler!(session, others, new RespWriter(reply.Buffer, isResp3: false)).ConfigureAwait(false);
             text.Append(Encoding.UTF8.GetString(new RespReader(reply.Buffer.Span).Read().Text));
             reply.Buffer.Truncate(0);

@@ -1,5 +1,3 @@
-using Grid.Client.Contracts;
-using Grid.Formats.Buffers;
 using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
 using Grid.Silo.Snapshots;

@@ -1,4 +1,3 @@
-using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
