@@ -11,7 +11,7 @@ namespace Grid.Commands;
 
 /// <summary>Runs commands in a transaction, and gives their handlers access to keys, the reply and other commands.</summary>
 /// <remarks>Reusable and not thread-safe.</remarks>
-internal sealed class CommandContext(Transaction transaction) : IWorkObserver
+internal sealed partial class CommandContext(Transaction transaction) : IWorkObserver
 {
     private const int MaxDepth = 4;
     private const int MaxRetainedArguments = 1024;
@@ -49,9 +49,6 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
 
     /// <summary>Receives the reply of the current command.</summary>
     public RespWriter Reply { get; private set; }
-
-    /// <summary>The format level for whose raise the last call failed, so that running it again later can succeed; otherwise 0.</summary>
-    public int AwaitedFormatLevel { get; private set; }
 
     /// <summary>Whether the last call failed because a shard has yet to build a unique index, so that it can succeed later.</summary>
     public bool AwaitsIndex { get; private set; }
@@ -263,31 +260,6 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     public bool MayChange(string keyspace) =>
         _call.Principal == 0 || (_call.Host.Permissions(_call.Principal, keyspace) & (KeyAccess.Write | KeyAccess.Delete)) != 0;
 
-    /// <summary>Returns whether the cluster has a format level, without raising it.</summary>
-    public bool HasFormatLevel(int level) => _call.Host.FormatLevel() >= level;
-
-    /// <summary>Returns whether the cluster has a format level, and otherwise starts raising it for later calls.</summary>
-    public bool TryUseFormatLevel(int level)
-    {
-        if (HasFormatLevel(level))
-            return true;
-        _ = _call.Host.RequestFormatLevel(level);
-        return false;
-    }
-
-    /// <summary>Ends the call unless the cluster has a format level. The primary runs the call again when the level has risen.</summary>
-    /// <param name="level">The level.</param>
-    /// <param name="feature">The subject of the error message.</param>
-    /// <exception cref="CommandException">The level is being raised, or older silos prevent that.</exception>
-    public void DemandFormatLevel(int level, string feature)
-    {
-        if (AwaitFormatLevel(level, feature) is { } problem)
-            throw CommandException.FormatLevel(level, feature, problem);
-    }
-
-    /// <summary>Like <see cref="DemandFormatLevel"/>, but returns false if older silos prevent the level.</summary>
-    public bool DemandFormatLevelIfPossible(int level, string feature) => AwaitFormatLevel(level, feature) is null;
-
     /// <summary>Returns the error that ends a call until an index is built. The primary runs the call again for a while.</summary>
     public CommandException AwaitIndex(string reason)
     {
@@ -383,17 +355,6 @@ internal sealed class CommandContext(Transaction transaction) : IWorkObserver
     {
         HasYielded = true;
         return new CommandException("TRYAGAIN The call must run on another thread") { IsFatal = true };
-    }
-
-    /// <returns>Null if the cluster has the level, and otherwise the reason why it cannot be raised.</returns>
-    private string? AwaitFormatLevel(int level, string feature)
-    {
-        if (HasFormatLevel(level))
-            return null;
-        if (_call.Host.RequestFormatLevel(level) is { } problem)
-            return problem;
-        AwaitedFormatLevel = level;
-        throw CommandException.FormatLevel(level, feature, problem: null);
     }
 
     /// <summary>A character has at most three bytes, so a short name needs no count.</summary>

@@ -153,6 +153,7 @@ public sealed class MapGridAdminTests
         {
             WebApplicationBuilder builder = CreateBuilder(environment);
             builder.Services.AddSingleton<GridHealth>(static _ => throw new InvalidOperationException("The request reached the silo."));
+            builder.Services.AddSingleton(static services => new GridRecovery(services));
             builder.Services.AddWebEncoders().AddAuthenticationCore(static schemes => schemes.AddScheme<RoleHeader>("roles", null));
             builder.Services.AddAuthorizationBuilder()
                 .AddPolicy("viewers", static policy => policy.RequireRole("viewer"))
