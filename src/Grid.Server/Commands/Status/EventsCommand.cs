@@ -69,8 +69,9 @@ internal static class EventsCommand
     private static async Task FollowAsync(IGridOperatorGrain grid, EventQuery query, DateTimeOffset newest, EventPrinter printer, CancellationToken cancellation)
     {
         DateTimeOffset began = query.After ?? DateTimeOffset.MinValue;
-        using PeriodicTimer timer = new(Period);
-        while (await StatusCommand.TickAsync(timer, cancellation))
+        await LiveView.RunAsync(Period, PollAsync, cancellation);
+
+        async Task PollAsync()
         {
             DateTimeOffset from = newest == default ? began : newest - Overlap;
             EventQuery next = query with { After = from > began ? from : began == DateTimeOffset.MinValue ? null : began, Most = MostMax };

@@ -61,47 +61,28 @@ internal static class StatusCommand
 
     private static async Task WatchAsync(IGridOperatorGrain grid, StatusView view, bool json, CancellationToken cancellation)
     {
-        using PeriodicTimer timer = new(Period);
-        if (json || Console.IsOutputRedirected)
+        if (json)
         {
-            do
+            await ShowAsync(static status => Terminal.WriteJson(status, oneLine: true));
+        }
+        else if (Console.IsOutputRedirected)
+        {
+            await ShowAsync(status => Terminal.Out.Write(view.Render(status)));
+        }
+        else
+        {
+            await Terminal.Out.Live(new Text("")).AutoClear(false).Overflow(VerticalOverflow.Ellipsis)
+                .StartAsync(live => ShowAsync(status => live.UpdateTarget(view.Render(status))));
+        }
+
+        Task ShowAsync(Action<ClusterStatus> show) => LiveView.RunAsync(
+            Period,
+            async () =>
             {
                 ClusterStatus status = await grid.AskStatusAsync(cancellation);
                 view.Observe(status, Stopwatch.GetTimestamp());
-                if (json)
-                    Terminal.WriteJson(status, oneLine: true);
-                else
-                    Terminal.Out.Write(view.Render(status));
-            }
-            while (await TickAsync(timer, cancellation));
-            return;
-        }
-
-        await Terminal.Out.Live(new Text("")).AutoClear(false).Overflow(VerticalOverflow.Ellipsis).StartAsync(async live =>
-        {
-            do
-            {
-                ClusterStatus status = await grid.AskStatusAsync(cancellation);
-                view.Observe(status, Stopwatch.GetTimestamp());
-                live.UpdateTarget(view.Render(status));
-            }
-            while (await TickAsync(timer, cancellation));
-        });
-    }
-
-    /// <summary>Waits for the next tick. Returns false when the user cancels, which is the normal way to stop watching.</summary>
-    /// <exception cref="OutputClosedException">The reader of standard output has closed the pipe.</exception>
-    internal static async Task<bool> TickAsync(PeriodicTimer timer, CancellationToken cancellation)
-    {
-        try
-        {
-            bool goesOn = await timer.WaitForNextTickAsync(cancellation);
-            OutputPipe.Check();
-            return goesOn;
-        }
-        catch (OperationCanceledException)
-        {
-            return false;
-        }
+                show(status);
+            },
+            cancellation);
     }
 }

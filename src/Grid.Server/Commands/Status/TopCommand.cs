@@ -48,19 +48,17 @@ internal static class TopCommand
         return top;
     }
 
-    private static async Task WatchAsync(IGridOperatorGrain grid, TopView view, CancellationToken cancellation)
+    private static Task WatchAsync(IGridOperatorGrain grid, TopView view, CancellationToken cancellation)
     {
-        using PeriodicTimer timer = new(Period);
-        await Terminal.Out.Live(new Text("")).AutoClear(true).Overflow(VerticalOverflow.Crop).Cropping(VerticalOverflowCropping.Bottom).StartAsync(async live =>
+        return Terminal.Out.Live(new Text("")).AutoClear(true).Overflow(VerticalOverflow.Crop).Cropping(VerticalOverflowCropping.Bottom)
+            .StartAsync(live => LiveView.RunAsync(Period, () => RefreshAsync(live), cancellation));
+
+        async Task RefreshAsync(LiveDisplayContext live)
         {
-            do
-            {
-                TopSnapshot now = await OperatorCalls.ReadAsync(() => InspectAsync(grid), cancellation);
-                view.Observe(now);
-                live.UpdateTarget(view.Render(now, Math.Clamp(Terminal.Out.Profile.Height - now.Status.Silos.Count - 14, 3, 30)));
-            }
-            while (await StatusCommand.TickAsync(timer, cancellation));
-        });
+            TopSnapshot now = await OperatorCalls.ReadAsync(() => InspectAsync(grid), cancellation);
+            view.Observe(now);
+            live.UpdateTarget(view.Render(now, Math.Clamp(Terminal.Out.Profile.Height - now.Status.Silos.Count - 14, 3, 30)));
+        }
     }
 
     private static async Task<TopSnapshot> InspectAsync(IGridOperatorGrain grid)
