@@ -104,11 +104,13 @@ internal sealed partial class ReplicaGrain(
         return Task.CompletedTask;
     }
 
-    private void OnSettingsChanged(GridOptions changed) => _ = Task.Factory.StartNew(
-        () => Run((replica, now) => replica.Reconfigure(settings.ReplicaOptions, now)),
-        CancellationToken.None,
-        TaskCreationOptions.DenyChildAttach,
-        _turns);
+    private void OnSettingsChanged(GridOptions changed)
+    {
+        // The replica must see each change, also one that is undone before the grain's turn: that is how an operator retries a fault.
+        ReplicaOptions options = settings.ReplicaOptions;
+        _ = Task.Factory.StartNew(
+            () => Run((replica, now) => replica.Reconfigure(options, now)), CancellationToken.None, TaskCreationOptions.DenyChildAttach, _turns);
+    }
 
     private void OnTick()
     {
