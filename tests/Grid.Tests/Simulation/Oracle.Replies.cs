@@ -52,8 +52,11 @@ internal sealed partial class Oracle
         List<WireResult> results = call.ReadResults(reply);
         Require(results.Count == call.Operations.Count, $"10: {results.Count} results for {call}");
 
-        // An operation behind an overdue lock is also rejected at once.
-        if (results is [{ Status: OperationStatus.Overloaded }] && arrival.Step == world.Steps && !term.Model.Transactions.Unfinished.Any())
+        // An operation behind an overdue lock is also rejected at once, and so is a persisted write that an in-sync copy would hold up.
+        bool awaitsCopy = call.Header.Durability == WriteDurability.Persisted
+            && results is [{ Value: { } reason }] && reason.Contains("in-sync copy", StringComparison.Ordinal);
+        if (results is [{ Status: OperationStatus.Overloaded }] && arrival.Step == world.Steps && !awaitsCopy
+            && !term.Model.Transactions.Unfinished.Any())
             CheckRefusal(primary, call);
         for (int i = 0; i < results.Count; i++)
         {
