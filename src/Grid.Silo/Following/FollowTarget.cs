@@ -169,9 +169,9 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
                 await FenceAsync(shard, resetsPositions: false, Durability.Persisted, cancellation).ConfigureAwait(false);
                 return true;
             }
-            catch (GridException failure) when (failure is GridNotPersistedException or GridIndeterminateException)
+            catch (GridException failure) when (failure is GridNotPersistedException or GridIndeterminateException or GridOverloadedException)
             {
-                // A disk that is behind gives the same errors as one that has failed.
+                // A disk that is behind gives the same errors as one that has failed, and a replica that is behind delays the write too.
                 await shards.PauseAsync(cancellation).ConfigureAwait(false);
             }
         }
