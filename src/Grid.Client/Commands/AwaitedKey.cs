@@ -53,7 +53,7 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
         place.Line.OnClosed(hasChangedKey);
     }
 
-    /// <summary>Ends the watch unless a caller has returned. The caller holds the lock, and lets nobody join a closed key.</summary>
+    /// <summary>Ends the watch unless a caller has returned. The caller holds the lock, and must not add waiters to a closed key.</summary>
     public bool TryClose()
     {
         if (_lines.Count > 0)
