@@ -14,8 +14,8 @@ internal static class VoterPlan
     /// <param name="expected">The absent voters that may return with their state, and keep their vote for now.</param>
     /// <param name="wanted">The desired number of voters, which is odd.</param>
     /// <remarks>
-    /// With fewer than three silos left, the set is kept as long as they form a quorum, because absent voters may return. If they would
-    /// not, as when the second-to-last silo leaves, one silo continues as the only voter.
+    /// With fewer than three silos left, the set is kept as long as they and the expected voters form a quorum, because absent voters may
+    /// return. If they would not, as when the second-to-last silo leaves, one silo continues as the only voter.
     /// </remarks>
     public static ImmutableArray<Voter>? Next(VoterSet set, IReadOnlyCollection<Voter> able, IReadOnlyCollection<Guid> expected, int wanted)
     {
@@ -25,7 +25,7 @@ internal static class VoterPlan
         ImmutableArray<Voter> next;
         if (able.Count + away.Length >= UsefulVotersMin)
             next = Choose(set, [.. able.OrderBy(static voter => voter.Id), .. away], Math.Min(wanted, (able.Count + away.Length - 1) | 1));
-        else if (able.Count(voter => set.Find(voter.Id) is not null) >= set.Majority)
+        else if (able.Count(voter => set.Find(voter.Id) is not null) + away.Length >= set.Majority)
             next = [.. set.Voters.Select(voter => able.FirstOrDefault(one => one.Id == voter.Id) ?? voter)];
         else
             next = Choose(set, [.. able.OrderBy(static voter => voter.Id)], 1);

@@ -46,6 +46,13 @@ public sealed class VoterPlanTests
     }
 
     [Fact]
+    public void The_only_voter_of_two_silos_keeps_its_vote_through_a_stall_but_not_when_it_leaves()
+    {
+        Assert.Null(Plan([1], able: [2], expected: [1]));
+        Assert.Equal([2], Plan([1], able: [2]));
+    }
+
+    [Fact]
     public void Votes_are_spread_over_zones()
     {
         Voter[] silos = [In(1, "a"), In(2, "a"), In(3, "a"), In(4, "b"), In(5, "c")];
