@@ -138,6 +138,23 @@ public sealed class RegisterProviderTests : IAsyncDisposable
         Assert.True(mine.RecordExists);
     }
 
+    [Fact]
+    public async Task Grain_state_without_a_quorum_fails_with_a_timeout_that_names_the_voters()
+    {
+        await using ListeningNode silo = new();
+        RegisterNode node = silo.Start(null, attemptTime: TimeSpan.FromMilliseconds(200));
+        await node.JoinAsync(Ending);
+        await node.Voter.DisposeAsync();
+        RegisterGrainStorage storage = new(node, new TextSerializer());
+        GrainId grain = GrainId.Create("grain", "1");
+        GrainState<string> state = new("first");
+
+        TimeoutException read = await Assert.ThrowsAsync<TimeoutException>(() => storage.ReadStateAsync("state", grain, state));
+        TimeoutException write = await Assert.ThrowsAsync<TimeoutException>(() => storage.WriteStateAsync("state", grain, state));
+
+        Assert.All([read, write], failure => Assert.Contains($"{silo.Address}", failure.Message, StringComparison.Ordinal));
+    }
+
     /// <summary>The last silos of a stopping cluster have no quorum.</summary>
     [Fact]
     public async Task A_silo_that_stops_while_no_majority_answers_is_not_held_up()

@@ -9,8 +9,7 @@ internal sealed class RegisterGrainStorage(RegisterNode node, IGrainStorageSeria
 {
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
-        using CancellationTokenSource deadline = new(node.AttemptTime);
-        RegisterValue? value = await node.ReadAsync(KeyOf(stateName, grainId), deadline.Token).ConfigureAwait(false);
+        RegisterValue? value = await node.ReadAsync(KeyOf(stateName, grainId), CancellationToken.None).ConfigureAwait(false);
         grainState.ETag = TagOf(value);
         grainState.RecordExists = value?.Data is not null;
         if (value?.Data is { } data)
@@ -24,10 +23,9 @@ internal sealed class RegisterGrainStorage(RegisterNode node, IGrainStorageSeria
 
     private async Task ChangeAsync<T>(string key, IGrainState<T> state, ReadOnlyMemory<byte>? data)
     {
-        using CancellationTokenSource deadline = new(node.AttemptTime);
         Guid expected = state.ETag is { Length: > 0 } tag ? Guid.Parse(tag) : Guid.Empty;
         RegisterWrite write = new(expected, Guid.NewGuid(), data);
-        RegisterValue? value = await node.WriteAsync(key, write, deadline.Token).ConfigureAwait(false);
+        RegisterValue? value = await node.WriteAsync(key, write, CancellationToken.None).ConfigureAwait(false);
         if (value?.Write != write.Write)
             throw new InconsistentStateException($"{key} has been changed by another writer.", TagOf(value) ?? "none", state.ETag ?? "none");
         (state.ETag, state.RecordExists) = (TagOf(value), data is not null);
