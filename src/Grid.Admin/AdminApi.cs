@@ -8,6 +8,8 @@ using Grid.Silo;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Grid.Admin;
 
@@ -16,9 +18,13 @@ namespace Grid.Admin;
 /// The load on the cluster is bounded regardless of the number of viewers: one overview request runs at a time and its result is cached for
 /// half a second, and concurrent requests are limited.
 /// </remarks>
-internal sealed class AdminApi(
-    AdminSite site, Func<IGridOperatorGrain?> cluster, TimeProvider time, Func<IFollowGrain>? links = null, GridRecovery? recovery = null)
-    : IDisposable
+internal sealed partial class AdminApi(
+    AdminSite site,
+    Func<IGridOperatorGrain?> cluster,
+    TimeProvider time,
+    Func<IFollowGrain>? links = null,
+    GridRecovery? recovery = null,
+    ILogger? logger = null) : IDisposable
 {
     private const int MaxRequests = 16;
     private const int EventsMax = 512;
@@ -96,6 +102,13 @@ internal sealed class AdminApi(
             bool isUnknown = timeout is not null && failure is not InvalidOperationException;
             string outcome = isUnknown ? ", so a requested change may or may not have taken effect" : "";
             return Error(StatusCodes.Status503ServiceUnavailable, $"the cluster is not responding{outcome}: {failure.Message}");
+        }
+        catch (Exception failure) when (!gone.IsCancellationRequested)
+        {
+            // The driver of an external metadata store throws its own exception types.
+            LogFailed(logger ?? NullLogger.Instance, failure);
+            string outcome = timeout is null ? "" : ", and a requested change may or may not have taken effect";
+            return Error(StatusCodes.Status500InternalServerError, $"the request failed{outcome}; see the silo's log");
         }
         finally
         {
@@ -192,6 +205,9 @@ internal sealed class AdminApi(
                 $"after is '{text}'; expected Unix milliseconds or a time such as 2026-01-31T12:00:00Z");
         return null;
     }
+
+    [LoggerMessage(EventId = 1005, Level = LogLevel.Error, Message = "A request of the admin page failed")]
+    private static partial void LogFailed(ILogger logger, Exception failure);
 
     private sealed class UncachedResult(IResult result) : IResult
     {

@@ -27,7 +27,7 @@ internal static class AdminEndpoints
         IEndpointRouteBuilder routes, AdminSite site, Func<IGridOperatorGrain?> cluster, Func<IFollowGrain> links, Func<IGrid> grid,
         GridRecovery recovery, IEndpointFilter actionFilter, ILogger logger)
     {
-        AdminApi api = new(site, cluster, TimeProvider.System, links, recovery);
+        AdminApi api = new(site, cluster, TimeProvider.System, links, recovery, logger);
         routes.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(api.Dispose);
         AdminAssets.Map(routes);
         api.Map(routes);

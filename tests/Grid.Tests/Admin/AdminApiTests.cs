@@ -58,6 +58,17 @@ public sealed class AdminApiTests
         Assert.StartsWith("""200 {"shard":3""", await answer, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task An_unexpected_failure_gets_a_JSON_error()
+    {
+        IGridOperatorGrain grid = DispatchProxy.Create<IGridOperatorGrain, SilentGrid>();
+        ((SilentGrid)(object)grid).Loss.SetException(new IOException("the store closed the connection"));
+        using AdminApi api = new(null!, () => grid, new VirtualTime());
+        await using WebApplication web = Build(routes => new AdminActions(api, NullLogger.Instance).Map(routes));
+        string answer = await AskAsync(web, "/api/actions/accept-loss", """{ "shard": 3 }""");
+        Assert.StartsWith("""500 {"error":"the request failed, and a requested change may or may not""", answer, StringComparison.Ordinal);
+    }
+
     private static WebApplication Build(Action<IEndpointRouteBuilder> map)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
