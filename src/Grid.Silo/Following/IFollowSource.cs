@@ -52,8 +52,4 @@ internal interface IFollowSession
 }
 
 /// <summary>An error that a retry cannot fix. It stops the link, and its message says what to do.</summary>
-internal sealed class FollowException(string message, Exception? cause = null) : Exception(message, cause)
-{
-    /// <summary>Whether a batch exceeded a limit of one call.</summary>
-    public bool IsLimit { get; init; }
-}
+internal sealed class FollowException(string message, Exception? cause = null) : Exception(message, cause);
