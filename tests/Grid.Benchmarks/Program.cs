@@ -7,6 +7,8 @@ using Grid.Benchmarks.Replication;
 
 if (args is [SessionCost.CommandName])
     SessionCost.Run();
+else if (args is [PlannerCost.CommandName])
+    PlannerCost.Run();
 else if (args is [RecordCost.CommandName])
     await RecordCost.RunAsync();
 else if (args is [JournalCost.CommandName, .. string[] folder])

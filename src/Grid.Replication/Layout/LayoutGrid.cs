@@ -1,121 +1,159 @@
+using System.Text;
 using Grid.Replication.Primary;
 
 namespace Grid.Replication.Layout;
 
 /// <summary>The assignment of shard copies to silos while a layout is being planned. Silos are identified by their index.</summary>
-internal sealed class LayoutGrid
+/// <remarks>Its size follows the number of copies, not the number of shards times the number of silos.</remarks>
+internal sealed class LayoutGrid : ILayoutLoad
 {
-    private readonly bool[,] _has;
-    private readonly bool[,] _had;
-    private readonly bool[,] _hasSpare;
-    private readonly ulong[,] _taste;
-    private readonly int[] _load;
+    private readonly List<int>[] _holders;
+    private readonly List<int>[] _formerHolders;
+    private readonly List<int>[] _shardsOf;
+    private readonly HashSet<int>?[] _spares;
+    private readonly byte[][] _names;
     private readonly int[] _zoneOf;
-    private readonly int[,] _inZone;
-    private readonly int[] _copies;
     private readonly int[] _pinned;
+    private readonly bool[] _isZoneClosed;
     private readonly Dictionary<string, int> _indexOf;
 
-    public LayoutGrid(int shards, IReadOnlyList<LayoutSilo> silos)
+    public LayoutGrid(int shards, LayoutSilo[] silos)
     {
-        Shards = shards;
         Silos = silos;
-        _has = new bool[silos.Count, shards];
-        _had = new bool[silos.Count, shards];
-        _hasSpare = new bool[silos.Count, shards];
-        _taste = new ulong[silos.Count, shards];
-        for (int silo = 0; silo < silos.Count; silo++)
-        {
-            for (int shard = 0; shard < shards; shard++)
-                _taste[silo, shard] = ReplicaPlacement.Weight(shard, silos[silo].Silo);
-            foreach (int shard in silos[silo].Spares ?? [])
-                _hasSpare[silo, shard] = true;
-        }
-
-        _load = new int[silos.Count];
-        _copies = new int[shards];
+        _holders = CreateLists(shards);
+        _formerHolders = CreateLists(shards);
+        _shardsOf = CreateLists(silos.Length);
+        _spares = [.. silos.Select(static silo => silo.Spares?.ToHashSet())];
+        _names = [.. silos.Select(static silo => Encoding.UTF8.GetBytes(silo.Silo))];
         _pinned = [.. Enumerable.Repeat(-1, shards)];
-        string[] zones = [.. silos.Select(silo => silo.EffectiveZone).Distinct()];
+        string[] zones = [.. silos.Select(static silo => silo.EffectiveZone).Distinct()];
         _zoneOf = [.. silos.Select(silo => Array.IndexOf(zones, silo.EffectiveZone))];
-        _inZone = new int[zones.Length, shards];
-        _indexOf = silos.Select((silo, i) => (silo.Silo, i)).ToDictionary(pair => pair.Silo, pair => pair.i);
+        _isZoneClosed = new bool[zones.Length];
+        _indexOf = silos.Index().ToDictionary(static silo => silo.Item.Silo, static silo => silo.Index);
     }
 
-    public int Shards { get; }
+    public int Shards => _holders.Length;
 
-    public IReadOnlyList<LayoutSilo> Silos { get; }
+    public LayoutSilo[] Silos { get; }
+
+    /// <summary>Creates an array of empty lists.</summary>
+    public static List<int>[] CreateLists(int count) => [.. Enumerable.Range(0, count).Select(static _ => new List<int>())];
 
     /// <summary>Returns a silo's index, or -1 if it is not in the layout.</summary>
     public int IndexOf(string silo) => _indexOf.GetValueOrDefault(silo, -1);
 
-    public bool Has(int silo, int shard) => _has[silo, shard];
+    public bool Has(int silo, int shard) => _holders[shard].Contains(silo);
 
     /// <summary>Returns whether the silo held the copy before planning.</summary>
-    public bool Had(int silo, int shard) => _had[silo, shard];
+    public bool Had(int silo, int shard) => _formerHolders[shard].Contains(silo);
 
     /// <summary>Returns whether the silo has an outdated copy of the shard.</summary>
-    public bool HasSpare(int silo, int shard) => _hasSpare[silo, shard];
+    public bool HasSpare(int silo, int shard) => _spares[silo]?.Contains(shard) == true;
 
-    /// <summary>Returns the pseudorandom tie-break weight of a silo for a shard.</summary>
-    public ulong Taste(int silo, int shard) => _taste[silo, shard];
+    /// <summary>Returns the pseudorandom weight of a silo for a shard, which breaks ties.</summary>
+    public ulong TieBreak(int silo, int shard) => ReplicaPlacement.Weight(shard, _names[silo]);
 
-    public int CountOf(int shard) => _copies[shard];
+    public int CountOf(int shard) => _holders[shard].Count;
 
     /// <summary>Returns the number of the shard's copies in the silo's zone.</summary>
-    public int InZoneOf(int shard, int silo) => _inZone[_zoneOf[silo], shard];
+    public int InZoneOf(int shard, int silo)
+    {
+        int count = 0;
+        foreach (int holder in _holders[shard])
+        {
+            if (_zoneOf[holder] == _zoneOf[silo])
+                count++;
+        }
 
-    public IEnumerable<int> HoldersOf(int shard) => Enumerable.Range(0, Silos.Count).Where(silo => _has[silo, shard]);
+        return count;
+    }
 
-    public void Note(int silo, int shard) => _had[silo, shard] = true;
+    /// <summary>Returns the silos that have a shard, in ascending order. The caller must not change the list.</summary>
+    public List<int> HoldersOf(int shard) => _holders[shard];
+
+    public void Note(int silo, int shard) => _formerHolders[shard].Add(silo);
 
     /// <summary>Pins the shard's primary and its copy to the silo.</summary>
     public void Pin(int silo, int shard) => _pinned[shard] = silo;
 
     public bool IsPinned(int silo, int shard) => _pinned[shard] == silo;
 
-    public void Add(int silo, int shard) => Change(silo, shard, 1);
+    public void Add(int silo, int shard)
+    {
+        _holders[shard].Insert(~_holders[shard].BinarySearch(silo), silo);
+        _shardsOf[silo].Add(shard);
+    }
 
-    public void Remove(int silo, int shard) => Change(silo, shard, -1);
+    public void Remove(int silo, int shard)
+    {
+        _holders[shard].Remove(silo);
+        _shardsOf[silo].Remove(shard);
+    }
 
     /// <summary>Returns the cost of adding one copy to a silo.</summary>
-    public double Cost(int silo) => ((2 * _load[silo]) + 1) / (double)Silos[silo].Weight;
+    public double Cost(int silo) => LayoutBalance.Cost(LoadOf(silo), Silos[silo].Weight);
+
+    /// <inheritdoc/>
+    public int LoadOf(int silo) => _shardsOf[silo].Count;
+
+    /// <inheritdoc/>
+    public void FindTargets(int from, ReadOnlySpan<bool> isExcluded, List<int> targets)
+    {
+        Array.Clear(_isZoneClosed);
+        for (int to = 0; to < Silos.Length; to++)
+        {
+            if (isExcluded[to] || _isZoneClosed[_zoneOf[to]])
+                continue;
+            if (CanMoveAny(from, to, out bool isZoneOpen))
+                targets.Add(to);
+            _isZoneClosed[_zoneOf[to]] = !isZoneOpen;
+        }
+    }
 
     /// <summary>
-    /// Returns the best shard to move between two silos, or -1 if there is none. A move never worsens the zone spread. Copies that this
-    /// plan has already moved are preferred, since moving them again is free, and then those that the target has as a spare.
-    /// Ties are broken by a deterministic hash, so that a silo's shards do not all have their other copies on one silo, which would take
-    /// over all of them after a failure.
+    /// Moves a copy between two silos. Copies that this plan has already moved are preferred, since moving them again is free, and then
+    /// those that the target has as a spare. Ties are broken by a deterministic hash, so that a silo's shards do not all have their other
+    /// copies on one silo, which would take over all of them after a failure.
     /// </summary>
-    public int CanGive(int from, int to)
+    public void Move(int from, int to)
     {
         int best = -1;
         (int, ulong) bestWorth = default;
-        for (int shard = 0; shard < Shards; shard++)
+        foreach (int shard in _shardsOf[from])
         {
-            if (!_has[from, shard] || _has[to, shard] || IsPinned(from, shard))
-                continue;
-            bool sameZone = _zoneOf[from] == _zoneOf[to];
-            if (!sameZone && _inZone[_zoneOf[to], shard] > _inZone[_zoneOf[from], shard] - 1)
-                continue;
-            (int, ulong) worth = ((_had[from, shard] ? 0 : 2) + (_had[to, shard] || _hasSpare[to, shard] ? 1 : 0), _taste[to, shard]);
-            if (best < 0 || worth.CompareTo(bestWorth) > 0)
-                (best, bestWorth) = (shard, worth);
+            bool isCheap = Had(to, shard) || HasSpare(to, shard);
+            (int, ulong) worth = ((Had(from, shard) ? 0 : 2) + (isCheap ? 1 : 0), TieBreak(to, shard));
+            bool isBetter = best < 0 || worth.CompareTo(bestWorth) > 0;
+            if (isBetter && CanMoveToZoneOf(shard, from, to) && !Has(to, shard))
+            {
+                best = shard;
+                bestWorth = worth;
+            }
         }
 
-        return best;
+        if (best < 0)
+            throw new InvalidOperationException($"Silo {from} has no copy to move to silo {to}.");
+        Remove(from, best);
+        Add(to, best);
     }
 
-    public void Give(int from, int to, int shard)
+    /// <summary>Returns whether a copy can move between two silos, and also whether one could move to the target's zone.</summary>
+    private bool CanMoveAny(int from, int to, out bool isZoneOpen)
     {
-        Remove(from, shard);
-        Add(to, shard);
+        isZoneOpen = false;
+        foreach (int shard in _shardsOf[from])
+        {
+            if (!CanMoveToZoneOf(shard, from, to))
+                continue;
+            isZoneOpen = true;
+            if (!Has(to, shard))
+                return true;
+        }
+
+        return false;
     }
 
-    private void Change(int silo, int shard, int by)
-    {
-        _has[silo, shard] = by > 0;
-        _load[silo] += by;
-        _copies[shard] += by;
-        _inZone[_zoneOf[silo], shard] += by;
-    }
+    /// <summary>A move never worsens the zone spread.</summary>
+    private bool CanMoveToZoneOf(int shard, int from, int to) =>
+        !IsPinned(from, shard) && (_zoneOf[from] == _zoneOf[to] || InZoneOf(shard, to) < InZoneOf(shard, from));
 }

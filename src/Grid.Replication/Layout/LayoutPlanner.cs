@@ -1,5 +1,3 @@
-using Grid.Replication.Primary;
-
 namespace Grid.Replication.Layout;
 
 /// <summary>Computes the desired placement of all copies and primaries. The same input gives the same layout on every silo.</summary>
@@ -39,11 +37,16 @@ public static class LayoutPlanner
         if (balance)
         {
             Spread(copies);
-            LayoutBalance.Even(copies, copies.CanGive, copies.Give, copies.Cost);
+            LayoutBalance.Even(targets, copies);
         }
 
-        LayoutPrimaries primaries = new(copies, present, balance);
-        return [.. Enumerable.Range(0, present.Count).Select(shard => new ShardPlaces(targets[primaries.Of(shard)].Silo, [.. copies.HoldersOf(shard).Select(silo => targets[silo].Silo)]))];
+        LayoutPrimaries primaries = new(copies, present);
+        if (balance)
+            LayoutBalance.Even(targets, primaries);
+        return [.. Enumerable.Range(0, present.Count).Select(PlacesOf)];
+
+        ShardPlaces PlacesOf(int shard) =>
+            new(targets[primaries.Of(shard)].Silo, [.. copies.HoldersOf(shard).Select(silo => targets[silo].Silo)]);
     }
 
     /// <summary>
@@ -72,15 +75,28 @@ public static class LayoutPlanner
 
     private static void Fill(LayoutGrid copies, int shard, int wanted)
     {
-        if (copies.CountOf(shard) >= wanted)
-            return;
-        Dictionary<string, int> rank = ReplicaPlacement.Rank(shard, copies.Silos.Select(silo => silo.Silo)).Select((silo, i) => (silo, i)).ToDictionary(pair => pair.silo, pair => pair.i);
         while (copies.CountOf(shard) < wanted)
+            copies.Add(ChooseHolder(copies, shard), shard);
+    }
+
+    /// <summary>Chooses the silo for a new copy: by zone spread, then by a spare copy, load and the default placement.</summary>
+    private static int ChooseHolder(LayoutGrid copies, int shard)
+    {
+        int best = -1;
+        (int, bool, double) bestRank = default;
+        for (int silo = 0; silo < copies.Silos.Length; silo++)
         {
-            int best = Enumerable.Range(0, copies.Silos.Count).Where(silo => !copies.Has(silo, shard))
-                .MinBy(silo => (copies.InZoneOf(shard, silo), !copies.HasSpare(silo, shard), copies.Cost(silo), rank[copies.Silos[silo].Silo]));
-            copies.Add(best, shard);
+            (int, bool, double) rank = (copies.InZoneOf(shard, silo), !copies.HasSpare(silo, shard), copies.Cost(silo));
+            int order = best < 0 ? -1 : rank.CompareTo(bestRank);
+            bool isBetter = order < 0 || (order == 0 && copies.TieBreak(silo, shard) > copies.TieBreak(best, shard));
+            if (isBetter && !copies.Has(silo, shard))
+            {
+                best = silo;
+                bestRank = rank;
+            }
         }
+
+        return best;
     }
 
     /// <summary>Moves copies between zones until each shard is spread evenly.</summary>
@@ -98,13 +114,13 @@ public static class LayoutPlanner
 
     private static (int From, int To)? FindSpread(LayoutGrid copies, int shard)
     {
-        int[] holders = [.. copies.HoldersOf(shard)];
-        int[] others = [.. Enumerable.Range(0, copies.Silos.Count).Except(holders)];
-        int[] free = [.. holders.Where(silo => !copies.IsPinned(silo, shard))];
-        if (others.Length == 0 || free.Length == 0)
+        int[] movable = [.. copies.HoldersOf(shard).Where(silo => !copies.IsPinned(silo, shard) && copies.InZoneOf(shard, silo) >= 2)];
+        if (movable.Length == 0)
             return null;
-        int from = free.MaxBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo)));
-        int to = others.MinBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo)));
-        return copies.InZoneOf(shard, from) - copies.InZoneOf(shard, to) >= 2 ? (from, to) : null;
+        int from = movable.MaxBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo)));
+        int maxInZone = copies.InZoneOf(shard, from) - 2;
+        int[] targets = [.. Enumerable.Range(0, copies.Silos.Length)
+            .Where(silo => copies.InZoneOf(shard, silo) <= maxInZone && !copies.Has(silo, shard))];
+        return targets.Length == 0 ? null : (from, targets.MinBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo))));
     }
 }

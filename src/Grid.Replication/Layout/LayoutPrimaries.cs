@@ -1,16 +1,16 @@
 namespace Grid.Replication.Layout;
 
 /// <summary>Selects each shard's primary among its copies while a layout is being planned.</summary>
-internal sealed class LayoutPrimaries
+internal sealed class LayoutPrimaries : ILayoutLoad
 {
     private readonly LayoutGrid _copies;
     private readonly int[] _primary;
-    private readonly int[] _load;
+    private readonly List<int>[] _shardsOf;
 
-    public LayoutPrimaries(LayoutGrid copies, IReadOnlyList<ShardPlaces> present, bool balance)
+    public LayoutPrimaries(LayoutGrid copies, IReadOnlyList<ShardPlaces> present)
     {
         _copies = copies;
-        _load = new int[copies.Silos.Count];
+        _shardsOf = LayoutGrid.CreateLists(copies.Silos.Length);
         _primary = [.. Enumerable.Repeat(-1, present.Count)];
         for (int shard = 0; shard < present.Count; shard++)
         {
@@ -19,40 +19,53 @@ internal sealed class LayoutPrimaries
                 Set(shard, silo);
         }
 
-        // For a shard that needs a new primary, prefer an existing copy, then the silo with the fewest primaries.
         for (int shard = 0; shard < present.Count; shard++)
         {
             if (_primary[shard] < 0)
-                Set(shard, copies.HoldersOf(shard).MinBy(silo => (!copies.Had(silo, shard), Cost(silo), silo)));
+                Set(shard, Choose(shard));
         }
-
-        if (balance)
-            LayoutBalance.Even(copies, CanGive, (_, to, shard) => Set(shard, to), Cost);
     }
 
     public int Of(int shard) => _primary[shard];
 
-    private double Cost(int silo) => ((2 * _load[silo]) + 1) / (double)_copies.Silos[silo].Weight;
+    /// <inheritdoc/>
+    public int LoadOf(int silo) => _shardsOf[silo].Count;
 
-    private int CanGive(int from, int to)
+    /// <inheritdoc/>
+    public void FindTargets(int from, ReadOnlySpan<bool> isExcluded, List<int> targets)
     {
-        int best = -1;
-        for (int shard = 0; shard < _copies.Shards; shard++)
+        foreach (int shard in _shardsOf[from])
         {
-            if (_primary[shard] != from || !_copies.Has(to, shard) || _copies.IsPinned(from, shard))
+            if (_copies.IsPinned(from, shard))
                 continue;
-            if (best < 0 || (_copies.Had(to, shard), _copies.Taste(to, shard)).CompareTo((_copies.Had(to, best), _copies.Taste(to, best))) > 0)
-                best = shard;
+            foreach (int holder in _copies.HoldersOf(shard))
+            {
+                if (!isExcluded[holder])
+                    targets.Add(holder);
+            }
         }
 
-        return best;
+        targets.Sort();
     }
+
+    /// <summary>Moves a primary between two silos, preferably one whose copy already exists on the target.</summary>
+    public void Move(int from, int to)
+    {
+        int best = _shardsOf[from]
+            .Where(shard => _copies.Has(to, shard) && !_copies.IsPinned(from, shard))
+            .MaxBy(shard => (_copies.Had(to, shard), _copies.TieBreak(to, shard)));
+        Set(best, to);
+    }
+
+    /// <summary>Chooses a new primary. Prefers an existing copy, then the silo with the fewest primaries.</summary>
+    private int Choose(int shard) => _copies.HoldersOf(shard)
+        .MinBy(silo => (!_copies.Had(silo, shard), LayoutBalance.Cost(LoadOf(silo), _copies.Silos[silo].Weight), silo));
 
     private void Set(int shard, int silo)
     {
         if (_primary[shard] >= 0)
-            _load[_primary[shard]]--;
+            _shardsOf[_primary[shard]].Remove(shard);
         _primary[shard] = silo;
-        _load[silo]++;
+        _shardsOf[silo].Add(shard);
     }
 }

@@ -15,5 +15,8 @@ public static class ReplicaPlacement
         silos.OrderByDescending(silo => Weight(shard, silo)).ThenBy(silo => silo, StringComparer.Ordinal);
 
     /// <summary>Returns the pseudorandom weight of a silo for a shard.</summary>
-    internal static ulong Weight(int shard, string silo) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(silo), shard + 1);
+    internal static ulong Weight(int shard, string silo) => Weight(shard, Encoding.UTF8.GetBytes(silo));
+
+    /// <summary>Returns the pseudorandom weight of a silo, whose name is given in UTF-8, for a shard.</summary>
+    internal static ulong Weight(int shard, ReadOnlySpan<byte> silo) => XxHash3.HashToUInt64(silo, shard + 1);
 }

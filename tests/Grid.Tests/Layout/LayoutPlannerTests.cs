@@ -182,6 +182,28 @@ public sealed class LayoutPlannerTests
     }
 
     [Fact]
+    public void A_cluster_that_doubles_to_200_silos_is_balanced_within_each_zone_and_moves_copies_only_to_new_silos()
+    {
+        const int Shards = 2048;
+        LayoutSilo[] silos = [.. Enumerable.Range(0, 200).Select(static i => new LayoutSilo($"s{i}", $"z{i % 3}", 100, false))];
+        ShardPlaces[] before = LayoutPlanner.Plan([.. Enumerable.Repeat(new ShardPlaces("", []), Shards)], 2, silos[..100]);
+
+        ShardPlaces[] after = LayoutPlanner.Plan(before, 2, silos);
+
+        Dictionary<string, int> copies = after.SelectMany(static shard => shard.Copies).CountBy(static silo => silo).ToDictionary();
+        Dictionary<string, int> primaries = after.CountBy(static shard => shard.Primary).ToDictionary();
+        foreach (LayoutSilo silo in silos)
+        {
+            int share = Shards / silos.Count(other => other.Zone == silo.Zone);
+            Assert.InRange(copies[silo.Silo], share, share + 1);
+            Assert.InRange(primaries[silo.Silo], Shards / silos.Length, (Shards / silos.Length) + 1);
+        }
+
+        IEnumerable<string> receivers = after.Zip(before).SelectMany(static shard => shard.First.Copies.Except(shard.Second.Copies));
+        Assert.Empty(receivers.Intersect(silos[..100].Select(static silo => silo.Silo)));
+    }
+
+    [Fact]
     public void Without_a_target_silo_nothing_moves()
     {
         ShardPlaces[] present = [new("a", ["a", "b"])];
