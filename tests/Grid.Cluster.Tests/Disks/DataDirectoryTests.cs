@@ -13,6 +13,7 @@ public sealed class DataDirectoryTests
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task A_changed_port_and_a_copy_are_refused_and_a_restored_snapshot_is_backed_up_in_full()
     {
         using TemporaryDirectory home = new();

@@ -122,6 +122,7 @@ public sealed class DiskTests
     /// A flush may take as long as the replica timeout, so that a write that is only slow on a busy machine is not rejected.
     /// </summary>
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task A_full_disk_rejects_only_persisted_writes_until_there_is_space()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "This test mounts a small disk of its own, which takes root.");

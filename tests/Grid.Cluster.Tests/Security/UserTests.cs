@@ -207,6 +207,7 @@ public sealed partial class UserTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task Password_guessing_does_not_affect_others_and_foreign_silos_are_rejected()
     {
         await AddAsync("boss", "*=all", "boss's");

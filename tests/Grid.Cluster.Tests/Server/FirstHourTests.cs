@@ -27,6 +27,7 @@ public sealed class FirstHourTests
     ];
 
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task A_silo_prints_usage_once_and_errors_explain_the_problem()
     {
         using TemporaryDirectory home = new();
