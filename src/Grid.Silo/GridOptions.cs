@@ -283,7 +283,7 @@ public sealed partial class GridOptions
     [Setting(Least = 0, Most = 3_600_000)]
     public int RebalanceDelayMs { get; set; } = 5000;
 
-    /// <summary>The maximum number of shards that move concurrently.</summary>
+    /// <summary>The maximum number of concurrent shard moves that involve one silo.</summary>
     [Setting(Least = 1, Most = 256)]
     public int MovesMax { get; set; } = 8;
 

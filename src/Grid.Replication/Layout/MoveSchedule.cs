@@ -31,8 +31,8 @@ public sealed record ShardMove(MoveReason Reason, ShardPlaces Target, long Since
 /// to the desired number of copies. Balancing comes last.
 /// </para>
 /// <para>
-/// Only a few shards move at a time, and a move that cannot finish must not block the others. A copy for which there is no silo is not
-/// waited for, and a slow move continues but gives up its slot.
+/// Each silo takes part in only a few moves at a time, and a move that cannot finish must not block the others. A copy for which there is
+/// no silo is not waited for, and a slow move continues but gives up its slots.
 /// </para>
 /// <para>Planning treats running moves as complete, so that a new plan does not reverse them.</para>
 /// </remarks>
@@ -83,7 +83,7 @@ public sealed class MoveSchedule
     /// <param name="replicas">The desired number of replicas.</param>
     /// <param name="silos">The participating silos.</param>
     /// <param name="balance">False to perform only required moves.</param>
-    /// <param name="movesMax">The maximum number of concurrent moves.</param>
+    /// <param name="movesMax">The maximum number of concurrent moves that involve one silo.</param>
     /// <param name="nowMs">The current time.</param>
     /// <param name="arrived">The number of moves completed since the previous call.</param>
     public IReadOnlyList<(ShardPresent Shard, ShardStep Step)> Next(
@@ -101,7 +101,7 @@ public sealed class MoveSchedule
             .Select(shard => (Shard: shard, Move: new ShardMove(ReasonOf(shard, staying, draining), plan[shard.Shard], nowMs)))
             .Where(planned => !ComeBack(planned.Shard, staying, returning) && (balance || planned.Move.Reason != MoveReason.Balance) && !HasArrived(planned.Shard, planned.Move, staying, copies))
             .OrderBy(planned => planned.Move.Reason).ThenBy(planned => planned.Shard.BytesTo(planned.Move.Target)).ThenBy(planned => planned.Shard.Shard)];
-        Admit(movesMax, nowMs);
+        Admit(present, movesMax, nowMs);
         return [.. _moving
             .Select(move => (present[move.Key], StepOf(present[move.Key], move.Value, staying, nowMs)))
             .Where(static step => step.Item2.Want is not null || step.Item2.HandOverTo is not null)];
@@ -155,7 +155,7 @@ public sealed class MoveSchedule
     }
 
     /// <summary>Assigns slots to the waiting moves, most urgent first.</summary>
-    private void Admit(int movesMax, long nowMs)
+    private void Admit(IReadOnlyList<ShardPresent> present, int movesMax, long nowMs)
     {
         // Less urgent moves give up their slots. Their primaries finish the current step, but get no further ones.
         bool isRisky = Waiting.Count > 0 && Waiting[0].Move.Reason == MoveReason.LastCopyLeaves;
@@ -165,19 +165,21 @@ public sealed class MoveSchedule
                 _moving.Remove(shard);
         }
 
-        int taken = _moving.Values.Count(move => HoldsPlace(move, nowMs));
+        MoveSlots slots = new(movesMax);
+        foreach ((int shard, ShardMove move) in _moving.Where(move => HoldsPlace(move.Value, nowMs)))
+            slots.Take(present[shard], move.Target);
         bool isAnyAtRisk = isRisky || _moving.Values.Any(move => move.Reason == MoveReason.LastCopyLeaves && HoldsPlace(move, nowMs));
         List<(ShardPresent Shard, ShardMove Move)> left = [];
         foreach ((ShardPresent shard, ShardMove move) in Waiting)
         {
-            if (taken >= movesMax || (isAnyAtRisk && move.Reason != MoveReason.LastCopyLeaves))
+            if ((isAnyAtRisk && move.Reason != MoveReason.LastCopyLeaves) || !slots.AreFree(shard, move.Target))
             {
                 left.Add((shard, move));
                 continue;
             }
 
             _moving[shard.Shard] = move;
-            taken++;
+            slots.Take(shard, move.Target);
         }
 
         Waiting = left;

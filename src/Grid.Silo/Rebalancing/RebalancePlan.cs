@@ -34,7 +34,7 @@ internal sealed class RebalancePlan
     /// <param name="replicas">The target number of replicas.</param>
     /// <param name="silos">The active silos.</param>
     /// <param name="balance">False to make only mandatory moves.</param>
-    /// <param name="movesMax">The maximum number of concurrent moves.</param>
+    /// <param name="movesMax">The maximum number of concurrent moves that involve one silo.</param>
     /// <param name="nowMs">The current time.</param>
     public IReadOnlyList<(ShardPresent Shard, ShardStep Step)> Next(
         ShardPresent[] present, int replicas, IReadOnlyCollection<LayoutSilo> silos, bool balance, int movesMax, long nowMs)

@@ -29,7 +29,7 @@ public sealed class RebalancePlanTests
     }
 
     [Fact]
-    public void Everything_arrives_with_no_more_moves_at_a_time_than_allowed_and_never_with_fewer_copies_than_before()
+    public void Everything_arrives_with_no_more_moves_per_silo_than_allowed_and_never_with_fewer_copies_than_before()
     {
         World world = new(shards: 32, replicas: 1, on: ["s0", "s1"]);
         RebalancePlan plan = new();
@@ -37,6 +37,31 @@ public sealed class RebalancePlanTests
         Assert.All(Four, silo => Assert.Equal(8, world.Shards.Count(shard => shard.Primary == silo.Silo)));
         Assert.All(Four, silo => Assert.Equal(16, world.Shards.Count(shard => shard.InSync.Contains(silo.Silo))));
         Assert.Equal(0, plan.Left);
+    }
+
+    [Fact]
+    public void One_silo_that_joins_limits_the_moves_of_the_whole_cluster()
+    {
+        World world = new(shards: 64, replicas: 0, on: ["s0"]);
+        world.Run(new RebalancePlan(), Four[..3], movesMax: 8);
+        RebalancePlan plan = new();
+        plan.Next(world.Present, world.Replicas, Four, balance: true, movesMax: 3, nowMs: 1);
+        Assert.Equal(3, plan.ToStatus("", "", 1).Moving);
+        Assert.Equal(16, plan.Left);
+    }
+
+    [Fact]
+    public void A_large_cluster_doubles_in_about_as_many_rounds_as_a_small_one()
+    {
+        Assert.InRange(RoundsToDouble(48), 1, 2 * RoundsToDouble(4));
+
+        static int RoundsToDouble(int count)
+        {
+            LayoutSilo[] silos = [.. Enumerable.Range(0, 2 * count).Select(static i => new LayoutSilo($"s{i}", "", 100, false))];
+            World world = new(shards: 16 * count, replicas: 2, on: ["s0", "s1", "s2"]);
+            world.Run(new RebalancePlan(), silos[..count], movesMax: int.MaxValue);
+            return world.Run(new RebalancePlan(), silos, movesMax: 8);
+        }
     }
 
     [Fact]
@@ -133,19 +158,26 @@ public sealed class RebalancePlanTests
 
         public ShardPresent[] Present => [.. Shards];
 
-        public void Run(RebalancePlan plan, LayoutSilo[] silos, int movesMax, bool balance = true)
+        /// <returns>The number of rounds until all shards arrived.</returns>
+        public int Run(RebalancePlan plan, LayoutSilo[] silos, int movesMax, bool balance = true)
         {
             for (int round = 0; round < 1000; round++)
             {
                 var steps = plan.Next(Present, Replicas, silos, balance, movesMax, round);
                 if (plan.Left == 0)
-                    return;
-                Assert.True(plan.ToStatus("", "", round).Moving <= movesMax);
+                    return round;
+                IEnumerable<string> involved = steps.SelectMany(static move => SilosOf(move.Shard, move.Step));
+                Assert.All(involved.CountBy(static silo => silo), moves => Assert.InRange(moves.Value, 1, movesMax));
                 Step(steps, Replicas);
             }
 
             Assert.Fail($"{plan.Left} shards have not arrived: {string.Join("; ", Shards.Select(shard => $"{shard.Shard}: {shard.Primary} [{string.Join(" ", shard.InSync)}]"))}");
+            return 0;
         }
+
+        /// <summary>Returns the silos that a step gives work: the primary, its successor, and those that receive a copy.</summary>
+        private static HashSet<string> SilosOf(ShardPresent shard, ShardStep step) =>
+            [shard.Primary, step.HandOverTo ?? shard.Primary, .. (step.Want ?? []).Except(shard.InSync)];
 
         public void Step(IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps, int replicas)
         {
