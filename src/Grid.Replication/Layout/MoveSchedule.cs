@@ -172,7 +172,10 @@ public sealed class MoveSchedule
         List<(ShardPresent Shard, ShardMove Move)> left = [];
         foreach ((ShardPresent shard, ShardMove move) in Waiting)
         {
-            if ((isAnyAtRisk && move.Reason != MoveReason.LastCopyLeaves) || !slots.AreFree(shard, move.Target))
+            // A more urgent move needs a slot on several silos at once, so no other move may take one while it waits.
+            bool isOutranked = (isAnyAtRisk && move.Reason != MoveReason.LastCopyLeaves)
+                || (left.Count > 0 && left[0].Move.Reason < move.Reason);
+            if (isOutranked || !slots.AreFree(shard, move.Target))
             {
                 left.Add((shard, move));
                 continue;

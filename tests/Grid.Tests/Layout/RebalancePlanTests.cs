@@ -51,6 +51,20 @@ public sealed class RebalancePlanTests
     }
 
     [Fact]
+    public void Balancing_takes_no_slot_while_a_move_of_a_draining_silo_waits()
+    {
+        World world = new(shards: 48, replicas: 1, on: ["s0", "s1"]);
+        world.Run(new RebalancePlan(), Four[..3], movesMax: 8);
+        LayoutSilo[] silos = [Four[0] with { Draining = true }, .. Four[1..], new("s4", "", 100, false), new("s5", "", 100, false)];
+        MoveSchedule schedule = new();
+
+        schedule.Next(world.Present, world.Replicas, silos, balance: true, movesMax: 4, nowMs: 0, out _);
+
+        Assert.Contains(schedule.Waiting, static waiting => waiting.Move.Reason == MoveReason.Balance);
+        Assert.Equal(Enumerable.Repeat(MoveReason.SiloDrains, 4), schedule.Moving.Values.Select(static move => move.Reason));
+    }
+
+    [Fact]
     public void A_large_cluster_doubles_in_about_as_many_rounds_as_a_small_one()
     {
         Assert.InRange(RoundsToDouble(48), 1, 2 * RoundsToDouble(4));
