@@ -102,6 +102,10 @@ public sealed class StaleKeyTests : IAsyncLifetime
             else if (!isLoaded && call.AsSpan().IndexOf("GRID.LOAD"u8) >= 0)
             {
                 isLoaded = true;
+
+                // The commit of the round may still be in flight. If the restart lost that too, the link would need a new sync.
+                while (_rig.Shards.Messages.Count > 0)
+                    _rig.Shards.Deliver(0);
                 _rig.Shards.Persist(shard: 1);
             }
 
@@ -110,6 +114,7 @@ public sealed class StaleKeyTests : IAsyncLifetime
         await Assert.ThrowsAsync<GridUnavailableException>(CatchUpAsync);
         await CatchUpAsync();
         AssertEqual("1sorted");
+        Assert.Equal(1, FullSyncs());
     }
 
     [Fact]
