@@ -56,6 +56,7 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     internal InProcessGrid(TimeProvider? timeProvider, GridSettings settings, GridClientOptions options, IServiceProvider? services)
     {
         TimeProvider time = timeProvider ?? TimeProvider.System;
+        TimeProvider = time;
         OrleansGridSerializer orleans = new(() => services?.GetService<Serializer>() ?? DefaultSerializer.Value);
         _serializer = options.Serializer ?? orleans;
         ILogger logger = services?.GetService<ILoggerFactory>()?.CreateLogger(ProcedureCommands.LogCategory) ?? NullLogger.Instance;
@@ -78,6 +79,9 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         };
         LockTable.Register(this, time);
     }
+
+    /// <inheritdoc/>
+    public TimeProvider TimeProvider { get; }
 
     /// <inheritdoc/>
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) => _client.GetKeyspace(name, options);

@@ -20,6 +20,8 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     /// <summary>Serves local reads, or null if they use the silo's copies or the primaries.</summary>
     public NearCache? NearCache { get; init; }
 
+    public TimeProvider TimeProvider => dispatcher.Clock.Time;
+
     private IKeyspaceSettingsStore Settings => keyspaces ?? throw new NotSupportedException("This client does not support keyspace settings.");
 
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) =>
