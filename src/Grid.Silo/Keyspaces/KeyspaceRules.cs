@@ -24,7 +24,7 @@ internal static class KeyspaceRules
 
     /// <summary>Returns an error if the settings would remove entries from a keyspace that must keep them; otherwise null.</summary>
     public static string? LossBy(KeyspaceSettings settings, string keyspace) =>
-        settings is not { Eviction: KeyspaceEviction.None, TimeToLive: null, IdleTime: null } && Lasting.TryGetValue(keyspace, out string? loss)
+        settings is not { Eviction: KeyspaceEviction.None, TimeToLive: null, IdleTime: null } && ConsequenceOfLoss(keyspace) is { } loss
             ? $"{keyspace} must keep its entries, so it cannot have eviction, a time to live or an idle time: {loss}"
             : null;
 
@@ -67,6 +67,13 @@ internal static class KeyspaceRules
             next.Keyspaces[keyspace] = settings with { Version = (ulong)next.Version };
         return new KeyspaceChange(next, null, IsConflict: false);
     }
+
+    private static string? ConsequenceOfLoss(string keyspace) => keyspace switch
+    {
+        _ when keyspace.StartsWith("grid-queue:", StringComparison.Ordinal) => "a lost job never runs",
+        _ when keyspace.StartsWith("orleans:journals:", StringComparison.Ordinal) => "a lost journal loses grain state or durable jobs",
+        _ => Lasting.GetValueOrDefault(keyspace),
+    };
 }
 
 /// <summary>The result of a change.</summary>

@@ -22,7 +22,7 @@ public sealed class InstrumentsPageTests
         using MeterListener listener = new();
         listener.InstrumentPublished = (instrument, l) =>
         {
-            if (instrument.Meter.Name != GridTelemetry.MeterName)
+            if (instrument.Meter.Name != GridTelemetry.MeterName || IsOptional(instrument.Name))
                 return;
             real[instrument.Name] = (KindOf(instrument), instrument.Unit ?? "");
             if (!instrument.IsObservable)
@@ -46,7 +46,7 @@ public sealed class InstrumentsPageTests
             asking.RecordObservableInstruments();
         }
 
-        Row[] page = [.. Rows()];
+        Row[] page = [.. Rows().Where(static row => !IsOptional(row.Name))];
         Assert.Equal(page.Length, page.DistinctBy(static row => row.Name).Count());
         Assert.Equal(
             real.Select(static pair => $"{pair.Key} | {pair.Value.Kind} | {pair.Value.Unit}").Order(StringComparer.Ordinal),
@@ -68,6 +68,10 @@ public sealed class InstrumentsPageTests
                 attributes[(instrument.Name, tag.Key)] = true;
         }
     }
+
+    /// <summary>Optional packages publish these instruments, so they exist only if another test in this process has used the package.</summary>
+    private static bool IsOptional(string instrument) =>
+        instrument.StartsWith("grid.queue.", StringComparison.Ordinal) || instrument.StartsWith("grid.durable_stream", StringComparison.Ordinal);
 
     private static string KindOf(Instrument instrument)
     {

@@ -1,0 +1,133 @@
+using Grid.Client;
+
+namespace Grid.WorkQueues.Storage;
+
+/// <summary>The keys of one queue, which share a hash tag, and the atomic steps that need no worker. Thread-safe.</summary>
+internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider time)
+{
+    /// <summary>This many jobs of the maximum size fit in one request or reply.</summary>
+    public const int MaxBatchJobs = 200;
+
+    public const string GroupName = "workers";
+
+    private const int MaxGuardAttempts = 100;
+
+    public string Name => name;
+
+    public TimeProvider Time => time;
+
+    /// <summary>The ready and running jobs. A running job is pending for the consumer that is named after its worker's lease.</summary>
+    public GridStream<byte[]> Jobs { get; } = keyspace.GetStream<byte[]>($"{{{name}}}:jobs");
+
+    /// <summary>The delayed jobs and retries, by the Unix time in milliseconds at which they are due.</summary>
+    public GridSortedSet<byte[]> Delayed { get; } = keyspace.GetSortedSet<byte[]>($"{{{name}}}:delayed");
+
+    public GridStream<byte[]> DeadLetters { get; } = keyspace.GetStream<byte[]>($"{{{name}}}:dead");
+
+    /// <summary>For each lease, the entry that its worker last ran alone.</summary>
+    public GridHash<string, string> Isolated { get; } = keyspace.GetHash<string, string>($"{{{name}}}:isolated");
+
+    public GridConsumerGroup<byte[]> Group => Jobs.GetGroup(GroupName);
+
+    /// <summary>Rounds up, so that a job is never early.</summary>
+    public static double ScoreOf(DateTimeOffset due) => due.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
+
+    /// <summary>Returns a worker's lease: a key that expires unless it is renewed, and is never created again.</summary>
+    public GridHash<string, string> LeaseOf(string consumer) => keyspace.GetHash<string, string>($"{{{name}}}:lease:{consumer}");
+
+    public MoveGuard GuardOf(string move) => new(keyspace.GetHash<string, Guid>($"{{{name}}}:guard:{move}"));
+
+    /// <summary>Adds settlements to a batch. The removals come first, which lets the batch exceed a memory limit to drain the queue.</summary>
+    public void Settle(GridBatch batch, IReadOnlyList<Settlement> settlements)
+    {
+        if (settlements.Count == 0)
+            return;
+        StreamEntryId[] entries = [.. settlements.Select(static settlement => settlement.Entry)];
+        batch.Add(Jobs, jobs => jobs.GetGroup(GroupName).AcknowledgeManyAsync(entries));
+        batch.Add(Jobs, jobs => jobs.RemoveManyAsync(entries));
+        foreach ((_, JobOutcome outcome, StoredJob job, DateTimeOffset due) in settlements)
+        {
+            if (outcome == JobOutcome.Retried)
+                batch.Add(Delayed, delayed => delayed.AddAsync(job.Encode(), ScoreOf(due)));
+            else if (outcome != JobOutcome.Completed)
+                batch.Add(outcome == JobOutcome.Requeued ? Jobs : DeadLetters, stream => stream.AppendAsync(job.Encode()));
+        }
+    }
+
+    /// <summary>Moves one batch of due jobs to the end of the queue.</summary>
+    /// <returns>The time at which the next delayed job is due, or null if there is none.</returns>
+    public async Task<DateTimeOffset?> PromoteAsync(CancellationToken token)
+    {
+        DateTimeOffset now = time.GetUtcNow();
+        MoveGuard guard = GuardOf("delayed");
+        GridBatch read = new();
+        GridBatchValue<ulong> version = guard.Read(read);
+        ScoreRange dueRange = new(Max: now.ToUnixTimeMilliseconds());
+        GridBatchValue<ScoredMember<byte[]>[]> due = read.Add(Delayed, delayed => delayed.RangeByScoreAsync(dueRange, take: MaxBatchJobs));
+        GridBatchValue<ScoredMember<byte[]>[]> first = read.Add(Delayed, static delayed => delayed.RangeByRankAsync(0, 0));
+        await read.ExecuteAsync(default, token).ConfigureAwait(false);
+        if (due.Value.Length == 0)
+            return first.Value is [var next] ? DateTimeOffset.FromUnixTimeMilliseconds((long)next.Score) : null;
+
+        byte[][] members = [.. due.Value.Select(static job => job.Member)];
+        GridBatch move = new();
+        move.Add(Delayed, delayed => delayed.RemoveManyAsync(members));
+        foreach (byte[] member in members)
+            move.Add(Jobs, jobs => jobs.AppendAsync(member));
+        await guard.TryCommitAsync(move, version.Value, token).ConfigureAwait(false);
+        return now;
+    }
+
+    public async Task<bool> RemoveDeadLetterAsync(StreamEntryId id, bool replay, CancellationToken token)
+    {
+        MoveGuard guard = GuardOf("dead");
+        for (int attempt = 0; attempt < MaxGuardAttempts; attempt++)
+        {
+            GridBatch read = new();
+            GridBatchValue<ulong> version = guard.Read(read);
+            GridBatchValue<GridStreamEntry<byte[]>[]> found = read.Add(DeadLetters, dead => dead.RangeAsync(id, id));
+            await read.ExecuteAsync(default, token).ConfigureAwait(false);
+            if (found.Value is not [var entry])
+                return false;
+
+            GridBatch move = new();
+            move.Add(DeadLetters, dead => dead.RemoveManyAsync([id]));
+            if (replay)
+                move.Add(Jobs, jobs => jobs.AppendAsync(StoredJob.From(entry).EncodeForReplay()));
+            if (await guard.TryCommitAsync(move, version.Value, token).ConfigureAwait(false))
+                return true;
+        }
+
+        throw new GridConflictException(
+            $"Dead letter {id} of queue '{name}' was not changed, because other callers kept changing its dead letters. Retry with fewer at a time.");
+    }
+
+    public async Task<WorkQueueStatus> GetStatusAsync(CancellationToken token)
+    {
+        long nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        GridBatch read = new();
+        GridBatchValue<long> length = read.Add(Jobs, static jobs => jobs.CountAsync());
+        GridBatchValue<GridStreamEntry<byte[]>[]> oldest = read.Add(Jobs, static jobs => jobs.RangeAsync(count: 1));
+        GridBatchValue<long> delayed = read.Add(Delayed, static set => set.CountAsync());
+        GridBatchValue<long> due = read.Add(Delayed, set => set.CountByScoreAsync(new ScoreRange(Max: nowMs)));
+        GridBatchValue<ScoredMember<byte[]>[]> firstDelayed = read.Add(Delayed, static set => set.RangeByRankAsync(0, 0));
+        GridBatchValue<long> dead = read.Add(DeadLetters, static letters => letters.CountAsync());
+
+        // Listing the groups of a missing stream would fail the batch. Once the stream exists, it stays.
+        GridBatchValue<GridConsumerGroupInfo[]>? groups = await Jobs.ExistsAsync(default, token).ConfigureAwait(false)
+            ? read.Add(Jobs, static jobs => jobs.GetGroupsAsync())
+            : null;
+        await read.ExecuteAsync(default, token).ConfigureAwait(false);
+        if (groups is null && length.Value > 0)
+            return await GetStatusAsync(token).ConfigureAwait(false);
+
+        long running = groups?.Value.FirstOrDefault(static group => group.Name == GroupName).Pending ?? 0;
+        long oldestMs = nowMs;
+        if (oldest.Value is [var entry])
+            oldestMs = Math.Min(oldestMs, (long)entry.Id.Milliseconds);
+        if (firstDelayed.Value is [var member])
+            oldestMs = Math.Min(oldestMs, (long)member.Score);
+        long ready = length.Value - running + due.Value;
+        return new WorkQueueStatus(ready, running, delayed.Value - due.Value, dead.Value, TimeSpan.FromMilliseconds(nowMs - oldestMs));
+    }
+}

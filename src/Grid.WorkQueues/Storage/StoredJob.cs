@@ -1,0 +1,90 @@
+using System.Text;
+using Grid.Client;
+
+namespace Grid.WorkQueues.Storage;
+
+/// <summary>A job as the queue stores it, whether it is ready, delayed or a dead letter. The project's README describes the format.</summary>
+internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMemory<byte> Payload)
+{
+    public const int MaxTraceStateLength = 512;
+
+    private const byte Version = 1;
+    private const int MaxErrorLength = 1000;
+    private const int IdBytes = 16;
+    private const byte IsolatedFlag = 1;
+    private const byte CorruptFlag = 2;
+
+    /// <summary>The number of attempts that have failed or were lost with their worker.</summary>
+    public int Attempts { get; init; }
+
+    /// <summary>Whether the job must run alone, to show whether it is the one that kills its worker.</summary>
+    public bool IsIsolated { get; init; }
+
+    /// <summary>Whether the entry could not be decoded. The payload is then the whole entry, which a replay restores.</summary>
+    public bool IsCorrupt { get; init; }
+
+    public string TraceParent { get; init; } = "";
+
+    public string TraceState { get; init; } = "";
+
+    public string Error { get; private init; } = "";
+
+    /// <summary>Decodes an entry. An unreadable one becomes a corrupt job, so that it cannot block the queue.</summary>
+    public static StoredJob From(GridStreamEntry<byte[]> entry)
+    {
+        try
+        {
+            return Decode(entry.Value);
+        }
+        catch (Exception error) when (error is IOException or FormatException or ArgumentException or GridSerializationException)
+        {
+            StoredJob corrupt = new(Guid.Empty, DateTimeOffset.UnixEpoch, entry.Error is null ? entry.Value : []) { IsCorrupt = true };
+            return corrupt.WithError($"The entry is not a job that this version can read: {error.Message}");
+        }
+    }
+
+    public StoredJob WithError(string error) => this with { Error = error.Length > MaxErrorLength ? error[..MaxErrorLength] : error };
+
+    /// <summary>Returns the entry that replays this dead letter.</summary>
+    public byte[] EncodeForReplay() => IsCorrupt ? Payload.ToArray() : (this with { Attempts = 0, IsIsolated = false, Error = "" }).Encode();
+
+    public byte[] Encode()
+    {
+        using MemoryStream bytes = new(Payload.Length + 128);
+        using BinaryWriter writer = new(bytes, Encoding.UTF8);
+        writer.Write(Version);
+        writer.Write((byte)((IsIsolated ? IsolatedFlag : 0) | (IsCorrupt ? CorruptFlag : 0)));
+        writer.Write(Id.ToByteArray(bigEndian: true));
+        writer.Write(EnqueuedAt.ToUnixTimeMilliseconds());
+        writer.Write(Attempts);
+        writer.Write(TraceParent);
+        writer.Write(TraceState);
+        writer.Write(Error);
+        writer.Write(Payload.Span);
+        return bytes.ToArray();
+    }
+
+    private static StoredJob Decode(byte[] bytes)
+    {
+        using BinaryReader reader = new(new MemoryStream(bytes), Encoding.UTF8);
+        byte version = reader.ReadByte();
+        if (version != Version)
+            throw new FormatException($"Its format version is {version}.");
+        byte flags = reader.ReadByte();
+        Guid id = new(reader.ReadBytes(IdBytes), bigEndian: true);
+        DateTimeOffset enqueuedAt = DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64());
+        int attempts = reader.ReadInt32();
+        string traceParent = reader.ReadString();
+        string traceState = reader.ReadString();
+        string error = reader.ReadString();
+        return new StoredJob(id, enqueuedAt, bytes.AsMemory((int)reader.BaseStream.Position))
+        {
+            Attempts = attempts,
+            IsIsolated = (flags & IsolatedFlag) != 0,
+            IsCorrupt = (flags & CorruptFlag) != 0,
+            TraceParent = traceParent,
+            TraceState = traceState,
+            Error = error,
+        };
+    }
+}

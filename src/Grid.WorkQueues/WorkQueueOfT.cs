@@ -1,0 +1,152 @@
+using System.Buffers;
+using System.Diagnostics;
+using Grid.Client;
+using Grid.WorkQueues.Storage;
+using Grid.WorkQueues.Telemetry;
+using Grid.WorkQueues.Workers;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Grid.WorkQueues;
+
+/// <summary>A durable queue of jobs. Each job is processed at least once, or becomes a dead letter.</summary>
+/// <remarks>Thread-safe. Get an instance from <c>GetWorkQueue</c> or <c>AddGridWorkQueue</c>.</remarks>
+/// <typeparam name="T">The type of the jobs' values.</typeparam>
+public sealed class WorkQueue<T> : WorkQueue
+{
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(36_500);
+
+    private readonly IGridSerializer _serializer;
+    private readonly QueueTelemetry _telemetry;
+
+    internal WorkQueue(IGrid grid, string name, WorkQueueOptions options)
+        : base(grid, name, options)
+    {
+        _serializer = options.Serializer;
+        _telemetry = new QueueTelemetry(name, options.MeterFactory);
+    }
+
+    /// <summary>Adds a job. The client's own retries never add it twice.</summary>
+    /// <param name="value">The value, of at most <see cref="WorkQueue.MaxPayloadBytes"/> when serialized.</param>
+    /// <param name="delay">The time before which no worker receives the job, from zero to 100 years.</param>
+    /// <param name="cancellationToken">A token to cancel the call. A job that was already sent may still be added.</param>
+    /// <returns>The job's ID.</returns>
+    /// <exception cref="ArgumentException">The value is null or too large, or the delay is out of range.</exception>
+    /// <exception cref="GridSerializationException">The value cannot be serialized.</exception>
+    /// <exception cref="GridOverloadedException">The queue's keyspace or a silo is at its memory limit. The job was not added.</exception>
+    /// <exception cref="GridIndeterminateException">The job may or may not have been added.</exception>
+    public async ValueTask<Guid> EnqueueAsync(T value, TimeSpan delay = default, CancellationToken cancellationToken = default)
+    {
+        using Activity? span = _telemetry.StartSend();
+        try
+        {
+            StoredJob job = CreateJob(value, delay, span);
+            if (delay == TimeSpan.Zero)
+            {
+                await Store.Jobs.AppendAsync(job.Encode(), cancellationToken: cancellationToken).ConfigureAwait(false);
+            }
+            else
+            {
+                double due = QueueStore.ScoreOf(job.EnqueuedAt + delay);
+                await Store.Delayed.AddAsync(job.Encode(), due, cancellationToken: cancellationToken).ConfigureAwait(false);
+            }
+
+            return job.Id;
+        }
+        catch (Exception error) when (span is not null)
+        {
+            QueueTelemetry.SetError(span, error);
+            throw;
+        }
+    }
+
+    /// <summary>Adds a job if and when a transaction commits. This never causes a conflict.</summary>
+    /// <param name="transaction">A transaction of the queue's grid.</param>
+    /// <param name="value">The value, which is serialized now.</param>
+    /// <param name="delay">The time from now before which no worker receives the job, from zero to 100 years.</param>
+    /// <returns>The job's ID, which differs in each attempt of the transaction.</returns>
+    /// <exception cref="ArgumentException">The value is null or too large, or the delay is out of range.</exception>
+    /// <exception cref="GridSerializationException">The value cannot be serialized.</exception>
+    public Guid Enqueue(IGridTransaction transaction, T value, TimeSpan delay = default)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        using Activity? span = _telemetry.StartSend();
+        StoredJob job = CreateJob(value, delay, span);
+        if (delay == TimeSpan.Zero)
+            transaction.Add(Store.Jobs, jobs => jobs.AppendAsync(job.Encode()));
+        else
+            transaction.Add(Store.Delayed, delayed => delayed.AddAsync(job.Encode(), QueueStore.ScoreOf(job.EnqueuedAt + delay)));
+        return job.Id;
+    }
+
+    /// <summary>Processes jobs until it is stopped. In a host, use <c>AddGridWorker</c> instead.</summary>
+    /// <remarks>The worker logs errors of the grid and retries, so an outage does not end it.</remarks>
+    /// <param name="handler">Processes one job. See <see cref="IJobHandler{T}.HandleAsync"/>.</param>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="logger">The logger, or null for none.</param>
+    /// <param name="stoppingToken">Starts a graceful shutdown.</param>
+    /// <returns>A task that completes without an exception, at most 5 s after <see cref="WorkerOptions.ShutdownTimeout"/>.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">An option is out of range.</exception>
+    public Task RunWorkerAsync(
+        Func<Job<T>, CancellationToken, Task> handler,
+        WorkerOptions? options = null,
+        ILogger? logger = null,
+        CancellationToken stoppingToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        options ??= new WorkerOptions();
+        options.Validate();
+        WorkerContext context = new(Store, options, _telemetry, logger ?? NullLogger.Instance);
+        JobRunner runner = new(context, InvokeAsync);
+        return Task.Run(() => Worker.RunAsync(context, runner, stoppingToken), CancellationToken.None);
+
+        Task InvokeAsync(StoredJob job, CancellationToken token) =>
+            handler(new Job<T>(job.Id, Deserialize(job), job.Attempts + 1, job.EnqueuedAt), token);
+    }
+
+    private StoredJob CreateJob(T value, TimeSpan delay, Activity? span)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, MaxDelay);
+        ArrayBufferWriter<byte> payload = new();
+        try
+        {
+            _serializer.Serialize(value, payload);
+        }
+        catch (Exception error)
+        {
+            throw new GridSerializationException($"A job for queue '{Name}' could not be serialized: {error.Message}", error);
+        }
+
+        if (payload.WrittenCount > MaxPayloadBytes)
+        {
+            throw new ArgumentException(
+                $"A job for queue '{Name}' has {payload.WrittenCount} bytes, but the limit is {MaxPayloadBytes}. " +
+                "Store the data under a key, and enqueue the key.",
+                nameof(value));
+        }
+
+        DateTimeOffset now = Store.Time.GetUtcNow();
+        Guid id = Guid.CreateVersion7(now);
+        span?.SetTag(QueueTelemetry.MessageId, id.ToString());
+        Activity? parent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } current ? current : null;
+        return new StoredJob(id, now, payload.WrittenMemory)
+        {
+            TraceParent = parent?.Id ?? "",
+            TraceState = parent?.TraceStateString is { Length: <= StoredJob.MaxTraceStateLength } state ? state : "",
+        };
+    }
+
+    private T Deserialize(StoredJob job)
+    {
+        try
+        {
+            return _serializer.Deserialize<T>(job.Payload.Span) ?? throw new FormatException("The value is null.");
+        }
+        catch (Exception error)
+        {
+            throw new JobRejectedException($"The payload could not be read as {typeof(T).Name}: {error.Message}", error);
+        }
+    }
+}

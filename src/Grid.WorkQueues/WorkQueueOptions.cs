@@ -1,0 +1,19 @@
+using System.Diagnostics.Metrics;
+using Grid.Client;
+
+namespace Grid.WorkQueues;
+
+/// <summary>Options for the calls made through one queue object. Give producers and workers the same values.</summary>
+public sealed record WorkQueueOptions
+{
+    /// <summary>
+    /// The durability of writes: <see cref="Durability.Replicated"/> (the default) or <see cref="Durability.Persisted"/>.
+    /// </summary>
+    public Durability Durability { get; init; } = Durability.Replicated;
+
+    /// <summary>The serializer of the jobs' values. The default is <see cref="GridJsonSerializer"/>.</summary>
+    public IGridSerializer Serializer { get; init; } = GridJsonSerializer.Instance;
+
+    /// <summary>The factory of the queue's meter, or null for that of the service provider or else a meter that the process shares.</summary>
+    public IMeterFactory? MeterFactory { get; init; }
+}

@@ -1,0 +1,213 @@
+using System.Collections.Concurrent;
+using Grid.Client;
+using Grid.WorkQueues.Storage;
+using Grid.WorkQueues.Telemetry;
+
+namespace Grid.WorkQueues.Workers;
+
+/// <summary>Receives and settles jobs under one lease. One batch stores the finished jobs' outcomes and fills their slots.</summary>
+internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, JobRunner runner, Action onRetryStored) : IDisposable
+{
+    private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly WakeSignal _wake = new(context.Time);
+    private readonly ConcurrentQueue<Settlement> _finished = new();
+
+    /// <summary>The entries that are pending for this lease, as far as it knows.</summary>
+    private readonly HashSet<StreamEntryId> _held = [];
+
+    /// <summary>The settlements of the current batch. They stay here until it is known whether the batch was applied.</summary>
+    private readonly List<Settlement> _sending = [];
+
+    /// <summary>The received jobs that wait to run alone.</summary>
+    private readonly Queue<(StreamEntryId Entry, StoredJob Job)> _isolated = new();
+
+    private StreamEntryId? _runningAlone;
+    private volatile bool _mayHaveJobs = true;
+    private volatile bool _isWatching;
+    private CancellationToken _interrupted;
+
+    private QueueStore Store => context.Store;
+
+    /// <summary>Runs until the lease is lost, or the worker has stopped and settled its jobs.</summary>
+    public async Task RunAsync(ShutdownTokens shutdown)
+    {
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, shutdown.Abandon);
+        using CancellationTokenSource interrupted = CancellationTokenSource.CreateLinkedTokenSource(ended.Token, shutdown.CancelJobs);
+        using CancellationTokenRegistration onEnded = ended.Token.Register(_wake.Set);
+        using CancellationTokenRegistration onStopping = shutdown.Stopping.Register(_wake.Set);
+        _interrupted = interrupted.Token;
+        runner.SlotFreed += _wake.Set;
+        await ServeAsync(shutdown.Stopping, ended.Token).ConfigureAwait(false);
+        runner.SlotFreed -= _wake.Set;
+        if (_held.Count > 0 && lease.Lost.IsCancellationRequested)
+            context.Logger.LeaseLost(Store.Name, _held.Count);
+        else if (_held.Count > 0)
+            context.Logger.Abandoned(Store.Name, _held.Count);
+
+        // Disposing of the sources before their cancellation has spread would leave the handlers and the watch running.
+        await interrupted.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public void Dispose() => _wake.Dispose();
+
+    private async Task ServeAsync(CancellationToken stopping, CancellationToken ended)
+    {
+        bool isInDoubt = false;
+        while (!ended.IsCancellationRequested && !lease.Lost.IsCancellationRequested)
+        {
+            try
+            {
+                if (isInDoubt)
+                    await ReconcileAsync(ended).ConfigureAwait(false);
+                isInDoubt = false;
+                if (stopping.IsCancellationRequested && _held.Count == 0)
+                {
+                    await lease.ReleaseAsync(ended).ConfigureAwait(false);
+                    return;
+                }
+
+                if (!await TryExchangeAsync(stopping.IsCancellationRequested, ended).ConfigureAwait(false))
+                    await _wake.WaitAsync(lease.RenewedAt, context.RenewalInterval).ConfigureAwait(false);
+            }
+            catch (GridCommandException error) when (error.Code == "NOGROUP")
+            {
+                // The queue was deleted. The next lease creates it again.
+                lease.MarkLost();
+            }
+            catch (Exception error)
+            {
+                isInDoubt = true;
+                if (!lease.Lost.IsCancellationRequested)
+                    await context.BackOffAsync(error, ended).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Sends one batch, or returns false if there is nothing to send.</summary>
+    private async Task<bool> TryExchangeAsync(bool isStopping, CancellationToken token)
+    {
+        while (isStopping && _isolated.TryDequeue(out (StreamEntryId Entry, StoredJob Job) waiting))
+            _finished.Enqueue(new Settlement(waiting.Entry, JobOutcome.Requeued, waiting.Job));
+        while (_sending.Count < QueueStore.MaxBatchJobs && _finished.TryDequeue(out Settlement settlement))
+            _sending.Add(settlement);
+
+        int unsettled = _held.Count - _sending.Count;
+        int free = Math.Min(runner.FreeSlots, context.Options.MaxConcurrency - unsettled);
+        bool isIsolating = _isolated.Count > 0 || (_runningAlone is { } alone && _held.Contains(alone));
+        bool startsAlone = _isolated.Count > 0 && unsettled == _isolated.Count && runner.FreeSlots > 0;
+        int wanted = isStopping || isIsolating ? 0 : Math.Min(free, QueueStore.MaxBatchJobs);
+        if (_sending.Count == 0 && !startsAlone && !lease.IsRenewalDue && !(wanted > 0 && _mayHaveJobs))
+        {
+            if (wanted > 0 && !_isWatching)
+                _ = WatchAsync();
+            return false;
+        }
+
+        GridBatch batch = new();
+        Store.Settle(batch, _sending);
+        GridBatchValue<GridStreamEntry<byte[]>[]>? received = null;
+        if (wanted > 0)
+        {
+            _mayHaveJobs = false;
+            received = batch.Add(Store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).ReadAsync(lease.Name, wanted));
+        }
+
+        if (startsAlone)
+            RecordIsolation(batch, _isolated.Peek().Entry);
+        await lease.ExecuteAsync(batch, token).ConfigureAwait(false);
+        _sending.ForEach(OnSettled);
+        _sending.Clear();
+        Array.ForEach(received?.Value ?? [], OnReceived);
+        if (startsAlone)
+        {
+            (StreamEntryId entry, StoredJob job) = _isolated.Dequeue();
+            _runningAlone = entry;
+            runner.Start(entry, job, OnFinished, _interrupted);
+        }
+
+        // Let short handlers finish first, so that their outcomes share the next batch.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return true;
+    }
+
+    private void RecordIsolation(GridBatch batch, StreamEntryId entry)
+    {
+        // The claim changes no owner. It marks the batch as one that drains the queue, which a memory limit admits.
+        batch.Add(Store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).ClaimAsync(lease.Name, TimeSpan.Zero, [entry]));
+        batch.Add(Store.Isolated, isolated => isolated.SetAsync(lease.Name, entry.ToString()));
+    }
+
+    /// <summary>
+    /// Finds out what a failed batch did, from the lease's pending entries. The client keeps the order of calls on a key, so that batch
+    /// cannot take effect after this read.
+    /// </summary>
+    private async Task ReconcileAsync(CancellationToken token)
+    {
+        HashSet<StreamEntryId> pending = [];
+        List<GridStreamEntry<byte[]>> unknown = [];
+        StreamEntryId after = default;
+        while (true)
+        {
+            GridBatch batch = new();
+            GridBatchValue<GridStreamEntry<byte[]>[]> page =
+                batch.Add(Store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).ReadPendingAsync(lease.Name, after, QueueStore.MaxBatchJobs));
+            await lease.ExecuteAsync(batch, token).ConfigureAwait(false);
+            pending.UnionWith(page.Value.Select(static entry => entry.Id));
+            unknown.AddRange(page.Value.Where(entry => !_held.Contains(entry.Id)));
+            if (page.Value.Length < QueueStore.MaxBatchJobs)
+                break;
+            after = page.Value[^1].Id;
+        }
+
+        _sending.FindAll(settlement => !pending.Contains(settlement.Entry)).ForEach(OnSettled);
+        _sending.RemoveAll(settlement => !pending.Contains(settlement.Entry));
+        unknown.ForEach(OnReceived);
+        _mayHaveJobs = true;
+    }
+
+    private void OnReceived(GridStreamEntry<byte[]> entry)
+    {
+        _mayHaveJobs = true;
+        _held.Add(entry.Id);
+        StoredJob job = StoredJob.From(entry);
+        if (job.IsIsolated)
+            _isolated.Enqueue((entry.Id, job));
+        else
+            runner.Start(entry.Id, job, OnFinished, _interrupted);
+    }
+
+    private void OnFinished(Settlement settlement)
+    {
+        _finished.Enqueue(settlement);
+        _wake.Set();
+    }
+
+    private void OnSettled(Settlement settlement)
+    {
+        _held.Remove(settlement.Entry);
+        context.Telemetry.OnSettled(settlement.Outcome);
+        if (settlement.Outcome == JobOutcome.Retried)
+            onRetryStored();
+    }
+
+    /// <summary>Wakes the session when the queue has an undelivered job. It takes none, because only a fenced batch may do that.</summary>
+    private async Task WatchAsync()
+    {
+        _isWatching = true;
+        try
+        {
+            GridConsumerGroupInfo[] groups = await Store.Jobs.GetGroupsAsync(default, _interrupted).ConfigureAwait(false);
+            StreamEntryId delivered = Array.Find(groups, static group => group.Name == QueueStore.GroupName).LastDeliveredId;
+            await Store.Jobs.WaitAndReadAsync(delivered, WatchTimeout, count: 1, cancellationToken: _interrupted).ConfigureAwait(false);
+        }
+        catch (Exception error)
+        {
+            await context.BackOffAsync(error, _interrupted).ConfigureAwait(false);
+        }
+
+        _isWatching = false;
+        _mayHaveJobs = true;
+        _wake.Set();
+    }
+}

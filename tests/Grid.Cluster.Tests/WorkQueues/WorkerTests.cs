@@ -1,0 +1,116 @@
+using Grid.Client;
+using Xunit;
+
+namespace Grid.Cluster.Tests.WorkQueues;
+
+public sealed class WorkerTests : QueueTest
+{
+    [Fact]
+    public async Task A_worker_holds_no_more_jobs_than_its_concurrency()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 5).Select(i => EnqueueAsync($"{i}")));
+        _ = StartWorker(new() { MaxConcurrency = 2 });
+        await UntilStatusAsync(ready: 3, running: 2);
+        (await NextAsync()).Outcome.SetResult();
+        await UntilStatusAsync(ready: 2, running: 2);
+    }
+
+    [Fact]
+    public async Task Renewals_keep_a_job_beyond_the_visibility_timeout()
+    {
+        await EnqueueAsync("ada");
+        _ = StartWorker();
+        Attempt attempt = await NextAsync();
+        GridHash<string, string> lease = await GetLeaseAsync();
+        for (int i = 0; i < 5; i++)
+        {
+            ulong version = await lease.GetVersionAsync(cancellationToken: Token);
+            Time.Advance(TimeSpan.FromSeconds(10));
+            await Until.AnswersAsync("the lease is renewed", async () => await lease.GetVersionAsync(cancellationToken: Token) > version);
+
+            // The worker has seen the reply once it takes another job.
+            await EnqueueAsync("probe");
+            (await NextAsync()).Outcome.SetResult();
+            await UntilStatusAsync(running: 1);
+        }
+
+        Assert.False(attempt.Canceled.IsCancellationRequested);
+        attempt.Outcome.SetResult();
+        await UntilStatusAsync();
+    }
+
+    [Fact]
+    public async Task A_worker_that_does_not_know_of_its_lost_lease_cannot_settle_a_job()
+    {
+        await EnqueueAsync("ada");
+        _ = StartWorker(new() { MaxAttempts = 1 });
+        Attempt stale = await NextAsync();
+        await (await GetLeaseAsync()).DeleteAsync(cancellationToken: Token);
+        stale.Outcome.SetException(new IOException());
+        await stale.UntilCanceledAsync();
+        Assert.Empty(await Queue.GetDeadLettersAsync(cancellationToken: Token));
+
+        Time.Advance(TimeSpan.FromSeconds(10));
+        Attempt next = await NextAsync();
+        Assert.Equal((stale.Job.Id, 2), (next.Job.Id, next.Job.Attempt));
+    }
+
+    [Fact]
+    public async Task Only_the_job_that_kills_its_worker_becomes_a_dead_letter()
+    {
+        await EnqueueAsync("before");
+        Guid poison = await EnqueueAsync("poison");
+        await EnqueueAsync("after");
+        _ = StartWorker(new() { MaxAttempts = 1 });
+        Attempt[] lost = [await NextAsync(), await NextAsync(), await NextAsync()];
+        Time.Advance(Pause);
+        await lost[0].UntilCanceledAsync();
+
+        Attempt before = await NextAsync();
+        Assert.Equal("before", before.Job.Value.To);
+        before.Outcome.SetResult();
+        Assert.Equal(poison, (await NextAsync()).Job.Id);
+        Time.Advance(Pause);
+        Attempt after = await NextAsync();
+        Assert.Equal(("after", 2), (after.Job.Value.To, after.Job.Attempt));
+        after.Outcome.SetResult();
+
+        await UntilStatusAsync(dead: 1);
+        Assert.Equal(poison, Assert.Single(await Queue.GetDeadLettersAsync(cancellationToken: Token)).JobId);
+    }
+
+    [Fact]
+    public async Task An_attempt_fails_at_its_timeout_even_if_the_handler_ignores_it()
+    {
+        await EnqueueAsync("ada");
+        _ = StartWorker(new() { MaxAttempts = 1, JobTimeout = TimeSpan.FromSeconds(2) });
+        Attempt attempt = await NextAsync();
+        Time.Advance(TimeSpan.FromSeconds(2));
+        await attempt.UntilCanceledAsync();
+        await UntilStatusAsync(dead: 1);
+    }
+
+    [Fact]
+    public async Task A_stopping_worker_finishes_jobs_and_returns_the_rest_without_using_an_attempt()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(i => EnqueueAsync($"{i}")));
+        Task worker = StartWorker(new() { MaxConcurrency = 2 });
+        Attempt quick = await NextAsync();
+        Attempt slow = await NextAsync();
+        await Stopping.CancelAsync();
+        quick.Outcome.SetResult();
+        await UntilStatusAsync(ready: 1, running: 1);
+        Assert.False(slow.Canceled.IsCancellationRequested);
+
+        Time.Advance(TimeSpan.FromSeconds(20));
+        await slow.UntilCanceledAsync();
+        slow.Outcome.SetCanceled(slow.Canceled);
+        await Until.OverAsync("the worker", worker);
+        await UntilStatusAsync(ready: 2);
+        GridStreamEntry<byte[]>[] entries = await Queue.Store.Jobs.RangeAsync(cancellationToken: Token);
+        Assert.All(entries, static entry => Assert.Equal(0, Grid.WorkQueues.Storage.StoredJob.From(entry).Attempts));
+    }
+
+    private async Task<GridHash<string, string>> GetLeaseAsync() =>
+        Queue.Store.LeaseOf(Assert.Single(await Queue.Store.Group.GetConsumersAsync(cancellationToken: Token)).Name);
+}
