@@ -284,7 +284,8 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     {
         // Back off further in a long outage, because every shard has its own loop and each failure has a cost.
         double most = Math.Max(dispatcher.Options.RetryDelayMax.TotalMilliseconds, failures > OutageFailures ? WaitMs : 0);
-        double pause = Math.Min(most, dispatcher.Options.RetryDelayMin.TotalMilliseconds * (1 << Math.Min(failures, 10)));
-        return TimeSpan.FromMilliseconds(Math.Max(1, pause * (0.5 + (dispatcher.NextJitter() / 2))));
+        TimeSpan first = dispatcher.Options.RetryDelayMin * 2;
+        TimeSpan pause = GridBackoff.GetDelay(failures, first, TimeSpan.FromMilliseconds(most), dispatcher.NextJitter());
+        return TimeSpan.FromMilliseconds(Math.Max(1, pause.TotalMilliseconds));
     }
 }
