@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Grid.Client;
 using Grid.Harness.Bench.Local;
+using Grid.Harness.Bench.Memory;
 using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Queries;
 using Grid.Harness.Bench.Restart;
@@ -45,6 +46,7 @@ internal static class BenchCommand
         bench.Add(RestartBenchCommand.Create());
         bench.Add(LocalBenchCommand.Create());
         bench.Add(PeersBenchCommand.Create());
+        bench.Add(MemoryBenchCommand.Create());
         bench.Add(QueriesBenchCommand.Create());
         bench.Add(TransactionsBenchCommand.Create());
         seconds.Limit(0.1, 86_400);

@@ -1,3 +1,4 @@
+using System.Net;
 using Grid.Client;
 using Grid.Harness.Bench.Collections;
 using Grid.Silo.Operators;
@@ -16,9 +17,11 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
 
     public IReadOnlyList<int> Processes => silos.Processes;
 
+    public IPEndPoint RespPort => silos.RespPortOf(0);
+
     public ILoadDriver? Driver => setup.Load switch
     {
-        PeersLoad.RespBenchmark => field ??= new RespBenchmarkDriver(silos.RespPortOf(0)),
+        PeersLoad.RespBenchmark => field ??= new RespBenchmarkDriver(RespPort),
         PeersLoad.Applications => _applications,
         _ => null,
     };

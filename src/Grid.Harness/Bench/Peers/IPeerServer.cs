@@ -1,3 +1,4 @@
+using System.Net;
 using Grid.Harness.Bench.Collections;
 
 namespace Grid.Harness.Bench.Peers;
@@ -10,6 +11,9 @@ internal interface IPeerServer : IAsyncDisposable
 
     /// <summary>The IDs of the server's processes.</summary>
     IReadOnlyList<int> Processes { get; }
+
+    /// <summary>The endpoint for Redis clients. Grid opens it only in a setup for <see cref="PeersLoad.RespBenchmark"/>.</summary>
+    IPEndPoint RespPort => throw new NotSupportedException("This server has no Redis port.");
 
     /// <summary>The load generator of the server's setup, or null if the clients are in this process.</summary>
     ILoadDriver? Driver => null;

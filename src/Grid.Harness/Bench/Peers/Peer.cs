@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Numerics;
 using Grid.Client;
 using Grid.Harness.Processes;
 
@@ -85,10 +86,14 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     /// <summary>Gives Garnet enough memory for the data. On disk, it acknowledges a write after flushing its log.</summary>
     private static string[] GarnetArguments(IPEndPoint at, string folder, PeersSetup setup) =>
     [
-        "--port", at.Port.ToString(CultureInfo.InvariantCulture), "--bind", at.Address.ToString(), "-m", "4g", "-i", "256m",
-        "--checkpointdir", folder,
+        "--port", at.Port.ToString(CultureInfo.InvariantCulture), "--bind", at.Address.ToString(), "-m", "4g",
+        "-i", GarnetIndexSize(setup.ExpectedKeys), "--checkpointdir", folder,
         .. setup.OnDisk ? (string[])["--aof", "--aof-commit-freq", "0", "--aof-commit-wait", "--device-type", "RandomAccess"] : [],
     ];
+
+    /// <summary>Returns a power of two with at least 16 bytes for each key, at which a bucket of the index seldom overflows.</summary>
+    private static string GarnetIndexSize(int keys) =>
+        string.Create(CultureInfo.InvariantCulture, $"{BitOperations.RoundUpToPowerOf2(((uint)keys >> 16) + 1)}m");
 
     /// <summary>Garnet runs a script atomically only in transaction mode.</summary>
     private static string[] GarnetArgumentsWithLua(IPEndPoint at, string folder, PeersSetup setup) =>

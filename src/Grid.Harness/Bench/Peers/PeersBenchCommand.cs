@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Grid.Harness.Processes;
 using Grid.Server;
 using Grid.Server.Terminals;
 
@@ -12,7 +11,7 @@ internal static class PeersBenchCommand
     {
         PeersOptions defaults = new();
         Option<string?> rows = new("--rows") { Description = $"The rows to measure, separated by commas: {string.Join(", ", PeersRow.All.Select(static row => row.Name))}, or the groups production, collections, resp and embedded. Default: all rows outside these groups.", HelpName = "NAME,..." };
-        Option<string?> peers = new("--peers") { Description = $"The servers to measure: {string.Join(", ", Peer.All.Select(static peer => peer.Name))}. Default: all that are installed.", HelpName = "NAME,..." };
+        Option<string?> peers = PeerSelection.CreateOption(Peer.All);
         Option<int> rounds = new("--rounds") { Description = "The number of rounds. The report shows their median and range.", DefaultValueFactory = _ => defaults.Rounds };
         Option<double> seconds = new("--seconds", "-t")
         {
@@ -35,23 +34,21 @@ internal static class PeersBenchCommand
         keys.Limit(1, 100_000_000);
         bench.SetAction((parsed, cancellation) => RunErrors.ReportedAsync(async () =>
         {
-            IReadOnlyList<Peer> wanted = PeersOptions.Choose("--peers", parsed.GetValue(peers), Peer.All, static peer => peer.Name);
-            string[] missing = [.. wanted.Select(static peer => peer.Program).OfType<string>().Distinct().Where(static program => InstalledProgram.Find(program) is null)];
             PeersOptions standard = PeersOptions.For(PeersRow.Choose(parsed.GetValue(rows)));
+            PeerSelection selection = PeerSelection.Choose(parsed.GetValue(peers), Peer.All);
             PeersOptions options = standard with
             {
-                Peers = [.. wanted.Where(peer => peer.Program is null || !missing.Contains(peer.Program))],
+                Peers = selection.Installed,
                 Rounds = parsed.GetValue(rounds),
                 Duration = parsed.GetResult(seconds) is null ? standard.Duration : TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 WarmUp = parsed.GetResult(warmUp) is null ? standard.WarmUp : TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
                 Keys = parsed.GetResult(keys) is null ? standard.Keys : parsed.GetValue(keys),
             };
-            ReportMissing(missing, areNamed: parsed.GetValue(peers) is not null);
             if (!options.Peers.Any(peer => options.Rows.Any(peer.Supports)))
                 throw new CommandException(ExitCode.Usage, "none of the selected servers supports any of the selected rows. Change --peers or --rows.");
             if (options.Rows.Any(static row => row.Command is not null))
                 _ = RespBenchmarkDriver.FindProgram();
-            PeersReport report = await new PeersBench(options, Console.Error.WriteLine).RunAsync(missing, cancellation);
+            PeersReport report = await new PeersBench(options, Console.Error.WriteLine).RunAsync(selection.Missing, cancellation);
             if (parsed.GetValue(json))
                 Terminal.WriteJson(report);
             else
@@ -59,16 +56,5 @@ internal static class PeersBenchCommand
             return report.Failed == 0 ? ExitCode.Done : ExitCode.Failed;
         }));
         return bench;
-    }
-
-    /// <summary>Reports missing programs: as an error if <c>--peers</c> named them, otherwise as a note.</summary>
-    private static void ReportMissing(string[] missing, bool areNamed)
-    {
-        if (missing.Length == 0)
-            return;
-        string message = $"not found: {string.Join(", ", missing)}. Install the missing servers, or specify their paths, as in {InstalledProgram.VariableOf(missing[0])}=/path/to/{missing[0]}.";
-        if (areNamed)
-            throw new CommandException(ExitCode.Failed, message);
-        Terminal.Note(message);
     }
 }

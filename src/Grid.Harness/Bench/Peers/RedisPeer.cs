@@ -28,6 +28,8 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeer
 
     public string Version { get; private set; } = "";
 
+    public IPEndPoint RespPort => primary;
+
     public ILoadDriver? Driver { get; private init; }
 
     public IReadOnlyList<int> Processes => [.. _servers.Select(static server => server.Id)];

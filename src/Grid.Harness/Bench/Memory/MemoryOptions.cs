@@ -1,0 +1,22 @@
+using Grid.Harness.Bench.Peers;
+
+namespace Grid.Harness.Bench.Memory;
+
+/// <summary>The options of <c>grid bench memory</c>.</summary>
+internal sealed record MemoryOptions
+{
+    /// <summary>The types, in report order. Default: all.</summary>
+    public IReadOnlyList<MemoryType> Types { get; init; } = MemoryType.All;
+
+    /// <summary>The numbers of elements of a key, in report order.</summary>
+    public IReadOnlyList<int> Sizes { get; init; } = [1, 10, 128, 1000, 1_000_000];
+
+    /// <summary>The servers, in report order. Default: all that have a Redis port.</summary>
+    public IReadOnlyList<Peer> Peers { get; init; } = [.. Peer.All.Where(static peer => peer.Setups.Contains(PeersSetup.Resp))];
+
+    /// <summary>The approximate amount of data in each row, in MB. Default: 64.</summary>
+    public int Megabytes { get; init; } = 64;
+
+    /// <summary>The time for which a server is idle before its memory is read. Default: 30 s.</summary>
+    public TimeSpan Settle { get; init; } = TimeSpan.FromSeconds(30);
+}
