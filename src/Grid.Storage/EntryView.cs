@@ -20,6 +20,7 @@ public readonly ref struct EntryView
         Version = record.Version;
         ExpiryUnixMs = record.Expiry;
         _isCollection = record.IsCollection;
+        IsPinned = !record.IsLarge;
     }
 
     /// <summary>Creates the view of a record that a snapshot has preserved, whose array may have a later expiry and version.</summary>
@@ -38,6 +39,9 @@ public readonly ref struct EntryView
 
     /// <summary>The record's value, which for a collection is a <see cref="StoredCollection"/>.</summary>
     internal ReadOnlySpan<byte> Stored { get; }
+
+    /// <summary>Whether the record is in a page, where the garbage collector does not move it.</summary>
+    internal bool IsPinned { get; }
 
     /// <summary>The size of the value, including a collection's tree.</summary>
     internal long ValueBytes => Stored.Length + (_isCollection ? new StoredCollection(Stored).TreeBytes : 0);
@@ -59,7 +63,7 @@ public readonly ref struct EntryView
     {
         if (Type.Visible() != EntryType.Hash)
             return _isCollection ? null : reader.TryRead(key, Stored);
-        hash.Open(Stored);
+        hash.Open(this);
         return reader.TryRead(key, default, hash);
     }
 }

@@ -31,7 +31,7 @@ public sealed partial class Keyspace
         if (created is { } type)
             collection.Create(type);
         else
-            collection.Open(CollectionAt(contents, exists, place).Value);
+            collection.Open(new EntryView(CollectionAt(contents, exists, place)));
         int applied = 0;
         if (collection.IsTree)
         {
@@ -46,17 +46,14 @@ public sealed partial class Keyspace
                 contents.Overwrite(place, key, collection.Stored, expiryMs, version, Record.CollectionFlag);
             collection.Apply(edit);
             contents.RewriteTree(place, collection.Stored, version);
+            if (edits.Remaining == 0)
+                PackIfSmall(contents, key, hash, collection, expiryMs, version);
             applied++;
         }
         else
         {
-            for (; edits.Remaining > 0 && !collection.IsTree; applied++)
-            {
-                ItemEdit edit = ItemEdit.Read(ref edits);
-                collection.Prepare(edit);
-                collection.Apply(edit);
-            }
-
+            while (edits.Remaining > 0 && !collection.IsTree)
+                applied += collection.ApplyNext(ref edits);
             Store(contents, key, hash, collection, expiryMs, version);
         }
 
@@ -82,26 +79,24 @@ public sealed partial class Keyspace
         if (piece.IsFirst)
             collection.Create(piece.Type);
         else
-            collection.Open(CollectionAt(contents, exists, place).Value);
-        bool wasTree = collection.IsTree;
+            collection.Open(new EntryView(CollectionAt(contents, exists, place)));
+        if (!piece.IsFirst && !collection.IsTree)
+            throw new MalformedException($"A piece continues a {collection.Type} that is already complete.");
         try
         {
-            for (SpanReader items = new(piece.Items); items.Remaining > 0;)
-            {
-                ItemEdit append = ItemEdit.Insert(collection.Count, Item.Read(ref items));
-                collection.Prepare(append);
-                collection.Apply(append);
-            }
+            collection.Load(piece);
         }
         finally
         {
             // Keep the nodes reachable even after a failure, so that disposing the store frees them.
-            if (wasTree)
-                contents.RewriteTree(place, collection.Stored, piece.Version);
-            else
+            if (piece.IsFirst)
                 Store(contents, piece.Key, hash, collection, piece.ExpiryUnixMs, piece.Version);
+            else
+                contents.RewriteTree(place, collection.Stored, piece.Version);
         }
 
+        if (piece.IsLast && !piece.IsFirst)
+            PackIfSmall(contents, piece.Key, hash, collection, piece.ExpiryUnixMs, piece.Version);
         _store.NoteVersion(piece.Version);
     }
 
@@ -116,6 +111,23 @@ public sealed partial class Keyspace
         _store.BeginCollectionMutation(version);
         _store.Nodes.Release(tree);
         contents.TreeBytes -= tree.Bytes;
+    }
+
+    /// <summary>Replaces a stored tree that has become small with a packed collection.</summary>
+    private void PackIfSmall(
+        KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, OpenCollection collection, long expiryMs, ulong version)
+    {
+        if (!collection.IsSmallTree || _store.Memory.IsExhausted)
+            return;
+        try
+        {
+            if (collection.TryPack())
+                Store(contents, key, hash, collection, expiryMs, version);
+        }
+        catch (OutOfMemoryException)
+        {
+            // The edit has been applied, and the record still has the tree.
+        }
     }
 
     /// <summary>Writes a packed collection, or one that has just become a tree, to its record.</summary>

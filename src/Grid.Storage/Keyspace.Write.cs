@@ -213,7 +213,7 @@ public sealed partial class Keyspace
 
     private KeyspaceContents MakeContents()
     {
-        var contents = new KeyspaceContents(_store.Pool, _stripes, _store.Nodes.Blobs);
+        var contents = new KeyspaceContents(_store.Pool, _stripes, _store.Nodes);
         Volatile.Write(ref _contents, contents);
         return contents;
     }

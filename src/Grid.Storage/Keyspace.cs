@@ -146,5 +146,5 @@ public sealed partial class Keyspace
     /// <summary>A hash also expires with the last of its fields.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool HasExpired(in EntryView entry, long nowMs) => entry.IsExpiredAt(nowMs)
-        || (entry.Type == ExpiringHashLayout.Type && FieldExpiries.HaveAllPassed(new StoredCollection(entry.Stored), _store.Nodes.Blobs, nowMs));
+        || (entry.Type == ExpiringHashLayout.Type && FieldExpiries.HaveAllPassed(new StoredCollection(entry.Stored), _store.Nodes, nowMs));
 }

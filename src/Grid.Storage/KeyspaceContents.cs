@@ -20,12 +20,13 @@ internal sealed class KeyspaceContents
     private const int SegmentCostPages = 64;
 
     private readonly PagePool _pool;
-    private readonly BlobTable _blobs;
+    private readonly NodeHeap _nodes;
     private ulong _searchedForTreesTo;
 
-    public KeyspaceContents(PagePool pool, SequenceStripes stripes, BlobTable blobs)
+    public KeyspaceContents(PagePool pool, SequenceStripes stripes, NodeHeap nodes)
     {
-        (_pool, _blobs) = (pool, blobs);
+        _pool = pool;
+        _nodes = nodes;
         Heap = new RecordHeap(pool);
         Index = new HashIndex(pool, Heap, stripes);
     }
@@ -67,7 +68,7 @@ internal sealed class KeyspaceContents
 
     /// <inheritdoc cref="IRecordVisitor.FirstExpiryOf"/>
     public long FirstExpiryOf(Record collection) =>
-        Math.Min(collection.HasExpiry ? collection.Expiry : long.MaxValue, FieldExpiries.Earliest(new StoredCollection(collection.Value), _blobs));
+        Math.Min(collection.HasExpiry ? collection.Expiry : long.MaxValue, FieldExpiries.Earliest(new StoredCollection(collection.Value), _nodes));
 
     /// <summary>Makes the walk for expired records find a hash with expiring fields. Call it whenever a collection's record changes or moves.</summary>
     public void NoteFieldExpiries(ulong address)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Storage.Collections;
 using Grid.Storage.Index;
@@ -29,6 +30,7 @@ public sealed class ShardSnapshot : IDisposable
     private readonly SnapshotPart[] _parts;
     private readonly KeptRecords _kept;
     private readonly PendingTrees _trees;
+    private readonly ReusableBuffer _items = new();
     private readonly HashSet<KeyspaceContents> _retained = [];
     private int _current;
     private ulong _position;
@@ -41,7 +43,7 @@ public sealed class ShardSnapshot : IDisposable
         _store = store;
         BaseVersion = baseVersion;
         _kept = new KeptRecords(store.Pool);
-        _trees = new PendingTrees(store.Nodes.Blobs);
+        _trees = new PendingTrees(store.Nodes);
         _parts = new SnapshotPart[store.KeyspaceList.Count];
         for (int i = 0; i < _parts.Length; i++)
         {
@@ -151,6 +153,7 @@ public sealed class ShardSnapshot : IDisposable
         foreach (KeyspaceContents contents in _retained)
             _store.Release(contents);
         _kept.Free();
+        _items.Clear(isReused: false);
         _store.End(this);
     }
 
@@ -279,20 +282,22 @@ public sealed class ShardSnapshot : IDisposable
     {
         EntriesDone++;
         if (record.IsCollection)
-            EmitCollection(record.Key, new StoredCollection(record.Value), expiry, version, sink);
-        else
-            sink.OnEntry(record.Key, record.Value, expiry, version);
+            return record.KeyLength + EmitCollection(record.Key, new StoredCollection(record.Value), expiry, version, sink);
+        sink.OnEntry(record.Key, record.Value, expiry, version);
         return record.KeyLength + record.ValueLength;
     }
 
-    private void EmitCollection(ReadOnlySpan<byte> key, StoredCollection stored, long expiry, ulong version, ISnapshotSink sink)
+    /// <returns>The size of the items that the sink has received.</returns>
+    private int EmitCollection(ReadOnlySpan<byte> key, StoredCollection stored, long expiry, ulong version, ISnapshotSink sink)
     {
         if (stored.IsTree)
         {
             _trees.Add(key, stored, expiry, version);
-            return;
+            return 0;
         }
 
+        _items.Buffer.Truncate(0);
+        stored.WriteItems(_items.Buffer);
         sink.OnCollection(new CollectionPiece
         {
             Key = key,
@@ -302,8 +307,9 @@ public sealed class ShardSnapshot : IDisposable
             TotalItems = stored.Count,
             IsFirst = true,
             IsLast = true,
-            Items = stored.PackedItems,
+            Items = _items.Buffer.Span,
         });
+        return _items.Buffer.Length;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

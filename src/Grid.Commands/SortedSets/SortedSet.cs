@@ -53,8 +53,8 @@ internal readonly struct SortedSet(Collection? items, CommandContext context)
 
     public ScoredMember At(SortedSetOrder order, long rank)
     {
-        Item item = items![StartOf(order) + rank];
-        return new ScoredMember(SortedSetLayout.MemberOf(item), SortedSetLayout.ScoreOf(item));
+        ReadOnlySpan<byte> member = items!.MemberAt(StartOf(order) + rank, out double score);
+        return new ScoredMember(member, score);
     }
 
     /// <summary>Returns whether a member exists.</summary>

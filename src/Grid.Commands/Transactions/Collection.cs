@@ -1,5 +1,6 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
+using Grid.Storage;
 using Grid.Storage.Collections;
 
 namespace Grid.Commands.Transactions;
@@ -27,6 +28,9 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     private EntryType _type;
     private int _appliedEditBytes;
 
+    /// <summary>False only if the draft has all edits.</summary>
+    private bool _hasNewEdits;
+
     /// <summary>The entry that holds the edits. It changes when the collection is moved.</summary>
     internal Entry Entry { get; set; } = entry;
 
@@ -49,6 +53,16 @@ internal sealed class Collection(Transaction transaction, Entry entry)
 
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
     public Item this[long rank] => ApplyEdits() is { } remote ? remote.At(rank) : _draft.At(rank);
+
+    /// <inheritdoc cref="OpenCollection.MemberAt"/>
+    public ReadOnlySpan<byte> MemberAt(long rank, out double score)
+    {
+        if (ApplyEdits() is not { } remote)
+            return _draft.MemberAt(rank, out score);
+        Item item = remote.At(rank);
+        score = SortedSetLayout.ScoreOf(item);
+        return SortedSetLayout.MemberOf(item);
+    }
 
     /// <summary>Returns whether a key exists.</summary>
     /// <param name="key">The key.</param>
@@ -120,7 +134,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         }
     }
 
-    internal void Open(ReadOnlySpan<byte> stored)
+    internal void Open(in EntryView stored)
     {
         _draft.Open(stored);
         (_type, _remote, Count, Growth, _appliedEditBytes) = (_draft.Type, null, _draft.Count, 0, 0);
@@ -146,30 +160,31 @@ internal sealed class Collection(Transaction transaction, Entry entry)
             throw CommandException.Limit($"a field or member can have at most {Item.MaxMemberBytes >> 20} MiB, and a value {Item.MaxValueBytes >> 20} MiB");
         transaction.NoteWork(1);
         Entry.AddEdit(edit);
+        _hasNewEdits = true;
     }
 
     /// <summary>Brings the draft up to date for a read. Returns it if it is the remote one.</summary>
     private RemoteDraft? ApplyEdits()
     {
         transaction.NoteWork(1);
+        if (_hasNewEdits)
+            ApplyNewEdits();
+        return _remote;
+    }
+
+    private void ApplyNewEdits()
+    {
         for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
         {
             transaction.NoteWork(1);
             int start = edits.Position;
-            ItemEdit edit = ItemEdit.Read(ref edits);
             if (_remote is not null)
-            {
-                _remote.Apply(edit);
-            }
+                _remote.Apply(ItemEdit.Read(ref edits));
             else
-            {
-                _draft.Prepare(edit);
-                _draft.Apply(edit);
-            }
-
+                _draft.ApplyNext(ref edits);
             _appliedEditBytes += edits.Position - start;
         }
 
-        return _remote;
+        _hasNewEdits = false;
     }
 }

@@ -107,7 +107,7 @@ internal sealed partial class Entry(Transaction transaction)
         if (_origin!._remote is { } remote)
             _collection.Open(type, remote.Items!);
         else
-            _collection.Open(LookUp().Stored);
+            _collection.Open(LookUp());
         _isCollectionOpen = true;
         return _collection;
     }

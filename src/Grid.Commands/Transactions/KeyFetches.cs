@@ -29,6 +29,9 @@ internal static class KeyFetches
     /// <summary>The number of items that come with each end of a large collection, and with a searched key.</summary>
     private const int NeighborItems = 8;
 
+    /// <summary>A packed collection with more items is fetched in parts, as a tree is.</summary>
+    private const int MaxWholeItems = 128;
+
     /// <summary>The number of items that come with each end of a list whose items are small, such as a queue of IDs.</summary>
     private const int SmallListItems = 32;
     private const int MaxSmallValueBytes = 40;
@@ -155,7 +158,7 @@ internal static class KeyFetches
     private static void WriteLikelyItems(Collection items, EntryType type, PooledBuffer reply)
     {
         int end = type == EntryType.List && items[0].Value.Length <= MaxSmallValueBytes ? SmallListItems : NeighborItems;
-        if (!items.IsTree || items.Count <= 3 * end)
+        if (items.Count <= (items.IsTree ? 3 * end : MaxWholeItems))
         {
             WriteItems(items, 0, items.Count, items.IsTree ? MaxUnrequestedValueBytes : Item.MaxValueBytes, reply);
             return;

@@ -17,8 +17,9 @@ internal static class SortedSetLayout
     /// <summary>The bytes before the member in the key of a score item.</summary>
     public const int ScorePrefixBytes = 1 + ScoreBytes;
 
-    private const byte MemberTag = 0;
-    private const byte ScoreTag = 1;
+    public const byte MemberTag = 0;
+    public const byte ScoreTag = 1;
+
     private const ulong SignBit = 1UL << 63;
 
     /// <summary>Writes the key of a member item at the start of <paramref name="destination"/>, and returns it.</summary>
@@ -41,9 +42,15 @@ internal static class SortedSetLayout
     /// <summary>Writes the value of a member item at the start of <paramref name="destination"/>, and returns it.</summary>
     public static ReadOnlySpan<byte> WriteScore(Span<byte> destination, double score)
     {
-        ulong bits = score == 0 ? 0 : BitConverter.DoubleToUInt64Bits(score);
-        BinaryPrimitives.WriteUInt64BigEndian(destination, (bits & SignBit) == 0 ? bits | SignBit : ~bits);
+        BinaryPrimitives.WriteUInt64BigEndian(destination, OrderedBits(score));
         return destination[..ScoreBytes];
+    }
+
+    /// <summary>Returns a score's 8 bytes as a number, which has the same order as the score.</summary>
+    public static ulong OrderedBits(double score)
+    {
+        ulong bits = score == 0 ? 0 : BitConverter.DoubleToUInt64Bits(score);
+        return (bits & SignBit) == 0 ? bits | SignBit : ~bits;
     }
 
     public static double ReadScore(ReadOnlySpan<byte> source)

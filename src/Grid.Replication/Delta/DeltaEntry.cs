@@ -23,20 +23,23 @@ internal readonly ref struct DeltaEntry
 
     public static void Write(PooledBuffer buffer, ReadOnlySpan<byte> key, in EntryView entry, int maxInlineBytes)
     {
-        EntryHeader header = EntryHeader.Of(entry);
-        bool isString = header.Type == EntryType.String;
+        bool isString = entry.Type == EntryType.String;
         bool isLarge = entry.Stored.Length > maxInlineBytes || (!isString && new StoredCollection(entry.Stored).IsTree);
-        buffer.WriteByte((byte)((byte)header.Type | (isLarge ? LargeBit : 0)));
-        buffer.WriteBytes(key);
-        buffer.WriteUInt64(header.Version);
-        buffer.WriteVarLong(header.ExpiryUnixMs);
-        buffer.WriteVarLong(header.Size);
-        if (isLarge)
+        if (isString || isLarge)
+        {
+            WriteHeader(buffer, key, entry, isLarge);
+            buffer.Write(isLarge ? [] : entry.Value);
             return;
-        if (isString)
-            buffer.Write(entry.Value);
-        else
-            buffer.WriteBytes(new StoredCollection(entry.Stored).PackedItems);
+        }
+
+        // Items can be larger than the record that holds them.
+        PooledBuffer items = PooledBuffer.Rent(2 * entry.Stored.Length);
+        new StoredCollection(entry.Stored).WriteItems(items);
+        isLarge = items.Length > maxInlineBytes;
+        WriteHeader(buffer, key, entry, isLarge);
+        if (!isLarge)
+            buffer.WriteBytes(items.Span);
+        items.Release();
     }
 
     /// <summary>Reads an entry. Any collection type is accepted, because all are compared and stored as items.</summary>
@@ -56,6 +59,16 @@ internal readonly ref struct DeltaEntry
             IsLarge = isLarge,
             Body = isLarge ? default : isString ? reader.Read((int)header.Size) : reader.ReadBytes(),
         };
+    }
+
+    private static void WriteHeader(PooledBuffer buffer, ReadOnlySpan<byte> key, in EntryView entry, bool isLarge)
+    {
+        EntryHeader header = EntryHeader.Of(entry);
+        buffer.WriteByte((byte)((byte)header.Type | (isLarge ? LargeBit : 0)));
+        buffer.WriteBytes(key);
+        buffer.WriteUInt64(header.Version);
+        buffer.WriteVarLong(header.ExpiryUnixMs);
+        buffer.WriteVarLong(header.Size);
     }
 }
 
@@ -91,7 +104,7 @@ internal readonly ref struct EntryItems
     {
         _text = entry.Value;
         _collection = entry.Type == EntryType.String ? null : collection;
-        _collection?.Open(entry.Stored);
+        _collection?.Open(entry);
     }
 
     public Item At(long rank)

@@ -136,7 +136,7 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
             return WriteString(name, change, entry.Value, (int)rank, changes);
 
         OpenCollection collection = snapshot.Collection;
-        collection.Open(entry.Stored);
+        collection.Open(entry);
         KeyChangeKind kind = rank == 0 ? KeyChangeKind.Create : KeyChangeKind.Edit;
         PooledBuffer edits = PooledBuffer.Rent(MaxSmallBytes);
         for (; rank < collection.Count && edits.Length < MaxPieceBytes; rank++)

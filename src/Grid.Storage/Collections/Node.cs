@@ -1,64 +1,74 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
-using System.Runtime.Intrinsics.X86;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>A B+ tree node in a 4 KiB page: a header, slots that grow upward, and cells that grow downward.</summary>
+/// <summary>A B+ tree node: a header, and one <see cref="Column"/> each for the keys, the values and the blob numbers of its cells.</summary>
 /// <remarks>
-/// A leaf's slot is its cell's offset (16 bits). An inner node's slot also holds the number of items under its child (48 more bits), so
-/// that rank calculations read contiguous memory.
+/// An inner node's value is a link: the number of items under the child (36 bits), and the child's ID (28 bits). This struct is a
+/// pointer, which is valid until the node is resized or the heap is compacted.
 /// </remarks>
-internal readonly unsafe struct Node(byte* page)
+internal readonly unsafe struct Node(byte* start)
 {
-    public const int PageLog2 = 12;
-    public const int PageBytes = 1 << PageLog2;
+    public const int IdBits = 28;
 
-    /// <summary>The bytes available for slots and cells.</summary>
-    public const int Capacity = PageBytes - HeaderBytes;
+    /// <summary>The maximum number of cells. All possible leaves together then have fewer items than a link can count.</summary>
+    public const int MaxCells = 256;
 
-    private const int HeaderBytes = 32;
-    private const int OffsetBits = 16;
-    private const int CacheLineBytes = 64;
+    /// <summary>The size of a node without cells.</summary>
+    public const int EmptyBytes = HeaderBytes + 3;
 
-    /// <summary>The number of inner slots that are summed at once. The sum of their offsets cannot carry into their counts.</summary>
-    private const int BlockSlots = 8;
+    private const int HeaderBytes = 22;
 
-    public byte* Page => page;
+    /// <summary>The number of links that are summed at once.</summary>
+    private const int BlockLinks = 8;
 
-    public ref NodeHeader Header => ref *(NodeHeader*)page;
+    public byte* Start => start;
+
+    public ref NodeHeader Header => ref *(NodeHeader*)start;
+
+    public int Id => Header.Id;
 
     public int Count => Header.Count;
 
+    /// <summary>The number of bytes in use.</summary>
+    public int Length => Header.Length;
+
+    public int Level => Header.Level;
+
     public bool IsLeaf => Header.Level == 0;
 
-    public int SlotBytes => IsLeaf ? sizeof(ushort) : sizeof(ulong);
+    /// <summary>False if no cell refers to a blob.</summary>
+    public bool HasBlobs => start[Header.BlobsStart] != 0;
 
-    public int UsedBytes => Header.CellBytes + (Count * SlotBytes);
+    public Column Keys => new(ref start[HeaderBytes], Count);
 
-    private ulong* InnerSlots => (ulong*)(page + HeaderBytes);
+    public Column Values => new(ref start[Header.ValuesStart], Count);
 
-    public Cell this[int index]
-    {
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        get => new(page + *(ushort*)(page + HeaderBytes + (index * SlotBytes)));
-    }
+    /// <summary>The number of items in or under the node.</summary>
+    public long Items => ItemsBefore(Count);
 
-    public void Reset(int level)
-    {
-        Header.Level = (byte)level;
-        Header.Count = 0;
-        Header.CellBytes = 0;
-        Header.CellsStart = PageBytes;
-        Header.LastInsert = -2;
-        Header.HasBlobs = false;
-    }
+    private Column Blobs => new(ref start[Header.BlobsStart], Count);
+
+    private ulong* Links => (ulong*)(start + Header.ValuesStart + 1);
+
+    public static ulong LinkTo(Node child) => ((ulong)child.Items << IdBits) | (uint)child.Id;
+
+    /// <summary>Returns the number of a cell's blob, or 0.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public int BlobAt(int index) => HasBlobs ? ReadBlob(index) : 0;
+
+    /// <summary>Returns the ID of a child.</summary>
+    public int ChildAt(int index) => (int)(Unsafe.ReadUnaligned<ulong>(Links + index) & ((1 << IdBits) - 1));
 
     /// <summary>Returns the number of items under a child.</summary>
-    public long ItemsAt(int index) => (long)(InnerSlots[index] >> OffsetBits);
+    public long ItemsAt(int index) => (long)(Unsafe.ReadUnaligned<ulong>(Links + index) >> IdBits);
 
-    public void AddItems(int index, long items) => InnerSlots[index] += (ulong)items << OffsetBits;
+    public void SetLink(int index, int child, long items) => Unsafe.WriteUnaligned(Links + index, ((ulong)items << IdBits) | (uint)child);
+
+    public void AddItems(int index, long items) =>
+        Unsafe.WriteUnaligned(Links + index, Unsafe.ReadUnaligned<ulong>(Links + index) + ((ulong)items << IdBits));
 
     /// <summary>Returns the number of items in or under the first <paramref name="cells"/> cells.</summary>
     public long ItemsBefore(int cells)
@@ -67,7 +77,7 @@ internal readonly unsafe struct Node(byte* page)
             return cells;
         long items = 0;
         int index = 0;
-        for (; index + BlockSlots <= cells; index += BlockSlots)
+        for (; index + BlockLinks <= cells; index += BlockLinks)
             items += ItemsInBlock(index);
         for (; index < cells; index++)
             items += ItemsAt(index);
@@ -83,7 +93,7 @@ internal readonly unsafe struct Node(byte* page)
         long rest = rank;
         if (rest < items / 2)
         {
-            for (index = 0; index + BlockSlots < Count && ItemsInBlock(index) is var block && rest >= block; index += BlockSlots)
+            for (index = 0; index + BlockLinks < Count && ItemsInBlock(index) is var block && rest >= block; index += BlockLinks)
                 rest -= block;
             for (; rest >= ItemsAt(index); index++)
                 rest -= ItemsAt(index);
@@ -91,7 +101,7 @@ internal readonly unsafe struct Node(byte* page)
             return index;
         }
 
-        for (index = Count; index > BlockSlots && ItemsInBlock(index - BlockSlots) is var block && items - block > rest; index -= BlockSlots)
+        for (index = Count; index > BlockLinks && ItemsInBlock(index - BlockLinks) is var block && items - block > rest; index -= BlockLinks)
             items -= block;
         do
             items -= ItemsAt(--index);
@@ -100,107 +110,121 @@ internal readonly unsafe struct Node(byte* page)
         return index;
     }
 
-    /// <summary>Starts to load the header and the slots of a typical node into the CPU cache.</summary>
-    public void PrefetchSlots(bool isLeaf)
-    {
-        for (int offset = 0, end = isLeaf ? PageBytes / 12 : PageBytes / 4; Sse.IsSupported && offset < end; offset += CacheLineBytes)
-            Sse.Prefetch0(page + offset);
-    }
+    /// <summary>Returns the node's length after a cell is inserted.</summary>
+    public int LengthWith(in Cell cell) =>
+        Length
+        + Keys.GrowthOf(cell.Key.Length, isIndexed: !IsLeaf)
+        + Values.GrowthOf(cell.Value.Length, isIndexed: false)
+        + Blobs.GrowthOf(cell.BlobBytes, isIndexed: false);
 
-    /// <summary>Starts to load the key of a cell into the CPU cache. Even a short one often spans two cache lines.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void PrefetchKey(int index)
+    /// <summary>Inserts a copy of a cell, which must fit and must not refer to this node.</summary>
+    public void Insert(int index, in Cell cell)
     {
-        const int TypicalKeyBytes = 28;
-        if (!Sse.IsSupported)
-            return;
-        byte* start = this[index].Start;
-        Sse.Prefetch0(start);
-        Sse.Prefetch0(start + TypicalKeyBytes);
-    }
-
-    public bool HasCapacityFor(Cell cell) => UsedBytes + SlotBytes + cell.Length <= Capacity;
-
-    /// <summary>Inserts a copy of a cell, which must fit and must not be in this page.</summary>
-    public void Insert(int index, Cell cell, long items)
-    {
-        int length = cell.Length, width = SlotBytes;
-        if (Header.CellsStart - length < HeaderBytes + ((Count + 1) * width))
-            Defragment();
-        Header.CellsStart -= (ushort)length;
-        Header.CellBytes += (ushort)length;
-        Header.HasBlobs |= cell.IsBlob;
-        Unsafe.CopyBlockUnaligned(page + Header.CellsStart, cell.Start, (uint)length);
-        byte* slot = page + HeaderBytes + (index * width);
-        NativeMemory.Copy(slot, slot + width, (nuint)((Count - index) * width));
-        if (IsLeaf)
-            *(ushort*)slot = Header.CellsStart;
-        else
-            *(ulong*)slot = Header.CellsStart | ((ulong)items << OffsetBits);
+        int blob = cell.Blob;
+        int length = Length;
+        length += Blobs.Insert(index, new ReadOnlySpan<byte>(&blob, cell.BlobBytes), isIndexed: false, length - Header.BlobsStart);
+        int valueBytes = Values.Insert(index, cell.Value, isIndexed: false, length - Header.ValuesStart);
+        int keyBytes = Keys.Insert(index, cell.Key, isIndexed: !IsLeaf, length + valueBytes - HeaderBytes);
+        Header.ValuesStart += (ushort)keyBytes;
+        Header.BlobsStart += (ushort)(keyBytes + valueBytes);
+        Header.Length = (ushort)(length + keyBytes + valueBytes);
         Header.Count++;
-        Header.LastInsert = (short)index;
     }
-
-    /// <summary>Inserts a copy of another node's cell.</summary>
-    public void InsertFrom(int index, Node source, int sourceIndex) =>
-        Insert(index, source[sourceIndex], source.IsLeaf ? 1 : source.ItemsAt(sourceIndex));
 
     public void Remove(int index, int count)
     {
-        for (int i = index; i < index + count; i++)
-            Header.CellBytes -= (ushort)this[i].Length;
-        byte* slot = page + HeaderBytes + (index * SlotBytes);
-        NativeMemory.Copy(slot + (count * SlotBytes), slot, (nuint)((Count - index - count) * SlotBytes));
+        int length = Length;
+        length -= Blobs.Remove(index, count, length - Header.BlobsStart);
+        int valueBytes = Values.Remove(index, count, length - Header.ValuesStart);
+        int keyBytes = Keys.Remove(index, count, length - valueBytes - HeaderBytes);
+        Header.ValuesStart -= (ushort)keyBytes;
+        Header.BlobsStart -= (ushort)(keyBytes + valueBytes);
+        Header.Length = (ushort)(length - keyBytes - valueBytes);
         Header.Count -= (ushort)count;
-        Header.LastInsert = -2;
+    }
+
+    /// <summary>Fills the start of <paramref name="cells"/> with references to all cells.</summary>
+    public void ReadCells(Span<Cell> cells)
+    {
+        ColumnCursor key = default;
+        ColumnCursor value = default;
+        for (int index = 0; index < Count; index++)
+            cells[index] = new Cell(Keys.At(index, ref key), Values.At(index, ref value), BlobAt(index));
+    }
+
+    /// <summary>Replaces the contents of a node that has the capacity for the shape of the cells.</summary>
+    public void WriteCells(ReadOnlySpan<Cell> cells, in NodeShape shape)
+    {
+        Header.Count = (ushort)cells.Length;
+        Header.ValuesStart = (ushort)(HeaderBytes + shape.Keys.Bytes(isIndexed: !IsLeaf));
+        Header.BlobsStart = (ushort)(Header.ValuesStart + shape.Values.Bytes(isIndexed: false));
+        Header.Length = (ushort)(Header.BlobsStart + shape.Blobs.Bytes(isIndexed: false));
+        Span<byte> bytes = new(start, Length);
+        ColumnWriter keys = new(bytes[HeaderBytes..], shape.Keys.Format(isIndexed: !IsLeaf), Count);
+        ColumnWriter values = new(bytes[Header.ValuesStart..], shape.Values.Format(isIndexed: false), Count);
+        ColumnWriter blobs = new(bytes[Header.BlobsStart..], shape.Blobs.Format(isIndexed: false), Count);
+        foreach (ref readonly Cell cell in cells)
+        {
+            cell.Key.CopyTo(keys.Add(cell.Key.Length));
+            cell.Value.CopyTo(values.Add(cell.Value.Length));
+            Span<byte> blob = blobs.Add(cell.BlobBytes);
+            if (!blob.IsEmpty)
+                MemoryMarshal.Write(blob, cell.Blob);
+        }
+    }
+
+    private int ReadBlob(int index)
+    {
+        ReadOnlySpan<byte> number = Blobs[index];
+        return number.IsEmpty ? 0 : MemoryMarshal.Read<int>(number);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private long ItemsInBlock(int first)
     {
-        ulong* slots = InnerSlots + first;
-        Vector128<ulong> sums = Vector128.Load(slots) + Vector128.Load(slots + 2) + Vector128.Load(slots + 4) + Vector128.Load(slots + 6);
-        return (long)(Vector128.Sum(sums) >> OffsetBits);
+        ulong* links = Links + first;
+        Vector128<ulong> low = (Vector128.Load(links) >>> IdBits) + (Vector128.Load(links + 2) >>> IdBits);
+        Vector128<ulong> high = (Vector128.Load(links + 4) >>> IdBits) + (Vector128.Load(links + 6) >>> IdBits);
+        return (long)Vector128.Sum(low + high);
     }
 
-    /// <summary>Closes the gaps that removed cells have left.</summary>
-    [SkipLocalsInit]
-    private void Defragment()
+    /// <summary>The shapes of the columns of a node that is yet to be written.</summary>
+    internal struct NodeShape
     {
-        byte* copy = stackalloc byte[PageBytes];
-        Unsafe.CopyBlockUnaligned(copy, page, PageBytes);
-        Node old = new(copy);
-        int start = PageBytes;
-        for (int i = 0; i < Count; i++)
+        public ColumnShape Keys;
+        public ColumnShape Values;
+        public ColumnShape Blobs;
+
+        public NodeShape(ReadOnlySpan<Cell> cells)
         {
-            Cell cell = old[i];
-            start -= cell.Length;
-            Unsafe.CopyBlockUnaligned(page + start, cell.Start, (uint)cell.Length);
-            *(ushort*)(page + HeaderBytes + (i * SlotBytes)) = (ushort)start;
+            foreach (ref readonly Cell cell in cells)
+            {
+                Keys.Add(cell.Key.Length);
+                Values.Add(cell.Value.Length);
+                Blobs.Add(cell.BlobBytes);
+            }
         }
 
-        Header.CellsStart = (ushort)start;
+        public readonly int LengthAt(int level) =>
+            HeaderBytes + Keys.Bytes(isIndexed: level > 0) + Values.Bytes(isIndexed: false) + Blobs.Bytes(isIndexed: false);
     }
 }
 
-/// <summary>The first bytes of a node's page.</summary>
+/// <summary>The first bytes of a node.</summary>
+[StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct NodeHeader
 {
     /// <summary>The version of the mutation that created the node, which determines whether a snapshot shares it.</summary>
     public ulong Version;
 
-    /// <summary>The page's address in the pool.</summary>
-    public ulong Address;
+    /// <summary>The number by which links refer to the node, or 0 in a free slot.</summary>
+    public int Id;
     public ushort Count;
-    public ushort CellsStart;
-    public ushort CellBytes;
-
-    /// <summary>The index of the latest insertion, which reveals sequential patterns.</summary>
-    public short LastInsert;
+    public ushort Length;
+    public ushort ValuesStart;
+    public ushort BlobsStart;
 
     /// <summary>The height above the leaves.</summary>
     public byte Level;
-
-    /// <summary>False if no cell refers to a blob.</summary>
-    public bool HasBlobs;
+    public byte SizeClass;
 }

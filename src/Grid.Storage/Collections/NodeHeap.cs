@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>Allocates and frees the tree nodes of one store, and decides which of them must be copied before a write.</summary>
+/// <summary>Creates and frees the tree nodes of one store, and decides which of them must be copied before a write.</summary>
 /// <remarks>
 /// <para>
 /// A node is shared if its version is at most the base version of an active snapshot. Writers copy shared nodes and retire the originals,
@@ -16,76 +16,101 @@ namespace Grid.Storage.Collections;
 internal sealed unsafe class NodeHeap(PagePool pool)
 {
     private const ulong DraftVersion = ulong.MaxValue;
-    private const int MaxSpareNodes = 32;
 
-    private readonly Stack<Node> _spare = new();
-    private readonly List<Node> _drafts = [];
+    private readonly NodeSlots _slots = new(pool);
+    private readonly List<int> _drafts = [];
     private readonly Queue<Retired> _retired = new();
 
     /// <summary>The roots of subtrees that nothing refers to.</summary>
-    private readonly Stack<Node> _garbage = new();
+    private readonly Stack<int> _garbage = new();
     private ulong _version;
     private ulong _firstPrivateVersion;
-    private long _nodes;
 
     public BlobTable Blobs { get; } = new(pool);
 
-    /// <summary>The memory of all nodes and blobs, including spare and retired ones.</summary>
-    public long Bytes => (_nodes << Node.PageLog2) + Blobs.Bytes;
+    /// <summary>The memory of all nodes and blobs, including retired ones.</summary>
+    public long Bytes => _slots.Bytes + Blobs.Bytes;
 
     /// <summary>The memory that is retained for snapshots.</summary>
     public long RetiredBytes { get; private set; }
 
-    /// <summary>Whether any node is waiting to be freed.</summary>
-    public bool HasWork => _garbage.Count > 0 || _retired.Count > 0;
+    /// <inheritdoc cref="NodeSlots.Moves"/>
+    public long Moves => _slots.Moves;
+
+    /// <summary>Whether writes should call <see cref="Reclaim"/>.</summary>
+    public bool HasWork => _garbage.Count > 0 || _retired.Count > 0 || _slots.NeedsCompaction;
 
     private bool IsDraft => _version == DraftVersion;
+
+    public Node this[int id]
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => _slots[id];
+    }
 
     /// <summary>Makes the following writes part of a mutation.</summary>
     /// <param name="version">The mutation's version.</param>
     /// <param name="firstPrivateVersion">The lowest version that no snapshot can see.</param>
-    public void BeginMutation(ulong version, ulong firstPrivateVersion) => (_version, _firstPrivateVersion) = (version, firstPrivateVersion);
+    public void BeginMutation(ulong version, ulong firstPrivateVersion)
+    {
+        _version = version;
+        _firstPrivateVersion = firstPrivateVersion;
+    }
 
     /// <summary>Makes the following writes part of a draft.</summary>
     public void BeginDraft() => BeginMutation(DraftVersion, DraftVersion);
 
     public void DiscardDrafts()
     {
-        foreach (Node node in _drafts)
-            Free(node);
+        foreach (int id in _drafts)
+            Free(_slots[id]);
         _drafts.Clear();
     }
 
-    /// <summary>Rents enough pages for one edit of a tree, so that the edit cannot run out of memory halfway.</summary>
-    public void Reserve(Node root)
+    /// <summary>Rents enough memory for one edit of a tree, so that the edit cannot run out of memory halfway.</summary>
+    public void Reserve(in Tree tree) => _slots.Reserve(NodesPerEdit(tree));
+
+    /// <summary>Returns whether an edit can allocate one node that it does not need, in order to use less memory afterward.</summary>
+    public bool TryReserveExtra(in Tree tree)
     {
-        for (int needed = (2 * root.Header.Level) + 4; _spare.Count < needed;)
-            _spare.Push(Rent());
+        int nodes = NodesPerEdit(tree) + 1;
+        if (pool.Memory.IsExhausted)
+            return _slots.HasReserved(nodes);
+        try
+        {
+            _slots.Reserve(nodes);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            return false;
+        }
     }
 
-    public Node Allocate(int level)
+    /// <summary>Creates a node with copies of cells.</summary>
+    /// <param name="level">The height above the leaves.</param>
+    /// <param name="cells">The cells.</param>
+    /// <param name="minCapacity">The capacity to allocate even if the cells need less.</param>
+    public Node Create(int level, ReadOnlySpan<Cell> cells, int minCapacity = 0)
     {
-        Node node = _spare.TryPop(out Node spare) ? spare : Rent();
+        Node.NodeShape shape = new(cells);
+        Node node = Allocate(Math.Max(shape.LengthAt(level), minCapacity));
         node.Header.Version = _version;
-        node.Reset(level);
-        if (IsDraft)
-            _drafts.Add(node);
+        node.Header.Level = (byte)level;
+        node.WriteCells(cells, shape);
+        RetainBlobs(node);
         return node;
     }
 
-    /// <summary>Returns the node itself, or a copy that must replace it if it is shared.</summary>
-    public Node Writable(Node node)
+    /// <summary>Changes the capacity of a writable node. It keeps its ID.</summary>
+    public Node Resize(Node node, int length) => _slots.Resize(node, length);
+
+    /// <summary>Returns the node itself, or a copy of the same capacity that must replace it if it is shared.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public Node Writable(int id)
     {
-        if (node.Header.Version >= _firstPrivateVersion)
-            return node;
-        Node copy = Allocate(node.Header.Level);
-        ulong address = copy.Header.Address;
-        Unsafe.CopyBlock(copy.Page, node.Page, Node.PageBytes);
-        (copy.Header.Address, copy.Header.Version) = (address, _version);
-        for (int i = 0; copy.Header.HasBlobs && i < copy.Count; i++)
-            Blobs.Retain(copy[i]);
-        Release(node);
-        return copy;
+        Node node = _slots[id];
+        return node.Header.Version >= _firstPrivateVersion ? node : Copy(node);
     }
 
     /// <summary>Releases one node, without its children.</summary>
@@ -94,15 +119,9 @@ internal sealed unsafe class NodeHeap(PagePool pool)
         if (IsDraft)
             return;
         if (node.Header.Version >= _firstPrivateVersion)
-        {
             Free(node);
-            return;
-        }
-
-        long bytes = Node.PageBytes;
-        for (int i = 0; node.Header.HasBlobs && i < node.Count; i++)
-            bytes += Blobs.BytesOf(node[i]);
-        Retire(new Retired(node, _version, bytes, IsTree: false));
+        else
+            Retire(new Retired(node.Id, _version, NodeSlots.BytesOf(node) + Blobs.BytesOf(node, 0, node.Count), IsTree: false));
     }
 
     /// <summary>Releases a whole tree that the current mutation removes. <see cref="Reclaim"/> frees it gradually.</summary>
@@ -117,43 +136,78 @@ internal sealed unsafe class NodeHeap(PagePool pool)
     /// <summary>Releases a whole tree that no snapshot can see.</summary>
     public void Abandon(in Tree tree)
     {
-        if (tree.Root.Header.Version != DraftVersion)
+        if (_slots[tree.Root].Header.Version != DraftVersion)
             _garbage.Push(tree.Root);
     }
 
-    /// <summary>Frees up to <paramref name="maxNodes"/> nodes.</summary>
+    /// <summary>Frees or moves up to <paramref name="maxNodes"/> nodes. It invalidates every <see cref="TreeReader"/>.</summary>
     /// <param name="maxNodes">The work limit.</param>
     /// <param name="oldestBase">The lowest base version of the active snapshots, or the maximum value if there are none.</param>
-    /// <returns>Whether more nodes can be freed now.</returns>
+    /// <returns>Whether there may be more to do now.</returns>
     public bool Reclaim(int maxNodes, ulong oldestBase)
     {
         for (; maxNodes > 0; maxNodes--)
         {
-            if (_garbage.TryPop(out Node node))
+            if (_garbage.TryPop(out int id))
             {
+                Node node = _slots[id];
                 for (int i = 0; !node.IsLeaf && i < node.Count; i++)
-                    _garbage.Push(node[i].Child);
+                    _garbage.Push(node.ChildAt(i));
                 Free(node);
-                continue;
             }
-
-            if (!_retired.TryPeek(out Retired retired) || retired.Version > oldestBase)
+            else if (_retired.TryPeek(out Retired retired) && retired.Version <= oldestBase)
+            {
+                RetiredBytes -= _retired.Dequeue().Bytes;
+                if (retired.IsTree)
+                    _garbage.Push(retired.Id);
+                else
+                    Free(_slots[retired.Id]);
+            }
+            else if (!_slots.CompactOnce())
+            {
                 return false;
-            RetiredBytes -= _retired.Dequeue().Bytes;
-            if (retired.IsTree)
-                _garbage.Push(retired.Node);
-            else
-                Free(retired.Node);
+            }
         }
 
         return true;
     }
 
-    /// <summary>Returns the spare pages to the pool.</summary>
+    /// <summary>Returns the spare pages to the pool, frees the tables that are empty, and makes the memory budget exact.</summary>
     public void Trim()
     {
-        while (_spare.TryPop(out Node node))
-            Return(node);
+        _slots.Trim();
+        Blobs.Trim();
+        if (_retired.Count == 0)
+            _retired.TrimExcess();
+    }
+
+    /// <summary>At each level, an edit can copy a node and split it in two. It can also add a root.</summary>
+    private static int NodesPerEdit(in Tree tree) => (3 * (tree.Level + 1)) + 1;
+
+    private Node Allocate(int length)
+    {
+        Node node = _slots.Allocate(length);
+        if (IsDraft)
+            _drafts.Add(node.Id);
+        return node;
+    }
+
+    private Node Copy(Node node)
+    {
+        Node copy = Allocate(NodeSlots.CapacityOf(node));
+        int id = copy.Id;
+        Unsafe.CopyBlockUnaligned(copy.Start, node.Start, (uint)node.Length);
+        copy.Header.Id = id;
+        copy.Header.Version = _version;
+        RetainBlobs(copy);
+        Release(node);
+        return copy;
+    }
+
+    private void RetainBlobs(Node node)
+    {
+        for (int i = 0; node.HasBlobs && i < node.Count; i++)
+            Blobs.Retain(node.BlobAt(i));
     }
 
     private void Retire(in Retired retired)
@@ -162,31 +216,12 @@ internal sealed unsafe class NodeHeap(PagePool pool)
         RetiredBytes += retired.Bytes;
     }
 
-    private Node Rent()
-    {
-        ulong address = pool.Rent(Node.PageLog2);
-        Node node = new(pool.At(address));
-        node.Header.Address = address;
-        _nodes++;
-        return node;
-    }
-
     private void Free(Node node)
     {
-        for (int i = 0; node.Header.HasBlobs && i < node.Count; i++)
-            Blobs.Release(node[i]);
-        if (_spare.Count < MaxSpareNodes)
-            _spare.Push(node);
-        else
-            Return(node);
-    }
-
-    private void Return(Node node)
-    {
-        pool.Return(node.Header.Address);
-        _nodes--;
+        Blobs.Release(node, 0, node.Count);
+        _slots.Free(node);
     }
 
     /// <summary>A node or tree that the mutation with <paramref name="Version"/> removed.</summary>
-    private readonly record struct Retired(Node Node, ulong Version, long Bytes, bool IsTree);
+    private readonly record struct Retired(int Id, ulong Version, long Bytes, bool IsTree);
 }

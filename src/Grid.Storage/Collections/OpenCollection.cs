@@ -1,19 +1,29 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Queries;
 
 namespace Grid.Storage.Collections;
 
 /// <summary>
-/// A reusable working copy of a collection's record value. It reads and edits the items in either representation, and converts a packed
-/// collection to a tree when it outgrows its record.
+/// A reusable working copy of a collection's record value. It reads and edits the items in any representation, and converts between a
+/// packed collection and a tree.
 /// </summary>
-/// <remarks>Whether edits change the store's trees or a draft depends on the state of the <see cref="NodeHeap"/>.</remarks>
+/// <remarks>
+/// Whether edits change the store's trees or a draft depends on the state of the <see cref="NodeHeap"/>. Open it again after the store has
+/// changed, because it reads the store in place.
+/// </remarks>
 internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFields
 {
-    private readonly PackedItems _packed = new();
+    /// <summary>A tree this small is packed again. The limits are well below those for packing, so that conversions do not alternate.</summary>
+    private const int SmallTreeBytes = 1536;
+    private const int SmallTreeItems = 512;
+    private const int SmallSortedSetBytes = 14 << 10;
+    private const int SmallSortedSetItems = 2 * 112;
+
+    private readonly PackedRows _packed = new();
     private readonly byte[] _handle = new byte[StoredCollection.TreeLength];
     private readonly ArrayBufferWriter<byte> _fieldKey = new();
     private Tree _tree;
@@ -28,7 +38,12 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
     /// <summary>The time up to which <see cref="IHashFields"/> treats fields as expired. With 0, it shows all stored fields.</summary>
     public long ClockMs { get; set; }
 
-    public long Count => IsTree ? _tree.Count : _packed.Count;
+    public long Count => IsTree ? _tree.Count : IsSortedSet ? SortedSet.Count : _packed.Count;
+
+    /// <summary>Whether this is a tree that has become small enough for <see cref="TryPack"/>.</summary>
+    public bool IsSmallTree => IsTree && _tree.Count > 0 && (IsSortedSet
+        ? _tree.Bytes <= SmallSortedSetBytes && _tree.Count <= SmallSortedSetItems
+        : _tree.Bytes <= SmallTreeBytes && _tree.Count <= SmallTreeItems);
 
     /// <summary>The record value that represents the current contents.</summary>
     public ReadOnlySpan<byte> Stored
@@ -37,37 +52,62 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         {
             if (!IsTree)
                 return _packed.Stored;
-            _handle[0] = (byte)((byte)Type | StoredCollection.TreeFlag);
+            Unsafe.WriteUnaligned(ref _handle[0], (ushort)((int)Type | StoredCollection.TreeFlag));
             Unsafe.WriteUnaligned(ref _handle[StoredCollection.HeaderBytes], _tree);
             return _handle;
         }
     }
 
+    private bool IsSortedSet => Type == EntryType.SortedSet;
+
+    private PackedSortedSet SortedSet => field ??= new PackedSortedSet(_packed);
+
     public void Create(EntryType type)
     {
-        (Type, IsTree) = (type, false);
+        Type = type;
+        IsTree = false;
         _packed.Create(type);
     }
 
-    public void Open(ReadOnlySpan<byte> recordValue)
+    public void Open(in EntryView entry)
     {
-        StoredCollection stored = new(recordValue);
-        (Type, IsTree) = (stored.Type, stored.IsTree);
+        StoredCollection stored = new(entry.Stored);
+        Type = stored.Type;
+        IsTree = stored.IsTree;
         if (IsTree)
             Use(stored.Tree);
         else
-            _packed.Open(recordValue);
+            _packed.Open(entry.Stored, entry.IsPinned);
     }
 
     /// <inheritdoc cref="TreeReader.Find"/>
-    public bool Find(ReadOnlySpan<byte> key, out long rank) => IsTree ? _reader.Find(key, out rank) : _packed.Find(key, out rank);
+    public bool Find(ReadOnlySpan<byte> key, out long rank)
+    {
+        if (IsTree)
+            return _reader.Find(key, out rank);
+        bool isFound = IsSortedSet ? SortedSet.Find(key, out int row) : _packed.Find(key, out row);
+        rank = row;
+        return isFound;
+    }
 
     /// <summary>Returns the item at a rank. Its spans are valid until the next edit.</summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
     public Item At(long rank)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Count, nameof(rank));
-        return IsTree ? _reader.At(rank) : _packed.At((int)rank);
+        return IsTree ? _reader.At(rank) : IsSortedSet ? SortedSet.At((int)rank) : _packed.At((int)rank);
+    }
+
+    /// <summary>Returns the member and score of a sorted set's item. For a packed set, this is faster than <see cref="At"/>.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
+    public ReadOnlySpan<byte> MemberAt(long rank, out double score)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Count, nameof(rank));
+        if (!IsTree)
+            return SortedSet.MemberAt((int)rank, out score);
+        Item item = _reader.At(rank);
+        score = SortedSetLayout.ScoreOf(item);
+        return SortedSetLayout.MemberOf(item);
     }
 
     bool IHashFields.TryGetField(scoped ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
@@ -101,7 +141,7 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
             throw new MalformedException($"An edit at rank {edit.Rank} does not fit a collection of {Count} items.");
         if (!IsTree)
             return;
-        heap.Reserve(_tree.Root);
+        heap.Reserve(_tree);
 
         // Finding the key of a replaced item takes a search. In a store without blobs, no key can make a short value need one.
         bool needsKey = edit.Kind == ItemEditKind.Replace && (heap.Blobs.Bytes > 0 || edit.Item.Value.Length > Cell.MaxShortValueBytes);
@@ -116,36 +156,108 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
             editor.Apply(ref _tree, edit);
             Use(_tree);
         }
-        else if (!_packed.TryApply(edit))
+        else if (!TryApplyPacked(edit))
         {
             ConvertToTree(edit);
         }
     }
 
-    private void ConvertToTree(in ItemEdit edit)
+    /// <summary>Prepares and applies the next edit, or the next two if they must be applied together. Returns their number.</summary>
+    /// <exception cref="MalformedException">An edit is invalid.</exception>
+    public int ApplyNext(ref SpanReader edits)
     {
-        Use(editor.Create());
-        IsTree = true;
-        try
+        ItemEdit edit = ItemEdit.Read(ref edits);
+        Prepare(edit);
+        if (!IsTree && IsSortedSet && edits.Remaining > 0 && SortedSet.InsertsScoreItem(edit))
         {
-            for (int rank = 0; rank <= _packed.Count; rank++)
+            SpanReader rest = edits;
+            if (SortedSet.TryApplyPair(edit, ItemEdit.Read(ref rest)))
             {
-                ItemEdit step = rank < _packed.Count ? ItemEdit.Insert(rank, _packed.At(rank)) : edit;
-                Prepare(step);
-                Apply(step);
+                edits = rest;
+                return 2;
             }
         }
-        catch (OutOfMemoryException)
+
+        Apply(edit);
+        return 1;
+    }
+
+    /// <summary>Fills a new collection with the first piece of a snapshot, or appends a later piece to its tree.</summary>
+    /// <remarks>If it runs out of memory, the collection is valid but incomplete.</remarks>
+    public void Load(in CollectionPiece piece)
+    {
+        if (piece.IsFirst)
+        {
+            if (piece.IsLast && piece.TotalItems <= StoredCollection.MaxRows && TryLoadPacked(piece.Items))
+                return;
+            _packed.Create(Type);
+            _tree = editor.Create();
+            IsTree = true;
+        }
+
+        editor.Append(ref _tree, piece.Items);
+        Use(_tree);
+    }
+
+    /// <summary>Changes from a tree to a packed copy of its items if they allow that. The tree itself is not released.</summary>
+    public bool TryPack()
+    {
+        PooledBuffer items = PooledBuffer.Rent((int)_tree.Bytes);
+        try
+        {
+            for (long rank = 0; rank < _tree.Count; rank++)
+                At(rank).Write(items);
+            IsTree = !TryLoadPacked(items.Span);
+            return !IsTree;
+        }
+        finally
+        {
+            items.Release();
+        }
+    }
+
+    private bool TryLoadPacked(ReadOnlySpan<byte> items) => IsSortedSet ? SortedSet.TryLoad(items) : _packed.TryLoad(Type, items);
+
+    private bool TryApplyPacked(in ItemEdit edit)
+    {
+        if (IsSortedSet)
+            return SortedSet.TryApply(edit);
+        if (edit.Kind == ItemEditKind.Insert)
+            return _packed.TryInsert((int)edit.Rank, edit.Item);
+        if (edit.Kind == ItemEditKind.Replace)
+            return _packed.TryReplace((int)edit.Rank, edit.Item.Value);
+        _packed.Remove((int)edit.Rank, (int)edit.Count);
+        return true;
+    }
+
+    private void ConvertToTree(in ItemEdit edit)
+    {
+        PooledBuffer items = PooledBuffer.Rent(2 * _packed.Stored.Length);
+        try
+        {
+            new StoredCollection(_packed.Stored).WriteItems(items);
+            _tree = editor.Create();
+            IsTree = true;
+            editor.Append(ref _tree, items.Span);
+            Use(_tree);
+            Prepare(edit);
+            Apply(edit);
+        }
+        catch (OutOfMemoryException) when (IsTree)
         {
             heap.Abandon(_tree);
             IsTree = false;
             throw;
+        }
+        finally
+        {
+            items.Release();
         }
     }
 
     private void Use(Tree tree)
     {
         _tree = tree;
-        _reader = new TreeReader(tree, heap.Blobs);
+        _reader = new TreeReader(tree, heap);
     }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 
 namespace Grid.Storage.Collections;
@@ -6,19 +7,29 @@ namespace Grid.Storage.Collections;
 /// <summary>Applies edits to trees, copying shared nodes on the way down. One instance serves all trees of a store.</summary>
 /// <remarks>An edit needs no memory beyond what <see cref="NodeHeap.Reserve"/> and <see cref="BlobTable.Reserve"/> provide.</remarks>
 [SkipLocalsInit]
-internal sealed unsafe class TreeEditor(NodeHeap heap)
+internal sealed unsafe partial class TreeEditor(NodeHeap heap)
 {
     private const int MaxHeight = 32;
 
-    /// <summary>A node below this size is merged with a sibling if the result is at most <see cref="MaxMergedBytes"/>.</summary>
-    private const int SparseBytes = Node.Capacity / 3;
-    private const int MaxMergedBytes = Node.Capacity * 7 / 8;
+    /// <summary>The size above which a leaf is split. It bounds the bytes that an edit moves.</summary>
+    private const int MaxLeafBytes = 2048;
+    private const int MaxInnerBytes = 4096;
+
+    /// <summary>The first and the last leaf get this fraction of the tree as spare capacity, so that pushes seldom resize them.</summary>
+    private const int SlackDivisor = 32;
 
     /// <summary>The node and index of the current position at each level. Level 0 is the leaf.</summary>
     private readonly (Node Node, int Index)[] _path = new (Node, int)[MaxHeight];
     private readonly BlobTable _blobs = heap.Blobs;
+    private bool _isFirstLeaf;
+    private bool _isLastLeaf;
 
-    public Tree Create() => new() { Root = heap.Allocate(0), Bytes = Node.PageBytes };
+    public Tree Create()
+    {
+        Tree tree = default;
+        tree.Root = CreateNode(ref tree, 0, []).Id;
+        return tree;
+    }
 
     public void Apply(ref Tree tree, in ItemEdit edit)
     {
@@ -32,226 +43,267 @@ internal sealed unsafe class TreeEditor(NodeHeap heap)
                 break;
             default:
                 for (long left = edit.Count; left > 0;)
-                    left -= RemoveFromLeaf(ref tree, edit.Rank, left);
+                    left -= RemoveSome(ref tree, edit.Rank, left);
                 break;
         }
     }
 
+    /// <summary>Appends serialized items, a leaf at a time. If it runs out of memory, the tree is valid and has some of them.</summary>
+    public void Append(ref Tree tree, ReadOnlySpan<byte> items)
+    {
+        Span<Cell> cells = stackalloc Cell[Node.MaxCells];
+        fixed (byte* pinned = items)
+        {
+            for (SpanReader reader = new(new ReadOnlySpan<byte>(pinned, items.Length)); reader.Remaining > 0;)
+            {
+                heap.Reserve(tree);
+                int count = ReadLeaf(ref reader, cells);
+                if (count > 0)
+                    AppendLeaf(ref tree, cells[..count]);
+                else
+                    Insert(ref tree, tree.Count, Item.Read(ref reader));
+            }
+        }
+    }
+
+    private static int MaxBytesAt(int level) => level == 0 ? MaxLeafBytes : MaxInnerBytes;
+
+    /// <summary>Reads items until a leaf is full or an item needs a blob, and returns their number.</summary>
+    private static int ReadLeaf(scoped ref SpanReader reader, scoped Span<Cell> cells)
+    {
+        int count = 0;
+        for (int end = reader.Position + MaxLeafBytes - Node.EmptyBytes; reader.Remaining > 0 && count < cells.Length; count++)
+        {
+            SpanReader next = reader;
+            Item item = Item.Read(ref next);
+            if (next.Position > end || Cell.NeedsBlob(item))
+                break;
+            cells[count] = new Cell(item.Key, item.Value);
+            reader = next;
+        }
+
+        return count;
+    }
+
+    private void AppendLeaf(ref Tree tree, ReadOnlySpan<Cell> cells)
+    {
+        Descend(ref tree, tree.Count);
+        AddItems(ref tree, 0, cells.Length);
+        Node last = _path[0].Node;
+        Node leaf = CreateNode(ref tree, 0, cells);
+        if (last.Count > 0)
+        {
+            LinkSiblings(ref tree, last, leaf);
+            return;
+        }
+
+        // Only a root can be empty.
+        ReleaseNode(ref tree, last);
+        tree.Root = leaf.Id;
+    }
+
     private void Insert(ref Tree tree, long rank, Item item)
     {
-        byte* bytes = stackalloc byte[Cell.MaxLength];
-        Cell cell = new(bytes);
-        _blobs.Write(cell, item);
+        int blob = _blobs.Add(item);
         Descend(ref tree, rank, item.Key, isInsert: true);
-        AddItems(ref tree, 1);
-        tree.Bytes += _blobs.BytesOf(cell);
-        InsertCell(ref tree, 0, _path[0].Index, cell, items: 1);
+        AddItems(ref tree, 0, 1);
+        InsertItem(ref tree, item, blob);
     }
 
     private void Replace(ref Tree tree, long rank, ReadOnlySpan<byte> value)
     {
-        Descend(ref tree, rank, [], isInsert: false);
+        Descend(ref tree, rank);
         (Node leaf, int index) = _path[0];
-        Cell old = leaf[index];
-        if (!old.IsBlob && old.InlineValue.Length == value.Length)
+        bool isInline = leaf.BlobAt(index) == 0;
+        Span<byte> old = leaf.Values[index];
+        if (isInline && old.Length == value.Length)
         {
-            value.CopyTo(old.InlineValue);
+            value.CopyTo(old);
             return;
         }
 
-        byte* bytes = stackalloc byte[Cell.MaxLength];
-        Cell cell = new(bytes);
-        _blobs.Write(cell, new Item(_blobs.KeyOf(old), value));
-        tree.Bytes += _blobs.BytesOf(cell);
+        // The removal overwrites an inline key. The span keeps the array of any other key alive.
+        scoped ReadOnlySpan<byte> key = _blobs.KeyOf(leaf, index);
+        Span<byte> copy = stackalloc byte[Cell.MaxKeyBytes];
+        if (isInline)
+        {
+            key.CopyTo(copy);
+            key = copy[..key.Length];
+        }
+
+        Item item = new(key, value);
+        int blob = _blobs.Add(item);
         RemoveCells(ref tree, leaf, index, 1);
-        InsertCell(ref tree, 0, index, cell, items: 1);
+        InsertItem(ref tree, item, blob);
     }
 
-    /// <summary>Removes up to <paramref name="count"/> items from one leaf, and returns how many it removed.</summary>
-    private int RemoveFromLeaf(ref Tree tree, long rank, long count)
+    /// <summary>Inserts an item at the path's position in its leaf.</summary>
+    private void InsertItem(ref Tree tree, scoped Item item, int blob)
     {
-        Descend(ref tree, rank, [], isInsert: false);
-        (Node leaf, int index) = _path[0];
-        int removed = (int)Math.Min(count, leaf.Count - index);
-        AddItems(ref tree, -removed);
-        RemoveCells(ref tree, leaf, index, removed);
-        for (int level = 0; level < tree.Root.Header.Level && Shrink(ref tree, level); level++)
+        tree.Bytes += _blobs.BytesOf(blob);
+        fixed (byte* key = item.Key, value = item.Value)
         {
+            Cell cell = blob != 0
+                ? new Cell([], [], blob)
+                : new Cell(new ReadOnlySpan<byte>(key, item.Key.Length), new ReadOnlySpan<byte>(value, item.Value.Length));
+            InsertCell(ref tree, 0, _path[0].Index, cell);
         }
-
-        while (!tree.Root.IsLeaf && tree.Root.Count == 1)
-        {
-            Node root = tree.Root;
-            tree.Root = root[0].Child;
-            Release(ref tree, root);
-        }
-
-        return removed;
     }
 
-    /// <summary>Fills <see cref="_path"/> with writable nodes, from the root to the position of <paramref name="rank"/>.</summary>
-    private void Descend(ref Tree tree, long rank, ReadOnlySpan<byte> key, bool isInsert)
+    /// <summary>Fills <see cref="_path"/> with writable nodes, from the root to the position of a rank.</summary>
+    /// <param name="tree">The tree.</param>
+    /// <param name="rank">The rank.</param>
+    /// <param name="key">The key of an item to insert.</param>
+    /// <param name="isInsert">Whether an item is to be inserted.</param>
+    /// <param name="removed">The number of items to remove. The path ends above a child that has no other items.</param>
+    /// <returns>The level at which the path ends.</returns>
+    private int Descend(ref Tree tree, long rank, ReadOnlySpan<byte> key = default, bool isInsert = false, long removed = 0)
     {
-        Node node = tree.Root = heap.Writable(tree.Root);
-        for (long items = tree.Count; !node.IsLeaf;)
+        Node node = heap.Writable(tree.Root);
+        tree.Root = node.Id;
+        _isFirstLeaf = true;
+        _isLastLeaf = true;
+        long items = tree.Count;
+        for (int level = tree.Level; level > 0; level--)
         {
             int index = node.ChildAtRank(ref rank, items);
 
             // A position between two children belongs to the one whose key range contains the new key.
-            if (isInsert && rank == 0 && index > 0 && key.SequenceCompareTo(_blobs.KeyOf(node[index])) < 0)
+            if (isInsert && rank == 0 && index > 0 && key.SequenceCompareTo(_blobs.KeyOf(node, index)) < 0)
                 rank = node.ItemsAt(--index);
-            _path[node.Header.Level] = (node, index);
+            _path[level] = (node, index);
             items = node.ItemsAt(index);
-            Cell link = node[index];
-            node = heap.Writable(link.Child);
+            if (rank == 0 && removed >= items)
+                return level;
+            _isFirstLeaf &= index == 0;
+            _isLastLeaf &= index == node.Count - 1;
+            Node child = heap.Writable(node.ChildAt(index));
 
-            // Writing the same address would still take the cache line from other CPUs.
-            if (node.Page != link.Child.Page)
-                link.SetChild(node);
+            // Writing the same ID would still take the cache line from other CPUs.
+            if (child.Id != node.ChildAt(index))
+                node.SetLink(index, child.Id, items);
+            node = child;
         }
 
         _path[0] = (node, (int)rank);
+        return 0;
     }
 
-    private void AddItems(ref Tree tree, long items)
+    /// <summary>Updates the counts of the path's links above a level.</summary>
+    private void AddItems(ref Tree tree, int level, long items)
     {
         tree.Count += items;
-        for (int level = tree.Root.Header.Level; level > 0; level--)
+        for (level++; level <= tree.Level; level++)
             _path[level].Node.AddItems(_path[level].Index, items);
     }
 
     /// <summary>Inserts a cell into the path's node at a level, and splits nodes upward as needed.</summary>
-    private void InsertCell(ref Tree tree, int level, int index, Cell cell, long items)
-    {
-        Node left = _path[level].Node;
-        if (left.HasCapacityFor(cell))
-        {
-            left.Insert(index, cell, items);
-            return;
-        }
-
-        int kept = ChooseSplit(left, index, cell);
-        int firstMoved = index < kept ? kept - 1 : kept;
-        Node right = Allocate(ref tree, level);
-        for (int i = firstMoved; i < left.Count; i++)
-            right.InsertFrom(right.Count, left, i);
-        left.Remove(firstMoved, left.Count - firstMoved);
-        if (index < kept)
-            left.Insert(index, cell, items);
-        else
-            right.Insert(index - kept, cell, items);
-
-        byte* bytes = stackalloc byte[Cell.MaxLength];
-        Cell separator = new(bytes);
-        long moved = right.ItemsBefore(right.Count);
-        if (level == tree.Root.Header.Level)
-        {
-            tree.Root = Allocate(ref tree, level + 1);
-            separator.WriteSeparator(left);
-            tree.Root.Insert(0, separator, tree.Count);
-            _path[level + 1] = (tree.Root, 0);
-        }
-
-        (Node parent, int position) = _path[level + 1];
-        parent.AddItems(position, -moved);
-        WriteSeparator(separator, right[0], right);
-        InsertCell(ref tree, level + 1, position + 1, separator, moved);
-    }
-
-    /// <summary>Writes a separator with another cell's key. It refers to that cell's blob only if the key is too long to copy.</summary>
-    private void WriteSeparator(Cell separator, Cell source, Node child)
-    {
-        Item key = new(_blobs.KeyOf(source), []);
-        byte* bytes = stackalloc byte[Cell.MaxLength];
-        if (source.IsBlob && !Cell.NeedsBlob(key))
-        {
-            source = new Cell(bytes);
-            source.WriteInline(key);
-        }
-
-        separator.WriteSeparator(source, child);
-        _blobs.Retain(separator);
-    }
-
-    /// <summary>Returns how many cells, counting the new one, stay in the left node. Sequential insertions leave full nodes behind.</summary>
-    private static int ChooseSplit(Node node, int index, Cell cell)
-    {
-        if (index == 0 && node.Header.LastInsert == 0)
-            return 1;
-        bool isAscending = index == node.Header.LastInsert + 1;
-        int half = (node.UsedBytes + cell.Length) / 2, kept = 0;
-        for (int bytes = 0; bytes < half; kept++)
-            bytes += node.SlotBytes + (kept == index ? cell : node[kept < index ? kept : kept - 1]).Length;
-        return isAscending ? Math.Max(kept, index) : kept;
-    }
-
-    /// <summary>Removes the path's node at a level if it is empty, or merges a sibling into it. Returns whether the parent lost a cell.</summary>
-    private bool Shrink(ref Tree tree, int level)
+    private void InsertCell(ref Tree tree, int level, int index, in Cell cell)
     {
         Node node = _path[level].Node;
-        (Node parent, int index) = _path[level + 1];
-        if (node.Count > 0)
-            return node.UsedBytes < SparseBytes && (TryMerge(ref tree, parent, index, index + 1) || TryMerge(ref tree, parent, index, index - 1));
-        Release(ref tree, node);
-        RemoveCells(ref tree, parent, index, 1);
-        return true;
+        int length = node.LengthWith(cell);
+        if (length <= MaxBytesAt(level) && node.Count < Node.MaxCells)
+        {
+            Fit(ref tree, node, length).Insert(index, cell);
+            _blobs.Retain(cell.Blob);
+        }
+        else if (level == 0 && _isLastLeaf && index == node.Count)
+        {
+            LinkSiblings(ref tree, node, CreateNode(ref tree, 0, [cell], SlackOf(tree)));
+        }
+        else if (level == 0 && _isFirstLeaf && index == 0)
+        {
+            LinkSiblings(ref tree, CreateNode(ref tree, 0, [cell], SlackOf(tree)), node);
+        }
+        else
+        {
+            Split(ref tree, node, index, cell);
+        }
     }
 
-    /// <summary>Copies a sibling's cells into the writable child at <paramref name="index"/>, so that the sibling itself does not change.</summary>
-    private bool TryMerge(ref Tree tree, Node parent, int index, int siblingIndex)
+    /// <summary>Replaces a node with two of about the same size, which also hold a new cell.</summary>
+    private void Split(ref Tree tree, Node node, int index, in Cell cell)
     {
-        if ((uint)siblingIndex >= (uint)parent.Count)
-            return false;
-        Node node = parent[index].Child, sibling = parent[siblingIndex].Child;
-        int rightIndex = Math.Max(index, siblingIndex);
-        if (node.UsedBytes + sibling.UsedBytes + parent[rightIndex].SeparatorLength > MaxMergedBytes)
-            return false;
-        int seam = siblingIndex > index ? node.Count : sibling.Count;
-        for (int i = 0, at = siblingIndex > index ? node.Count : 0; i < sibling.Count; i++)
-        {
-            node.InsertFrom(at + i, sibling, i);
-            _blobs.Retain(sibling[i]);
-        }
-
-        if (!node.IsLeaf)
-        {
-            // The right node's first separator was not a bound, so the parent's takes its place.
-            byte* bytes = stackalloc byte[Cell.MaxLength];
-            Cell bound = new(bytes);
-            WriteSeparator(bound, parent[rightIndex], node[seam].Child);
-            long items = node.ItemsAt(seam);
-            RemoveCells(ref tree, node, seam, 1);
-            node.Insert(seam, bound, items);
-        }
-
-        parent[rightIndex - 1].SetChild(node);
-        parent.AddItems(rightIndex - 1, parent.ItemsAt(rightIndex));
-        RemoveCells(ref tree, parent, rightIndex, 1);
-        Release(ref tree, sibling);
-        return true;
+        Span<Cell> cells = stackalloc Cell[node.Count + 1];
+        node.ReadCells(cells);
+        cells[index..^1].CopyTo(cells[(index + 1)..]);
+        cells[index] = cell;
+        int weight = 0;
+        foreach (ref readonly Cell each in cells)
+            weight += each.Weight;
+        int kept = 0;
+        for (int leftWeight = 0; 2 * leftWeight < weight && kept < cells.Length - 1; kept++)
+            leftWeight += cells[kept].Weight;
+        Node left = CreateNode(ref tree, node.Level, cells[..kept]);
+        Node right = CreateNode(ref tree, node.Level, cells[kept..]);
+        ReleaseNode(ref tree, node);
+        LinkSiblings(ref tree, left, right);
     }
 
-    private void RemoveCells(ref Tree tree, Node node, int index, int count)
+    /// <summary>Puts two nodes in the place of the path's node at their level.</summary>
+    private void LinkSiblings(ref Tree tree, Node left, Node right)
     {
-        for (int i = index; node.Header.HasBlobs && i < index + count; i++)
+        // Leaves need only as much of the right key as distinguishes it from the left one.
+        ReadOnlySpan<byte> key = _blobs.KeyOf(right, 0);
+        if (right.IsLeaf && !key.IsEmpty)
+            key = key[..Math.Min(key.Length, key.CommonPrefixLength(_blobs.KeyOf(left, left.Count - 1)) + 1)];
+        ulong leftLink = Node.LinkTo(left);
+        ulong rightLink = Node.LinkTo(right);
+        ReadOnlySpan<byte> link = new(&rightLink, sizeof(ulong));
+        int level = left.Level + 1;
+        fixed (byte* pinned = key)
         {
-            tree.Bytes -= node.IsLeaf ? _blobs.BytesOf(node[i]) : 0;
-            _blobs.Release(node[i]);
-        }
+            Cell separator = key.Length > Cell.MaxKeyBytes
+                ? new Cell([], link, right.BlobAt(0))
+                : new Cell(new ReadOnlySpan<byte>(pinned, key.Length), link);
+            if (level > tree.Level)
+            {
+                tree.Root = CreateNode(ref tree, level, [new Cell([], new ReadOnlySpan<byte>(&leftLink, sizeof(ulong))), separator]).Id;
+                tree.Level = level;
+                return;
+            }
 
-        node.Remove(index, count);
+            (Node parent, int index) = _path[level];
+            parent.SetLink(index, left.Id, left.Items);
+            InsertCell(ref tree, level, index + 1, separator);
+        }
     }
 
-    private Node Allocate(ref Tree tree, int level)
+    /// <summary>Makes the capacity of a writable node at least <paramref name="length"/>, and not much more.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Node Fit(ref Tree tree, Node node, int length)
     {
-        Node node = heap.Allocate(level);
-        tree.Bytes += Node.PageBytes;
+        int capacity = NodeSlots.CapacityOf(node);
+        return length <= capacity && capacity <= length + (length / 4) ? node : Refit(ref tree, node, length);
+    }
+
+    private Node Refit(ref Tree tree, Node node, int length)
+    {
+        int capacity = NodeSlots.CapacityOf(node);
+        int slack = node.IsLeaf && (_isFirstLeaf || _isLastLeaf) ? SlackOf(tree) : 0;
+        int wanted = Math.Max(length, Math.Min(length + slack, MaxBytesAt(node.Level)));
+
+        // A node that has just grown must not shrink with the next removal.
+        bool isTooLarge = capacity > NodeSlots.CapacityFor(wanted) + slack + (length / 8) + CacheHints.LineBytes;
+        if (length <= capacity && !(isTooLarge && heap.TryReserveExtra(tree)))
+            return node;
+        Node resized = heap.Resize(node, wanted);
+        tree.Bytes += NodeSlots.CapacityOf(resized) - capacity;
+        return resized;
+    }
+
+    private static int SlackOf(in Tree tree) => (int)Math.Min(tree.Bytes / SlackDivisor, MaxLeafBytes);
+
+    private Node CreateNode(ref Tree tree, int level, scoped ReadOnlySpan<Cell> cells, int minCapacity = 0)
+    {
+        Node node = heap.Create(level, cells, minCapacity);
+        tree.Bytes += NodeSlots.BytesOf(node);
         return node;
     }
 
-    private void Release(ref Tree tree, Node node)
+    private void ReleaseNode(ref Tree tree, Node node)
     {
+        tree.Bytes -= NodeSlots.BytesOf(node);
         heap.Release(node);
-        tree.Bytes -= Node.PageBytes;
     }
 }

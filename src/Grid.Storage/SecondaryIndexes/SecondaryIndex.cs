@@ -24,6 +24,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     private ValueFilter? _filter;
     private bool _hasTree;
     private long _unreadable;
+    private long _changes;
 
     public IndexDefinition Definition => definition;
 
@@ -35,8 +36,8 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Until the index is ready, it covers the entries with a lower hash.</summary>
     public ulong BuiltTo { get; set; }
 
-    /// <summary>Changes with the items and the rules, so that a reader can tell whether it is still valid.</summary>
-    public long Version { get; private set; }
+    /// <summary>Changes with the items, the rules and the addresses of nodes, so that a reader can tell whether it is still valid.</summary>
+    public long Version => _changes + heap.Moves;
 
     public long Count => _tree.Count;
 
@@ -49,7 +50,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     public bool HasUnreadableEntries => _unreadable > 0;
 
     /// <summary>Returns a reader that is valid until the next mutation. It must not be used while the index is empty.</summary>
-    public TreeReader Read() => new(_tree with { Bytes = _tree.Bytes * TreesSharingCache }, heap.Blobs);
+    public TreeReader Read() => new(_tree with { Bytes = _tree.Bytes * TreesSharingCache }, heap);
 
     /// <summary>Returns the number of items with a lower key.</summary>
     public long RankOf(ReadOnlySpan<byte> itemKey)
@@ -71,7 +72,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Adds or subtracts the rules that <see cref="IndexItems"/> returned for an entry.</summary>
     public void CountRules(ulong rules, int change)
     {
-        Version++;
+        _changes++;
         for (; rules != 0; rules &= rules - 1)
         {
             int bit = BitOperations.TrailingZeroCount(rules);
@@ -82,13 +83,13 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Adds an item, unless another element of the same array has already added it.</summary>
     public void Add(Item item)
     {
-        Version++;
+        _changes++;
         heap.BeginMutation(version: 0, firstPrivateVersion: 0);
         if (!_hasTree)
             (_tree, _hasTree) = (editor.Create(), true);
         if (Read().Find(item.Key, out long rank))
             return;
-        heap.Reserve(_tree.Root);
+        heap.Reserve(_tree);
         editor.Apply(ref _tree, ItemEdit.Insert(rank, item));
         if (IsUnreadable(item.Key))
             _unreadable++;
@@ -100,7 +101,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
 
     public void Remove(ReadOnlySpan<byte> itemKey)
     {
-        Version++;
+        _changes++;
         heap.BeginMutation(version: 0, firstPrivateVersion: 0);
         if (!_hasTree || !Read().Find(itemKey, out long rank))
             return;
@@ -111,7 +112,7 @@ internal sealed class SecondaryIndex(IndexDefinition definition, NodeHeap heap, 
     /// <summary>Drops all items. The heap frees them gradually.</summary>
     public void Reset(bool isReady)
     {
-        Version++;
+        _changes++;
         if (_hasTree)
             heap.Abandon(_tree);
         (_tree, _hasTree, IsReady, BuiltTo, Rules, _unreadable) = (default, false, isReady, 0, 0, 0);

@@ -5,7 +5,7 @@ using Grid.Storage.Collections;
 namespace Grid.Storage.Snapshots;
 
 /// <summary>The large collections that a snapshot has reached but not finished. Their nodes do not change while the snapshot is active.</summary>
-internal sealed class PendingTrees(BlobTable blobs)
+internal sealed class PendingTrees(NodeHeap nodes)
 {
     /// <summary>The size after which a piece ends.</summary>
     private const int PieceBytes = 64 << 10;
@@ -22,7 +22,7 @@ internal sealed class PendingTrees(BlobTable blobs)
     public int EmitPiece(ISnapshotSink sink, long maxBytes)
     {
         Entry entry = _entries.Peek();
-        TreeReader reader = new(entry.Tree, blobs);
+        TreeReader reader = new(entry.Tree, nodes);
         PooledBuffer items = PooledBuffer.Rent(2 * PieceBytes);
         try
         {

@@ -258,7 +258,7 @@ internal sealed partial class Oracle(World world, int shard)
         private byte[] ElementsOf(in EntryView entry)
         {
             OpenCollection list = store.CreateOpenCollection();
-            list.Open(entry.Stored);
+            list.Open(entry);
             List<byte> elements = [];
             for (long rank = 0; rank < list.Count; rank++)
             {

@@ -50,7 +50,7 @@ internal sealed class ExpiredFieldRemover(PrimaryTerm term, EntryWriter entries)
     private bool FindExpired(in EntryView entry, long nowMs)
     {
         OpenCollection hash = _hash ??= term.Copy.Store.CreateOpenCollection();
-        hash.Open(entry.Stored);
+        hash.Open(entry);
         _ranks.Clear();
         while (_removed + _ranks.Count < MaxSliceFields && hash.At(_ranks.Count) is var item
             && ExpiringHashLayout.IsTimeItem(item) && ExpiringHashLayout.HasExpired(item, nowMs))

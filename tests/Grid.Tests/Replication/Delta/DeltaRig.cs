@@ -126,7 +126,7 @@ internal sealed class EditedStore(PagePool pages)
         if (Keyspace.Lookup(Bytes(key), HashOf(key), 0, out EntryView entry) == EntryState.Missing || entry.Type != type)
             return null;
         OpenCollection collection = Store.CreateOpenCollection();
-        collection.Open(entry.Stored);
+        collection.Open(entry);
         return collection;
     }
 

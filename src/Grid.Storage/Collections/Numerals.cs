@@ -1,0 +1,48 @@
+namespace Grid.Storage.Collections;
+
+/// <summary>Stores short numeric text, such as IDs, decimals and IPv4 addresses, in four bits per character.</summary>
+/// <remarks>Zeros pad the text to the width of its column. Encoded strings of one width have the same order as their texts.</remarks>
+internal static class Numerals
+{
+    /// <summary>The maximum length of a text, which is enough for any 64-bit integer.</summary>
+    public const int MaxLength = 20;
+
+    /// <summary>The characters with the codes 1 to 15. The digits are between them.</summary>
+    private const byte First = (byte)'-';
+    private const byte Last = (byte)';';
+
+    public static int WidthOf(int length) => (length + 1) / 2;
+
+    public static bool Fits(ReadOnlySpan<byte> text, int width = MaxLength / 2) =>
+        text.Length <= 2 * width && !text.ContainsAnyExceptInRange(First, Last);
+
+    /// <summary>Fills <paramref name="destination"/> with a text that <see cref="Fits"/> it, and returns it.</summary>
+    public static ReadOnlySpan<byte> Encode(scoped ReadOnlySpan<byte> text, Span<byte> destination)
+    {
+        for (int i = 0; i < destination.Length; i++)
+        {
+            int high = 2 * i < text.Length ? text[2 * i] - First + 1 : 0;
+            int low = (2 * i) + 1 < text.Length ? text[(2 * i) + 1] - First + 1 : 0;
+            destination[i] = (byte)((high << 4) | low);
+        }
+
+        return destination;
+    }
+
+    /// <summary>Writes the text at the start of <paramref name="destination"/>, which has twice the width, and returns it.</summary>
+    public static ReadOnlySpan<byte> Decode(scoped ReadOnlySpan<byte> encoded, Span<byte> destination)
+    {
+        const int Padding = First - 1;
+        int length = 0;
+        foreach (byte pair in encoded)
+        {
+            if (pair == 0)
+                break;
+            destination[length] = (byte)(Padding + (pair >> 4));
+            destination[length + 1] = (byte)(Padding + (pair & 0x0F));
+            length += 2;
+        }
+
+        return destination[..(length > 0 && destination[length - 1] == Padding ? length - 1 : length)];
+    }
+}

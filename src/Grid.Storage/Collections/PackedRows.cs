@@ -1,0 +1,352 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
+
+namespace Grid.Storage.Collections;
+
+/// <summary>Reads and edits the rows of a packed <see cref="StoredCollection"/>. It reads a record in place, and edits a copy.</summary>
+/// <remarks>A row is an item, except in a <see cref="PackedSortedSet"/>.</remarks>
+[SkipLocalsInit]
+internal sealed unsafe class PackedRows
+{
+    /// <summary>Serialized items of this size cannot be packed, even if they are numeric.</summary>
+    public const int MaxSerializedBytes = 40 << 10;
+
+    /// <summary>Each edit copies the whole record, and beyond this size a tree adds only a few percent.</summary>
+    private const int MaxBytes = 2048;
+
+    /// <summary>A tree stores numbers as text, so they stay packed longer: 512 integers of any size fit.</summary>
+    private const int MaxNumericBytes = 5248;
+
+    /// <summary>A tree stores each member twice, so a sorted set stays packed longer: 128 members of 64 bytes fit.</summary>
+    private const int MaxShortSortedSetRows = 128;
+    private const int MaxShortSortedSetBytes = 10 << 10;
+    private const int MaxSortedSetBytes = 4096;
+
+    /// <summary>A few large items also stay packed, because a tree would give each of them an array.</summary>
+    private const int MaxFewRows = 8;
+    private const int MaxFewRowsBytes = 15 << 10;
+
+    private byte[] _buffer = new byte[256];
+
+    /// <summary>The texts of numerals. Each row has its own place, so reading one does not invalidate another.</summary>
+    private byte[] _texts = [];
+
+    /// <summary>The record value while it is read in place, or null.</summary>
+    private byte* _record;
+    private int _length;
+    private int _valuesStart;
+    private EntryType _type;
+    private bool _hasNumericKeys;
+    private bool _hasNumericValues;
+    private ColumnCursor _keyCursor;
+    private ColumnCursor _valueCursor;
+
+    public int Count { get; private set; }
+
+    /// <summary>The record value.</summary>
+    public ReadOnlySpan<byte> Stored => MemoryMarshal.CreateReadOnlySpan(ref Start, _length);
+
+    /// <summary>The values as they are stored.</summary>
+    public Column Values => new(ref Unsafe.Add(ref Start, _valuesStart), Count);
+
+    /// <summary>The bytes after the columns, which edits of the rows preserve.</summary>
+    public ReadOnlySpan<byte> Tail
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => Stored[(_valuesStart + Values.Bytes)..];
+    }
+
+    private Column Keys => new(ref Unsafe.Add(ref Start, StoredCollection.HeaderBytes), Count);
+
+    private ref byte Start
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => ref _record is null ? ref MemoryMarshal.GetArrayDataReference(_buffer) : ref *_record;
+    }
+
+    /// <summary>A sorted set reads its members in score order, which is random access.</summary>
+    private bool AreKeysIndexed => _type == EntryType.SortedSet;
+
+    public void Create(EntryType type) => Open([(byte)type, 0, 0, 0], isPinned: false);
+
+    /// <param name="value">The record value.</param>
+    /// <param name="isPinned">Whether it stays at its address for as long as it is read.</param>
+    public void Open(ReadOnlySpan<byte> value, bool isPinned)
+    {
+        StoredCollection stored = new(value);
+        _record = isPinned ? (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(value)) : null;
+        if (!isPinned)
+        {
+            EnsureCapacity(value.Length);
+            value.CopyTo(_buffer);
+        }
+
+        _length = value.Length;
+        _valuesStart = StoredCollection.HeaderBytes + stored.Keys.Bytes;
+        _type = stored.Type;
+        _hasNumericKeys = stored.HasNumericKeys;
+        _hasNumericValues = stored.HasNumericValues;
+        _keyCursor = default;
+        _valueCursor = default;
+        Count = stored.Rows;
+    }
+
+    /// <summary>Replaces the contents with serialized rows. Returns false if they are too large, and then needs to be opened again.</summary>
+    public bool TryLoad(EntryType type, ReadOnlySpan<byte> rows)
+    {
+        _type = type;
+        return rows.Length <= MaxSerializedBytes && TryWrite(rows, next: default, tail: [], checksSize: true);
+    }
+
+    /// <summary>Replaces the rows with as many others, and keeps the tail.</summary>
+    /// <param name="rows">The serialized rows.</param>
+    /// <param name="next">A row that the columns must be able to take.</param>
+    public void Rewrite(ReadOnlySpan<byte> rows, Item next = default)
+    {
+        Span<byte> tail = stackalloc byte[Tail.Length];
+        Tail.CopyTo(tail);
+        TryWrite(rows, next, tail, checksSize: false);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public Item At(int row)
+    {
+        ReadOnlySpan<byte> value = Values.At(row, ref _valueCursor);
+        return new Item(KeyAt(row), _hasNumericValues ? Decode(value, KeyBytesBefore(_hasNumericKeys ? Count : 0), row) : value);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public ReadOnlySpan<byte> KeyAt(int row)
+    {
+        ReadOnlySpan<byte> key = Keys.At(row, ref _keyCursor);
+        return _hasNumericKeys ? Decode(key, 0, row) : key;
+    }
+
+    /// <summary>Returns an upper bound on the total length of the keys before a row.</summary>
+    public int KeyBytesBefore(int row) => Keys.OffsetOf(row) * (_hasNumericKeys ? 2 : 1);
+
+    public bool Find(scoped ReadOnlySpan<byte> key, out int row)
+    {
+        if (_hasNumericKeys)
+            return FindNumeral(key, out row);
+        CacheHints.Prefetch(Stored, 1 + (Math.Min(_valuesStart, MaxBytes) / CacheHints.LineBytes));
+        row = Keys.Search(0, key, out bool isFound);
+        return isFound;
+    }
+
+    /// <summary>Inserts a row. Returns false, with no row changed, if the result would be too large.</summary>
+    public bool TryInsert(int row, scoped Item item)
+    {
+        bool becomesNumeric = Count == PackedColumnPlan.MinNumericRows && CouldBecomeNumeric(item);
+        if (!TryAdapt(item, becomesNumeric))
+            return false;
+        ReadOnlySpan<byte> key = _hasNumericKeys ? Numerals.Encode(item.Key, stackalloc byte[Keys.Format]) : item.Key;
+        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(item.Value, stackalloc byte[Values.Format]) : item.Value;
+        int growth = Keys.GrowthOf(key.Length, AreKeysIndexed) + Values.GrowthOf(value.Length, isIndexed: false);
+        if (!Fits(Count + 1, _length + growth))
+            return false;
+        BeginEdit(growth);
+        _length += Values.Insert(row, value, isIndexed: false, _length - _valuesStart);
+        int keyBytes = Keys.Insert(row, key, AreKeysIndexed, _length - StoredCollection.HeaderBytes);
+        _length += keyBytes;
+        _valuesStart += keyBytes;
+        SetCount(Count + 1);
+        return true;
+    }
+
+    /// <summary>Replaces a row's value. Returns false, with no row changed, if the result would be too large.</summary>
+    public bool TryReplace(int row, scoped ReadOnlySpan<byte> text)
+    {
+        if (!TryAdapt(new Item([], text), becomesNumeric: false))
+            return false;
+        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(text, stackalloc byte[Values.Format]) : text;
+        int oldLength = Values[row].Length;
+        if (oldLength == value.Length)
+        {
+            BeginEdit(0);
+            value.CopyTo(Values[row]);
+            return true;
+        }
+
+        int growth = Values.GrowthOf(value.Length, isIndexed: false);
+        if (!Fits(Count, _length + growth - oldLength))
+            return false;
+        BeginEdit(growth);
+        _length -= Values.Remove(row, 1, _length - _valuesStart);
+        _length += new Column(ref _buffer[_valuesStart], Count - 1).Insert(row, value, isIndexed: false, _length - _valuesStart);
+        return true;
+    }
+
+    public void Remove(int row, int count)
+    {
+        BeginEdit(0);
+        _length -= Values.Remove(row, count, _length - _valuesStart);
+        int keyBytes = Keys.Remove(row, count, _length - StoredCollection.HeaderBytes);
+        _length -= keyBytes;
+        _valuesStart -= keyBytes;
+        SetCount(Count - count);
+    }
+
+    /// <summary>Replaces bytes of the tail, and returns the whole tail for writing.</summary>
+    public Span<byte> SpliceTail(int index, int removed, scoped ReadOnlySpan<byte> inserted)
+    {
+        BeginEdit(inserted.Length);
+        int start = _length - Tail.Length;
+        _buffer.AsSpan((start + index + removed).._length).CopyTo(_buffer.AsSpan(start + index + inserted.Length));
+        inserted.CopyTo(_buffer.AsSpan(start + index));
+        _length += inserted.Length - removed;
+        return _buffer.AsSpan(start.._length);
+    }
+
+    private static void Write(ref ColumnWriter column, scoped ReadOnlySpan<byte> text, int numeralWidth)
+    {
+        if (numeralWidth > 0)
+            Numerals.Encode(text, column.Add(numeralWidth));
+        else
+            text.CopyTo(column.Add(text.Length));
+    }
+
+    private bool Fits(int rows, int bytes) =>
+        (bytes <= MaxBytes && rows <= PackedSortedSet.MaxMembers)
+        || bytes <= MaxBytesOf(rows, (_hasNumericKeys || Keys.Format == 0) && (_hasNumericValues || Values.Format == 0));
+
+    private int MaxBytesOf(int rows, bool isNumeric)
+    {
+        if (rows <= MaxFewRows)
+            return MaxFewRowsBytes;
+        if (_type == EntryType.SortedSet)
+            return rows <= MaxShortSortedSetRows ? MaxShortSortedSetBytes : rows <= PackedSortedSet.MaxMembers ? MaxSortedSetBytes : 0;
+        return rows > StoredCollection.MaxRows ? 0 : isNumeric ? MaxNumericBytes : MaxBytes;
+    }
+
+    private bool CouldBecomeNumeric(scoped Item item) =>
+        (!_hasNumericKeys && !item.Key.IsEmpty && Numerals.Fits(item.Key))
+        || (!_hasNumericValues && !item.Value.IsEmpty && _type != EntryType.SortedSet && Numerals.Fits(item.Value));
+
+    /// <summary>Rewrites the columns if a numeric one cannot take an item. Returns false if the collection is too large for that.</summary>
+    private bool TryAdapt(scoped Item item, bool becomesNumeric)
+    {
+        if (item.Key.Length + item.Value.Length > MaxFewRowsBytes)
+            return false;
+        bool fitsKeys = !_hasNumericKeys || Numerals.Fits(item.Key, Keys.Format);
+        bool fitsValues = !_hasNumericValues || Numerals.Fits(item.Value, Values.Format);
+        if (fitsKeys && fitsValues && !becomesNumeric)
+            return true;
+        PooledBuffer rows = PooledBuffer.Rent(2 * _length);
+        try
+        {
+            new StoredCollection(Stored).WriteRows(rows);
+            Rewrite(rows.Span, item);
+        }
+        finally
+        {
+            rows.Release();
+        }
+
+        return Fits(Count, _length);
+    }
+
+    private bool TryWrite(scoped ReadOnlySpan<byte> rows, scoped Item next, scoped ReadOnlySpan<byte> tail, bool checksSize)
+    {
+        PackedColumnPlan keys = new(allowsNumerals: true, AreKeysIndexed);
+        PackedColumnPlan values = new(allowsNumerals: _type != EntryType.SortedSet, isIndexed: false);
+        keys.Allow(next.Key);
+        values.Allow(next.Value);
+        for (SpanReader reader = new(rows); reader.Remaining > 0;)
+        {
+            keys.Add(reader.ReadBytes());
+            values.Add(reader.ReadBytes());
+        }
+
+        int valuesStart = StoredCollection.HeaderBytes + keys.Bytes;
+        int length = valuesStart + values.Bytes + tail.Length;
+        bool isNumeric = (keys.IsNumeric || keys.Format == 0) && (values.IsNumeric || values.Format == 0);
+        if (checksSize && length > MaxBytesOf(keys.Rows, isNumeric))
+            return false;
+        EnsureCapacity(length);
+        _record = null;
+        _length = length;
+        _valuesStart = valuesStart;
+        _hasNumericKeys = keys.IsNumeric;
+        _hasNumericValues = values.IsNumeric;
+        _keyCursor = default;
+        _valueCursor = default;
+        SetCount(keys.Rows);
+        WriteColumns(rows, keys.Format, values.Format);
+        tail.CopyTo(_buffer.AsSpan(length - tail.Length));
+        return true;
+    }
+
+    private void WriteColumns(scoped ReadOnlySpan<byte> rows, byte keyFormat, byte valueFormat)
+    {
+        ColumnWriter keys = new(_buffer.AsSpan(StoredCollection.HeaderBytes), keyFormat, Count);
+        ColumnWriter values = new(_buffer.AsSpan(_valuesStart), valueFormat, Count);
+        for (SpanReader reader = new(rows); reader.Remaining > 0;)
+        {
+            Write(ref keys, reader.ReadBytes(), _hasNumericKeys ? keyFormat : 0);
+            Write(ref values, reader.ReadBytes(), _hasNumericValues ? valueFormat : 0);
+        }
+    }
+
+    private bool FindNumeral(scoped ReadOnlySpan<byte> key, out int row)
+    {
+        if (Numerals.Fits(key, Keys.Format))
+        {
+            row = Keys.Search(0, Numerals.Encode(key, stackalloc byte[Keys.Format]), out bool isFound);
+            return isFound;
+        }
+
+        // No row has this key, but the caller needs its place.
+        row = 0;
+        for (int high = Count; row < high;)
+        {
+            int middle = (row + high) >>> 1;
+            if (KeyAt(middle).SequenceCompareTo(key) < 0)
+                row = middle + 1;
+            else
+                high = middle;
+        }
+
+        return false;
+    }
+
+    private ReadOnlySpan<byte> Decode(scoped ReadOnlySpan<byte> numeral, int columnStart, int row)
+    {
+        int length = 2 * numeral.Length;
+
+        // The spans of earlier reads keep the old array.
+        if (_texts.Length < columnStart + (length * Count))
+            _texts = new byte[2 * (columnStart + (length * Count))];
+        return Numerals.Decode(numeral, _texts.AsSpan(columnStart + (length * row), length));
+    }
+
+    /// <summary>Copies the record to the buffer if necessary, and adds capacity.</summary>
+    private void BeginEdit(int growth)
+    {
+        EnsureCapacity(_length + growth);
+        if (_record is not null)
+        {
+            Stored.CopyTo(_buffer);
+            _record = null;
+        }
+
+        _keyCursor = default;
+        _valueCursor = default;
+    }
+
+    private void SetCount(int count)
+    {
+        Count = count;
+        int flags = (_hasNumericKeys ? StoredCollection.NumericKeysFlag : 0) | (_hasNumericValues ? StoredCollection.NumericValuesFlag : 0);
+        MemoryMarshal.Write(_buffer, (ushort)((int)_type | flags | (count << StoredCollection.RowsShift)));
+    }
+
+    private void EnsureCapacity(int length)
+    {
+        if (_buffer.Length < length)
+            Array.Resize(ref _buffer, Math.Max(length, 2 * _buffer.Length));
+    }
+}
