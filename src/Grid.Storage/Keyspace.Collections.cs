@@ -9,10 +9,10 @@ namespace Grid.Storage;
 /// <summary>Mutations of collections.</summary>
 public sealed partial class Keyspace
 {
-    /// <summary>
-    /// Applies the next edit to a tree, or as many edits as fit to a packed collection, and sets the entry's expiry and version. If it runs
-    /// out of memory, nothing changes.
-    /// </summary>
+    /// <summary>Limits the edits of a tree between two steps of maintenance, which frees the nodes that they leave behind.</summary>
+    private const int MaxTreeEdits = 32;
+
+    /// <summary>Applies one or more edits, and sets the entry's expiry and version. If it runs out of memory, nothing changes.</summary>
     /// <param name="key">The key.</param>
     /// <param name="hash">Its hash.</param>
     /// <param name="created">The type of an empty collection that first replaces any existing entry, or null to edit the existing one.</param>
@@ -45,10 +45,17 @@ public sealed partial class Keyspace
             if (record.IsLarge || record.Expiry != expiryMs)
                 contents.Overwrite(place, key, collection.Stored, expiryMs, version, Record.CollectionFlag);
             collection.Apply(edit);
-            contents.RewriteTree(place, collection.Stored, version);
+            try
+            {
+                applied = 1 + ApplyMore(collection, ref edits);
+            }
+            finally
+            {
+                contents.RewriteTree(place, collection.Stored, version);
+            }
+
             if (edits.Remaining == 0)
                 PackIfSmall(contents, key, hash, collection, expiryMs, version);
-            applied++;
         }
         else
         {
@@ -98,6 +105,30 @@ public sealed partial class Keyspace
         if (piece.IsLast && !piece.IsFirst)
             PackIfSmall(contents, piece.Key, hash, collection, piece.ExpiryUnixMs, piece.Version);
         _store.NoteVersion(piece.Version);
+    }
+
+    /// <summary>Applies further edits to a tree, and returns their number. It leaves an edit that lacks memory to the next call.</summary>
+    private static int ApplyMore(OpenCollection tree, ref SpanReader edits)
+    {
+        int applied = 0;
+        for (; edits.Remaining > 0 && applied < MaxTreeEdits - 1; applied++)
+        {
+            SpanReader rest = edits;
+            ItemEdit edit = ItemEdit.Read(ref rest);
+            try
+            {
+                tree.Prepare(edit);
+            }
+            catch (OutOfMemoryException)
+            {
+                break;
+            }
+
+            tree.Apply(edit);
+            edits = rest;
+        }
+
+        return applied;
     }
 
     private static Record CollectionAt(KeyspaceContents contents, bool exists, scoped in SlotPlace place) =>

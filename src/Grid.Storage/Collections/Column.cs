@@ -41,6 +41,9 @@ internal readonly ref struct Column
         get => DataStart(Format, _count) + OffsetOf(_count);
     }
 
+    /// <summary>The first byte of the first string.</summary>
+    public ref byte Data => ref Unsafe.Add(ref _start, DataStart(Format, _count));
+
     public Span<byte> this[int index]
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -63,30 +66,36 @@ internal readonly ref struct Column
     }
 
     /// <summary>Returns the offset of the first string from the start of a column.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int DataStart(byte format, int count) => 1 + (EntryBytes(format) * count);
 
     /// <summary>Returns a string. The cursor makes it fast to read one near the previous one.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> At(int index, scoped ref ColumnCursor cursor)
     {
-        int format = Format;
-        if (format < Lengths)
-            return Slice(1 + (index * format), format);
-        if (format == Offsets)
-        {
-            int start = index == 0 ? 0 : EndOf(index - 1);
-            return Slice(1 + (sizeof(ushort) * _count) + start, EndOf(index) - start);
-        }
-
+        if (Format != Lengths)
+            return IndexedAt(index);
         if (index == cursor.Index + 1)
             cursor.Offset += LengthOf(cursor.Index);
-        else if (index > cursor.Index)
-            cursor.Offset += SumLengths(ref _start, cursor.Index, index);
-        else if (index < cursor.Index)
-            cursor.Offset -= SumLengths(ref _start, index, cursor.Index);
+        else if (index != cursor.Index)
+            cursor.Offset += Distance(ref _start, cursor.Index, index);
         cursor.Index = index;
         return Slice(1 + _count + cursor.Offset, LengthOf(index));
     }
+
+    /// <summary>Returns a string of a column that is known not to have the format <see cref="Lengths"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public Span<byte> IndexedAt(int index)
+    {
+        int format = Format;
+        if (format < Lengths)
+            return Slice(1 + (index * format), format);
+        int start = index == 0 ? 0 : EndOf(index - 1);
+        return Slice(1 + (sizeof(ushort) * _count) + start, EndOf(index) - start);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public int LengthAt(int index) => Format < Lengths ? Format : Format == Lengths ? LengthOf(index) : EndOf(index) - OffsetOf(index);
 
     /// <summary>Returns the total length of the strings before an index.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -143,6 +152,7 @@ internal readonly ref struct Column
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Remove(int index, int count, int extent) => Format == 0 ? 0 : RemoveBytes(index, count, extent);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int EntryBytes(byte format) => format < Lengths ? 0 : format - Lengths + 1;
 
     /// <summary>Compares keys. For short ones, this is faster than a call to the vectorized comparison.</summary>
@@ -162,6 +172,9 @@ internal readonly ref struct Column
                 return left.Length - right.Length;
         }
     }
+
+    private static int Distance(ref byte column, int from, int to) =>
+        from < to ? SumLengths(ref column, from, to) : -SumLengths(ref column, to, from);
 
     /// <summary>Adds up a range of a table of lengths.</summary>
     /// <remarks>
@@ -226,6 +239,7 @@ internal readonly ref struct Column
         return entryBytes + end - first;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private byte FormatWith(int length, bool isIndexed)
     {
         if (_count == 0)
@@ -260,7 +274,7 @@ internal readonly ref struct Column
     private void ShiftEnds(int first, int shift)
     {
         Vector128<ushort> shifts = Vector128.Create((ushort)shift);
-        for (; first + Vector128<ushort>.Count <= _count; first += Vector128<ushort>.Count)
+        for (int last = _count - Vector128<ushort>.Count; first <= last; first += Vector128<ushort>.Count)
         {
             ref byte ends = ref Unsafe.Add(ref _start, 1 + (sizeof(ushort) * first));
             (Vector128.LoadUnsafe(ref ends).AsUInt16() + shifts).AsByte().StoreUnsafe(ref ends);
@@ -282,7 +296,7 @@ internal readonly ref struct Column
     private Span<byte> Slice(int start, int length) => MemoryMarshal.CreateSpan(ref Unsafe.Add(ref _start, start), length);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Move(int from, int to, int length) => Slice(from, length).CopyTo(Slice(to, length));
+    private void Move(int from, int to, int length) => ShortCopy.Move(ref Unsafe.Add(ref _start, from), ref Unsafe.Add(ref _start, to), length);
 }
 
 /// <summary>The position of the string that was last read from a <see cref="Column"/>. Reset it when the column changes.</summary>

@@ -43,6 +43,13 @@ internal ref struct ColumnWriter
         _dataStart = Column.DataStart(format, count);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Add(scoped ReadOnlySpan<byte> value)
+    {
+        if (_format != 0)
+            ShortCopy.Move(ref MemoryMarshal.GetReference(value), ref MemoryMarshal.GetReference(Add(value.Length)), value.Length);
+    }
+
     /// <summary>Adds a string, and returns its bytes for writing.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> Add(int length)

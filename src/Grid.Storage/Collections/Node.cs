@@ -11,6 +11,7 @@ namespace Grid.Storage.Collections;
 /// </remarks>
 internal readonly unsafe struct Node(byte* start)
 {
+    public const int HeaderBytes = 22;
     public const int IdBits = 28;
 
     /// <summary>The maximum number of cells. All possible leaves together then have fewer items than a link can count.</summary>
@@ -18,8 +19,6 @@ internal readonly unsafe struct Node(byte* start)
 
     /// <summary>The size of a node without cells.</summary>
     public const int EmptyBytes = HeaderBytes + 3;
-
-    private const int HeaderBytes = 22;
 
     /// <summary>The number of links that are summed at once.</summary>
     private const int BlockLinks = 8;
@@ -111,9 +110,10 @@ internal readonly unsafe struct Node(byte* start)
     }
 
     /// <summary>Returns the node's length after a cell is inserted.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int LengthWith(in Cell cell) =>
         Length
-        + Keys.GrowthOf(cell.Key.Length, isIndexed: !IsLeaf)
+        + Keys.GrowthOf(cell.Key.Length, isIndexed: true)
         + Values.GrowthOf(cell.Value.Length, isIndexed: false)
         + Blobs.GrowthOf(cell.BlobBytes, isIndexed: false);
 
@@ -124,7 +124,7 @@ internal readonly unsafe struct Node(byte* start)
         int length = Length;
         length += Blobs.Insert(index, new ReadOnlySpan<byte>(&blob, cell.BlobBytes), isIndexed: false, length - Header.BlobsStart);
         int valueBytes = Values.Insert(index, cell.Value, isIndexed: false, length - Header.ValuesStart);
-        int keyBytes = Keys.Insert(index, cell.Key, isIndexed: !IsLeaf, length + valueBytes - HeaderBytes);
+        int keyBytes = Keys.Insert(index, cell.Key, isIndexed: true, length + valueBytes - HeaderBytes);
         Header.ValuesStart += (ushort)keyBytes;
         Header.BlobsStart += (ushort)(keyBytes + valueBytes);
         Header.Length = (ushort)(length + keyBytes + valueBytes);
@@ -146,30 +146,34 @@ internal readonly unsafe struct Node(byte* start)
     /// <summary>Fills the start of <paramref name="cells"/> with references to all cells.</summary>
     public void ReadCells(Span<Cell> cells)
     {
-        ColumnCursor key = default;
-        ColumnCursor value = default;
+        Column keys = Keys;
+        Column values = Values;
+        ColumnCursor cursor = default;
         for (int index = 0; index < Count; index++)
-            cells[index] = new Cell(Keys.At(index, ref key), Values.At(index, ref value), BlobAt(index));
+            cells[index] = new Cell(keys.IndexedAt(index), values.At(index, ref cursor), BlobAt(index));
     }
 
     /// <summary>Replaces the contents of a node that has the capacity for the shape of the cells.</summary>
     public void WriteCells(ReadOnlySpan<Cell> cells, in NodeShape shape)
     {
         Header.Count = (ushort)cells.Length;
-        Header.ValuesStart = (ushort)(HeaderBytes + shape.Keys.Bytes(isIndexed: !IsLeaf));
+        Header.ValuesStart = (ushort)(HeaderBytes + shape.Keys.Bytes(isIndexed: true));
         Header.BlobsStart = (ushort)(Header.ValuesStart + shape.Values.Bytes(isIndexed: false));
         Header.Length = (ushort)(Header.BlobsStart + shape.Blobs.Bytes(isIndexed: false));
         Span<byte> bytes = new(start, Length);
-        ColumnWriter keys = new(bytes[HeaderBytes..], shape.Keys.Format(isIndexed: !IsLeaf), Count);
+        ColumnWriter keys = new(bytes[HeaderBytes..], shape.Keys.Format(isIndexed: true), Count);
         ColumnWriter values = new(bytes[Header.ValuesStart..], shape.Values.Format(isIndexed: false), Count);
         ColumnWriter blobs = new(bytes[Header.BlobsStart..], shape.Blobs.Format(isIndexed: false), Count);
         foreach (ref readonly Cell cell in cells)
         {
-            cell.Key.CopyTo(keys.Add(cell.Key.Length));
-            cell.Value.CopyTo(values.Add(cell.Value.Length));
-            Span<byte> blob = blobs.Add(cell.BlobBytes);
-            if (!blob.IsEmpty)
-                MemoryMarshal.Write(blob, cell.Blob);
+            keys.Add(cell.Key);
+            values.Add(cell.Value);
+        }
+
+        for (int index = 0; HasBlobs && index < cells.Length; index++)
+        {
+            int blob = cells[index].Blob;
+            blobs.Add(new ReadOnlySpan<byte>(&blob, cells[index].BlobBytes));
         }
     }
 
@@ -205,8 +209,8 @@ internal readonly unsafe struct Node(byte* start)
             }
         }
 
-        public readonly int LengthAt(int level) =>
-            HeaderBytes + Keys.Bytes(isIndexed: level > 0) + Values.Bytes(isIndexed: false) + Blobs.Bytes(isIndexed: false);
+        public readonly int Length =>
+            HeaderBytes + Keys.Bytes(isIndexed: true) + Values.Bytes(isIndexed: false) + Blobs.Bytes(isIndexed: false);
     }
 }
 

@@ -94,7 +94,7 @@ internal sealed unsafe class NodeHeap(PagePool pool)
     public Node Create(int level, ReadOnlySpan<Cell> cells, int minCapacity = 0)
     {
         Node.NodeShape shape = new(cells);
-        Node node = Allocate(Math.Max(shape.LengthAt(level), minCapacity));
+        Node node = Allocate(Math.Max(shape.Length, minCapacity));
         node.Header.Version = _version;
         node.Header.Level = (byte)level;
         node.WriteCells(cells, shape);

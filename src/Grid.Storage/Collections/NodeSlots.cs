@@ -97,7 +97,7 @@ internal sealed unsafe class NodeSlots(PagePool pool)
         FreeSlot(node);
     }
 
-    /// <summary>Fills or drops one hole. It can move any node, and allocates nothing.</summary>
+    /// <summary>Fills one hole, or drops the holes at the end of a page. It can move any node, and allocates nothing.</summary>
     /// <returns>False if there was no hole.</returns>
     public bool CompactOnce()
     {
@@ -112,16 +112,14 @@ internal sealed unsafe class NodeSlots(PagePool pool)
             Moves++;
         }
 
-        Unlink(sizeClass, (Hole*)last.Start);
-        state.Slots--;
-        if (state.Slots % (PageBytes / Sizes[sizeClass]) == 0)
+        for (; last.Id == 0; last = SlotAt(sizeClass, state.Slots - 1))
         {
-            ulong page = state.Pages![^1];
-            state.Pages.RemoveAt(state.Pages.Count - 1);
-            if (_sparePages.Count < MaxSparePages)
-                _sparePages.Push(page);
-            else
-                ReturnPage(page);
+            Unlink(sizeClass, (Hole*)last.Start);
+            if (--state.Slots % (PageBytes / Sizes[sizeClass]) == 0)
+            {
+                DropLastPage(ref state);
+                break;
+            }
         }
 
         return true;
@@ -132,11 +130,12 @@ internal sealed unsafe class NodeSlots(PagePool pool)
     {
         while (_sparePages.TryPop(out ulong page))
             ReturnPage(page);
-        if (_nodes == 0)
+        if (_pages == 0 && _addresses.Length > 0)
         {
             _addresses = [];
             _firstUnusedId = 0;
             _highestId = 0;
+            Array.Clear(_classes);
         }
 
         ReportFreeBytes(tolerance: 0);
@@ -227,6 +226,16 @@ internal sealed unsafe class NodeSlots(PagePool pool)
     {
         (int page, int index) = Math.DivRem(slot, PageBytes / Sizes[sizeClass]);
         return new Node(pool.At(_classes[sizeClass].Pages![page]) + (index * Sizes[sizeClass]));
+    }
+
+    private void DropLastPage(ref SizeClass state)
+    {
+        ulong page = state.Pages![^1];
+        state.Pages.RemoveAt(state.Pages.Count - 1);
+        if (_sparePages.Count < MaxSparePages)
+            _sparePages.Push(page);
+        else
+            ReturnPage(page);
     }
 
     private ulong RentPage()

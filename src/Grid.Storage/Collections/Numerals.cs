@@ -1,3 +1,8 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
+
 namespace Grid.Storage.Collections;
 
 /// <summary>Stores short numeric text, such as IDs, decimals and IPv4 addresses, in four bits per character.</summary>
@@ -10,6 +15,7 @@ internal static class Numerals
     /// <summary>The characters with the codes 1 to 15. The digits are between them.</summary>
     private const byte First = (byte)'-';
     private const byte Last = (byte)';';
+    private const int Padding = First - 1;
 
     public static int WidthOf(int length) => (length + 1) / 2;
 
@@ -29,10 +35,24 @@ internal static class Numerals
         return destination;
     }
 
-    /// <summary>Writes the text at the start of <paramref name="destination"/>, which has twice the width, and returns it.</summary>
+    /// <summary>Writes the text at the start of <paramref name="destination"/>, and returns it.</summary>
+    /// <param name="encoded">A string of a <see cref="Column"/>, where the bytes before it are readable.</param>
+    /// <param name="destination"><see cref="MaxLength"/> bytes, all of which can be overwritten.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> Decode(scoped ReadOnlySpan<byte> encoded, Span<byte> destination)
     {
-        const int Padding = First - 1;
+        if (encoded.Length > sizeof(ulong))
+            return DecodeLong(encoded, destination);
+        ulong word = Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref MemoryMarshal.GetReference(encoded), encoded.Length - sizeof(ulong)));
+        word >>= 8 * (sizeof(ulong) - encoded.Length);
+        Vector128<ushort> pairs = Vector128.WidenLower(Vector128.CreateScalarUnsafe(word).AsByte());
+        Vector128<byte> codes = ((pairs >>> 4) | (pairs << 8)).AsByte() & Vector128.Create((byte)0x0F);
+        (codes + Vector128.Create((byte)Padding)).CopyTo(destination);
+        return destination[..BitOperations.PopCount(Vector128.GreaterThan(codes.AsSByte(), Vector128<sbyte>.Zero).ExtractMostSignificantBits())];
+    }
+
+    private static ReadOnlySpan<byte> DecodeLong(scoped ReadOnlySpan<byte> encoded, Span<byte> destination)
+    {
         int length = 0;
         foreach (byte pair in encoded)
         {

@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Grid.Formats.Binary;
@@ -53,11 +54,9 @@ internal sealed unsafe class PackedRows
     public Column Values => new(ref Unsafe.Add(ref Start, _valuesStart), Count);
 
     /// <summary>The bytes after the columns, which edits of the rows preserve.</summary>
-    public ReadOnlySpan<byte> Tail
-    {
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        get => Stored[(_valuesStart + Values.Bytes)..];
-    }
+    public ReadOnlySpan<byte> Tail => MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref Start, _length - TailLength), TailLength);
+
+    public int TailLength { get; private set; }
 
     private Column Keys => new(ref Unsafe.Add(ref Start, StoredCollection.HeaderBytes), Count);
 
@@ -92,6 +91,7 @@ internal sealed unsafe class PackedRows
         _keyCursor = default;
         _valueCursor = default;
         Count = stored.Rows;
+        TailLength = _type == EntryType.SortedSet ? _length - _valuesStart - Values.Bytes : 0;
     }
 
     /// <summary>Replaces the contents with serialized rows. Returns false if they are too large, and then needs to be opened again.</summary>
@@ -106,7 +106,7 @@ internal sealed unsafe class PackedRows
     /// <param name="next">A row that the columns must be able to take.</param>
     public void Rewrite(ReadOnlySpan<byte> rows, Item next = default)
     {
-        Span<byte> tail = stackalloc byte[Tail.Length];
+        Span<byte> tail = stackalloc byte[TailLength];
         Tail.CopyTo(tail);
         TryWrite(rows, next, tail, checksSize: false);
     }
@@ -115,14 +115,14 @@ internal sealed unsafe class PackedRows
     public Item At(int row)
     {
         ReadOnlySpan<byte> value = Values.At(row, ref _valueCursor);
-        return new Item(KeyAt(row), _hasNumericValues ? Decode(value, KeyBytesBefore(_hasNumericKeys ? Count : 0), row) : value);
+        return new Item(KeyAt(row), _hasNumericValues ? Decode(value, _hasNumericKeys ? Count + row : row) : value);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> KeyAt(int row)
     {
         ReadOnlySpan<byte> key = Keys.At(row, ref _keyCursor);
-        return _hasNumericKeys ? Decode(key, 0, row) : key;
+        return _hasNumericKeys ? Decode(key, row) : key;
     }
 
     /// <summary>Returns an upper bound on the total length of the keys before a row.</summary>
@@ -132,7 +132,8 @@ internal sealed unsafe class PackedRows
     {
         if (_hasNumericKeys)
             return FindNumeral(key, out row);
-        CacheHints.Prefetch(Stored, 1 + (Math.Min(_valuesStart, MaxBytes) / CacheHints.LineBytes));
+        if (_record is not null)
+            CacheHints.Prefetch(_record, 1 + (Math.Min(_valuesStart, MaxBytes) / CacheHints.LineBytes));
         row = Keys.Search(0, key, out bool isFound);
         return isFound;
     }
@@ -194,19 +195,23 @@ internal sealed unsafe class PackedRows
     public Span<byte> SpliceTail(int index, int removed, scoped ReadOnlySpan<byte> inserted)
     {
         BeginEdit(inserted.Length);
-        int start = _length - Tail.Length;
-        _buffer.AsSpan((start + index + removed).._length).CopyTo(_buffer.AsSpan(start + index + inserted.Length));
+        int start = _length - TailLength;
+        Span<byte> rest = _buffer.AsSpan((start + index + removed).._length);
+        Span<byte> moved = _buffer.AsSpan(start + index + inserted.Length, rest.Length);
+        ShortCopy.Move(ref MemoryMarshal.GetReference(rest), ref MemoryMarshal.GetReference(moved), rest.Length);
         inserted.CopyTo(_buffer.AsSpan(start + index));
         _length += inserted.Length - removed;
+        TailLength += inserted.Length - removed;
         return _buffer.AsSpan(start.._length);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Write(ref ColumnWriter column, scoped ReadOnlySpan<byte> text, int numeralWidth)
     {
         if (numeralWidth > 0)
             Numerals.Encode(text, column.Add(numeralWidth));
         else
-            text.CopyTo(column.Add(text.Length));
+            column.Add(text);
     }
 
     private bool Fits(int rows, int bytes) =>
@@ -238,7 +243,7 @@ internal sealed unsafe class PackedRows
         PooledBuffer rows = PooledBuffer.Rent(2 * _length);
         try
         {
-            new StoredCollection(Stored).WriteRows(rows);
+            PackedItemWriter.WriteRows(new StoredCollection(Stored), rows);
             Rewrite(rows.Span, item);
         }
         finally
@@ -274,6 +279,7 @@ internal sealed unsafe class PackedRows
         _hasNumericValues = values.IsNumeric;
         _keyCursor = default;
         _valueCursor = default;
+        TailLength = tail.Length;
         SetCount(keys.Rows);
         WriteColumns(rows, keys.Format, values.Format);
         tail.CopyTo(_buffer.AsSpan(length - tail.Length));
@@ -313,14 +319,13 @@ internal sealed unsafe class PackedRows
         return false;
     }
 
-    private ReadOnlySpan<byte> Decode(scoped ReadOnlySpan<byte> numeral, int columnStart, int row)
+    private ReadOnlySpan<byte> Decode(scoped ReadOnlySpan<byte> numeral, int place)
     {
-        int length = 2 * numeral.Length;
-
         // The spans of earlier reads keep the old array.
-        if (_texts.Length < columnStart + (length * Count))
-            _texts = new byte[2 * (columnStart + (length * Count))];
-        return Numerals.Decode(numeral, _texts.AsSpan(columnStart + (length * row), length));
+        int start = place * Numerals.MaxLength;
+        if (_texts.Length < start + Numerals.MaxLength)
+            _texts = new byte[BitOperations.RoundUpToPowerOf2((uint)Math.Max(Count, place + 1)) * Numerals.MaxLength];
+        return Numerals.Decode(numeral, _texts.AsSpan(start, Numerals.MaxLength));
     }
 
     /// <summary>Copies the record to the buffer if necessary, and adds capacity.</summary>

@@ -21,29 +21,7 @@ internal sealed class PackedSortedSet(PackedRows rows)
     /// <summary>The items that were read. Each has its own place, so reading one does not invalidate another.</summary>
     private byte[] _items = [];
 
-    public int Count => rows.Count + rows.Tail.Length;
-
-    /// <inheritdoc cref="StoredCollection.WriteItems"/>
-    public static void WriteItems(StoredCollection stored, PooledBuffer items)
-    {
-        Span<byte> text = stackalloc byte[Numerals.MaxLength];
-        Column members = stored.Keys;
-        Column scores = stored.Values;
-        ReadOnlySpan<byte> order = stored.ScoreOrder;
-        for (int rank = 0; rank < stored.Rows + order.Length; rank++)
-        {
-            bool isMemberItem = rank < stored.Rows;
-            int row = isMemberItem ? rank : order[rank - stored.Rows];
-            ReadOnlySpan<byte> member = stored.HasNumericKeys ? Numerals.Decode(members[row], text) : members[row];
-            double score = PackedScore.Read(scores[row]);
-            Span<byte> output = items.GetSpan(BufferFields.VarIntBytesMax + ScorePrefixBytes + member.Length + 1);
-            int length = BufferFields.WriteVarInt(output, (isMemberItem ? MemberPrefixBytes : ScorePrefixBytes) + member.Length);
-            length += isMemberItem ? MemberKey(output[length..], member).Length : ScoreKey(output[length..], score, member).Length;
-            output[length++] = (byte)(isMemberItem ? ScoreBytes : 0);
-            length += isMemberItem ? WriteScore(output[length..], score).Length : 0;
-            items.Advance(length);
-        }
-    }
+    public int Count => rows.Count + rows.TailLength;
 
     /// <inheritdoc cref="PackedRows.TryLoad"/>
     public bool TryLoad(ReadOnlySpan<byte> items)
@@ -122,7 +100,7 @@ internal sealed class PackedSortedSet(PackedRows rows)
             return rank < rows.Count && IsValidScore(edit.Item.Value) && TrySetScore(rank, ReadScore(edit.Item.Value));
         if (IsValidMemberItem(edit.Item))
             return rank <= rows.Count && TryInsertMember(rank, edit.Item);
-        if (rank < rows.Count || rows.Tail.Length == rows.Count || !TryFindRow(edit.Item, out int row))
+        if (rank < rows.Count || rows.TailLength == rows.Count || !TryFindRow(edit.Item, out int row))
             return false;
         rows.SpliceTail(rank - rows.Count, 0, [(byte)row]);
         return true;
@@ -180,7 +158,7 @@ internal sealed class PackedSortedSet(PackedRows rows)
     private int RowOf(int rank) => rank < rows.Count ? rank : rows.Tail[rank - rows.Count];
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private double ScoreAt(int row) => PackedScore.Read(rows.Values[row]);
+    private double ScoreAt(int row) => PackedScore.Read(rows.Values.IndexedAt(row));
 
     private bool FindScoreItem(ReadOnlySpan<byte> key, out int rank)
     {
@@ -191,7 +169,7 @@ internal sealed class PackedSortedSet(PackedRows rows)
         for (int high = order.Length; low < high;)
         {
             int middle = (low + high) >>> 1;
-            ulong bits = OrderedBits(PackedScore.Read(scores[order[middle]]));
+            ulong bits = OrderedBits(PackedScore.Read(scores.IndexedAt(order[middle])));
             int comparison = bits == wanted ? rows.KeyAt(order[middle]).SequenceCompareTo(key[ScorePrefixBytes..]) : bits < wanted ? -1 : 1;
             if (comparison == 0)
             {

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 
@@ -39,6 +38,12 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
     /// <summary>The memory used outside the record.</summary>
     public long TreeBytes => IsTree ? Tree.Bytes : 0;
 
+    /// <summary>The size of the record value in bytes.</summary>
+    public int Length => _value.Length;
+
+    /// <summary>The position after the last byte.</summary>
+    public ref byte End => ref Unsafe.Add(ref MemoryMarshal.GetReference(_value), _value.Length);
+
     public int Rows => _header >> RowsShift;
 
     public bool HasNumericKeys => (_header & NumericKeysFlag) != 0;
@@ -56,32 +61,9 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
     public void WriteItems(PooledBuffer items)
     {
         if (Type == EntryType.SortedSet)
-            PackedSortedSet.WriteItems(this, items);
+            PackedItemWriter.WriteSortedSet(this, items);
         else
-            WriteRows(items);
-    }
-
-    /// <summary>Serializes each row of a packed collection as an item.</summary>
-    public void WriteRows(PooledBuffer items)
-    {
-        // An item's two lengths take at most 6 bytes, and a numeral doubles in size.
-        Span<byte> output = items.GetSpan((2 * _value.Length) + (6 * Rows));
-        Span<byte> keyText = stackalloc byte[Numerals.MaxLength];
-        Span<byte> valueText = stackalloc byte[Numerals.MaxLength];
-        Column keys = Keys;
-        Column values = Values;
-        ColumnCursor keyCursor = default;
-        ColumnCursor valueCursor = default;
-        int length = 0;
-        for (int row = 0; row < Rows; row++)
-        {
-            ReadOnlySpan<byte> key = keys.At(row, ref keyCursor);
-            ReadOnlySpan<byte> text = values.At(row, ref valueCursor);
-            length = BufferFields.WriteBytes(output, length, HasNumericKeys ? Numerals.Decode(key, keyText) : key);
-            length = BufferFields.WriteBytes(output, length, HasNumericValues ? Numerals.Decode(text, valueText) : text);
-        }
-
-        items.Advance(length);
+            PackedItemWriter.WriteRows(this, items);
     }
 
     private Column ColumnAt(int start) => new(ref Unsafe.AsRef(in _value[start]), Rows);

@@ -32,8 +32,10 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     private Node _leaf;
     private long _leafRank;
     private int _leafCount;
-    private ColumnCursor _key;
-    private ColumnCursor _value;
+    private bool _hasBlobs;
+    private byte* _keys;
+    private byte* _values;
+    private ColumnCursor _cursor;
 
     /// <summary>Returns whether the key exists.</summary>
     /// <param name="key">The key.</param>
@@ -55,8 +57,6 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
             before += parent.ItemsBefore(child);
         }
 
-        if (!tree.IsCold(0))
-            CacheHints.Prefetch(node.Start, 1 + (node.Header.ValuesStart / CacheHints.LineBytes));
         Enter(node, before);
         rank = before + Search(node, 0, key, out bool isFound);
         return isFound;
@@ -68,9 +68,9 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
         if ((ulong)(rank - _leafRank) >= (ulong)_leafCount)
             Seek(rank);
         int index = (int)(rank - _leafRank);
-        Node leaf = _leaf;
-        int blob = leaf.BlobAt(index);
-        return blob != 0 ? heap.Blobs[blob] : new Item(leaf.Keys.At(index, ref _key), leaf.Values.At(index, ref _value));
+        if (_hasBlobs && _leaf.BlobAt(index) is not 0 and int blob)
+            return heap.Blobs[blob];
+        return new Item(new Column(ref *_keys, _leafCount).IndexedAt(index), new Column(ref *_values, _leafCount).At(index, ref _cursor));
     }
 
     private void Seek(long rank)
@@ -95,8 +95,10 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
         _leaf = leaf;
         _leafRank = rank;
         _leafCount = leaf.Count;
-        _key = default;
-        _value = default;
+        _hasBlobs = leaf.HasBlobs;
+        _keys = leaf.Start + Node.HeaderBytes;
+        _values = leaf.Start + leaf.Header.ValuesStart;
+        _cursor = default;
     }
 
     /// <summary>Returns the first index from <paramref name="low"/> on whose key is not less than <paramref name="key"/>.</summary>

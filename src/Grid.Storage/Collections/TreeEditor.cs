@@ -57,11 +57,21 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
             for (SpanReader reader = new(new ReadOnlySpan<byte>(pinned, items.Length)); reader.Remaining > 0;)
             {
                 heap.Reserve(tree);
-                int count = ReadLeaf(ref reader, cells);
-                if (count > 0)
+                SpanReader next = reader;
+                int count = ReadLeaf(ref next, cells);
+                if (count > 0 && (tree.Count == 0 || next.Position - reader.Position >= MaxLeafBytes / 4))
+                {
                     AppendLeaf(ref tree, cells[..count]);
-                else
+                    reader = next;
+                    continue;
+                }
+
+                // These items are too few for a leaf of their own, or one of them needs a blob.
+                for (count = Math.Max(count, 1); count > 0; count--)
+                {
+                    heap.Reserve(tree);
                     Insert(ref tree, tree.Count, Item.Read(ref reader));
+                }
             }
         }
     }
@@ -89,7 +99,9 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     {
         Descend(ref tree, tree.Count);
         AddItems(ref tree, 0, cells.Length);
-        Node last = _path[0].Node;
+        _isFirstLeaf = false;
+        _isLastLeaf = false;
+        Node last = Fit(ref tree, _path[0].Node, _path[0].Node.Length);
         Node leaf = CreateNode(ref tree, 0, cells);
         if (last.Count > 0)
         {

@@ -1,14 +1,12 @@
-using System.Buffers;
-using System.Text;
 using Grid.Commands.Transactions;
-using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
-using Grid.Formats.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Sessions;
 using Grid.Storage;
+using Grid.Storage.Collections;
 using Xunit;
+using static Grid.Tests.Engine.StoredItems;
 using Items = System.Collections.Generic.List<(string Key, string Value)>;
 
 namespace Grid.Tests.Engine;
@@ -112,7 +110,7 @@ public sealed class CollectionStorageTests
             for (int i = 0; i < 20_000; i++)
                 list.Insert(atEnd ? list.Count : 0, [], new byte[95]);
         });
-        Assert.InRange(rig.Store.Find("default")!.EntryBytes, 20_000 * 100, 20_000 * 106);
+        Assert.InRange(rig.Store.Find("default")!.EntryBytes, 20_000 * 95, 20_000 * 100);
     }
 
     [Theory]
@@ -157,13 +155,13 @@ public sealed class CollectionStorageTests
     {
         using CommandRig primary = new();
         primary.Run(["RPUSH", "list", .. Enumerable.Range(0, 2000).Select(static i => $"{i,900}")]);
-        PagePool pool = new() { SlabsMost = 1 };
+        PagePool pool = new() { SlabsMost = 2 };
         using ShardStore replica = new(pool);
         replica.GetOrCreate(primary.Store.Find("default")!.Id, "default");
-        Stack<ulong> held = new([pool.Rent(PagePool.SmallestPageLog2)]);
-        while (pool.HasFree(PagePool.SmallestPageLog2))
-            held.Push(pool.Rent(PagePool.SmallestPageLog2));
-        for (int i = 0; i < 100; i++)
+        Stack<ulong> held = new([pool.Rent(NodeSlots.PageLog2)]);
+        while (pool.HasFree(NodeSlots.PageLog2))
+            held.Push(pool.Rent(NodeSlots.PageLog2));
+        for (int i = 0; i < 25; i++)
             pool.Return(held.Pop());
 
         Assert.ThrowsAny<OutOfMemoryException>(Apply);
@@ -180,97 +178,8 @@ public sealed class CollectionStorageTests
     {
         if (snapshot.Scan.Next(snapshot.Read, 1000, maxBytes))
             return false;
-        Assert.Equal(snapshot.Expected, snapshot.Read.Items);
+        Assert.Equal(snapshot.Expected, snapshot.Read.Entries.GetValueOrDefault("c", []));
         snapshot.Scan.Dispose();
         return true;
-    }
-
-    private static Items Read(Collection? collection)
-    {
-        Items items = [];
-        for (int rank = 0; rank < collection?.Count; rank++)
-            items.Add(Texts(collection[rank]));
-        return items;
-    }
-
-    private static (string, string) Texts(Item item) => (Encoding.Latin1.GetString(item.Key), Encoding.Latin1.GetString(item.Value));
-
-    private static byte[] Bytes(string text) => Encoding.Latin1.GetBytes(text);
-
-    private static string Digest(ShardStore store)
-    {
-        using ShardSnapshot snapshot = store.BeginSnapshot(store.LastVersion);
-        ContentDigest digest = new();
-        snapshot.Next(digest, int.MaxValue, int.MaxValue);
-        return digest.ToString();
-    }
-
-    /// <summary>Copies a store through the snapshot format, in small pieces.</summary>
-    private static ShardStore Reload(CommandRig rig)
-    {
-        ArrayBufferWriter<byte> payload = new();
-        Copier copier = new(new SnapshotWriter(payload), new ShardStore(new PagePool()));
-        copier.Writer.Begin(new SnapshotMetadata { Shard = 0, Lineage = "test", BasePosition = new LogPosition(1, 1), History = [] });
-        using (ShardSnapshot snapshot = rig.Store.BeginSnapshot(rig.Version))
-        {
-            while (snapshot.Next(copier, 1000, 3000))
-            {
-            }
-        }
-
-        copier.Writer.End();
-        payload.Write(new byte[8]);
-        using SnapshotReader reader = new(copier, new SnapshotReaderOptions { VerifyChecksums = false });
-        reader.Feed(payload.WrittenSpan);
-        reader.Complete();
-        return copier.Target;
-    }
-
-    private sealed class Collector : ISnapshotSink
-    {
-        public Items Items { get; } = [];
-
-        public void OnKeyspace(int id, string name)
-        {
-        }
-
-        public void OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs, ulong version) => Assert.Fail("A string was read.");
-
-        public void OnCollection(in CollectionPiece piece)
-        {
-            for (SpanReader items = new(piece.Items); items.Remaining > 0;)
-                Items.Add(Texts(Item.Read(ref items)));
-        }
-    }
-
-    private sealed record Copier(SnapshotWriter Writer, ShardStore Target) : ISnapshotSink, ISnapshotHandler
-    {
-        void ISnapshotSink.OnKeyspace(int id, string name) => Writer.BeginKeyspace(id, name);
-
-        void ISnapshotSink.OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs, ulong version) => Assert.Fail("A string was read.");
-
-        void ISnapshotSink.OnCollection(in CollectionPiece piece) => Writer.WriteCollection(piece);
-
-        void ISnapshotHandler.OnKeyspace(int database, string name) => Target.GetOrCreate(database, name);
-
-        void ISnapshotHandler.OnCollection(in CollectionPiece piece) => Target.Find("default")!.LoadPiece(piece);
-
-        void ISnapshotHandler.OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) => Assert.Fail("A string was loaded.");
-
-        void ISnapshotHandler.OnMetadata(SnapshotMetadata metadata)
-        {
-        }
-
-        void ISnapshotHandler.OnVersions(ReadOnlySpan<ulong> versions)
-        {
-        }
-
-        void ISnapshotHandler.OnExtra(string name, ReadOnlySpan<byte> value)
-        {
-        }
-
-        void ISnapshotHandler.OnEnd(SnapshotTotals totals)
-        {
-        }
     }
 }

@@ -194,7 +194,7 @@ public sealed class LargeValueTests : IDisposable
     [InlineData(false)]
     public void A_move_that_runs_out_of_memory_resumes_or_is_freed_with_its_copy(bool resumes)
     {
-        PagePool pool = new() { SlabsMost = 1 };
+        PagePool pool = new() { SlabsMost = 2 };
         ShardStore replica = new(pool);
         replica.GetOrCreate(0, "default");
         replica.GetOrCreate(1, "other");
