@@ -63,7 +63,11 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     public void The_packages_require_each_other_in_exactly_their_own_version()
     {
         XElement[] packages = [.. Directory.GetFiles(workshop.Packages, "*.nupkg").Select(Metadata)];
-        string version = Assert.Single(packages.Select(package => Text(package, "version")).Distinct());
+
+        // Grid.Journaling is a prerelease of the stable version, because the Orleans interfaces that it implements are alpha.
+        XElement prerelease = packages.Single(package => Text(package, "id") == "Grid.Journaling");
+        string version = Assert.Single(packages.Except([prerelease]).Select(package => Text(package, "version")).Distinct());
+        Assert.StartsWith($"{version}-alpha.", Text(prerelease, "version"), StringComparison.Ordinal);
         XElement[] dependencies = [.. packages.Descendants()
             .Where(element => element.Name.LocalName == "dependency")
             .Where(dependency => dependency.Attribute("id")!.Value.StartsWith("Grid.", StringComparison.Ordinal))];
