@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Storage;
@@ -164,6 +165,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     }
 
     /// <summary>Brings the draft up to date for a read. Returns it if it is the remote one.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private RemoteDraft? ApplyEdits()
     {
         transaction.NoteWork(1);
@@ -172,6 +174,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         return _remote;
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private void ApplyNewEdits()
     {
         for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)

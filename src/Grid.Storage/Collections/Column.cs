@@ -73,12 +73,27 @@ internal readonly ref struct Column
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> At(int index, scoped ref ColumnCursor cursor)
     {
+        if (!IsNear(index, cursor))
+        {
+            cursor.Offset += Distance(ref _start, cursor.Index, index);
+            cursor.Index = index;
+        }
+
+        return NearAt(index, ref cursor);
+    }
+
+    /// <summary>Returns whether a string can be read without adding up lengths.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool IsNear(int index, ColumnCursor cursor) => Format != Lengths || (uint)(index - cursor.Index) <= 1;
+
+    /// <summary>Returns a string that <see cref="IsNear"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public Span<byte> NearAt(int index, scoped ref ColumnCursor cursor)
+    {
         if (Format != Lengths)
             return IndexedAt(index);
-        if (index == cursor.Index + 1)
+        if (index != cursor.Index)
             cursor.Offset += LengthOf(cursor.Index);
-        else if (index != cursor.Index)
-            cursor.Offset += Distance(ref _start, cursor.Index, index);
         cursor.Index = index;
         return Slice(1 + _count + cursor.Offset, LengthOf(index));
     }

@@ -118,6 +118,7 @@ internal readonly unsafe struct Node(byte* start)
         + Blobs.GrowthOf(cell.BlobBytes, isIndexed: false);
 
     /// <summary>Inserts a copy of a cell, which must fit and must not refer to this node.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public void Insert(int index, in Cell cell)
     {
         int blob = cell.Blob;
@@ -131,6 +132,7 @@ internal readonly unsafe struct Node(byte* start)
         Header.Count++;
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public void Remove(int index, int count)
     {
         int length = Length;

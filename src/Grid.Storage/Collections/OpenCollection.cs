@@ -27,7 +27,7 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
     private readonly byte[] _handle = new byte[StoredCollection.TreeLength];
     private readonly ArrayBufferWriter<byte> _fieldKey = new();
     private Tree _tree;
-    private TreeReader _reader;
+    private TreeReader _reader = new(default, heap);
 
     public EntryType Type { get; private set; }
 
@@ -154,7 +154,7 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         if (IsTree)
         {
             editor.Apply(ref _tree, edit);
-            Use(_tree);
+            _reader.Reset(_tree);
         }
         else if (!TryApplyPacked(edit))
         {
@@ -196,7 +196,7 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         }
 
         editor.Append(ref _tree, piece.Items);
-        Use(_tree);
+        _reader.Reset(_tree);
     }
 
     /// <summary>Changes from a tree to a packed copy of its items if they allow that. The tree itself is not released.</summary>
@@ -239,7 +239,7 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
             _tree = editor.Create();
             IsTree = true;
             editor.Append(ref _tree, items.Span);
-            Use(_tree);
+            _reader.Reset(_tree);
             Prepare(edit);
             Apply(edit);
         }
@@ -258,6 +258,6 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
     private void Use(Tree tree)
     {
         _tree = tree;
-        _reader = new TreeReader(tree, heap);
+        _reader.Reset(tree);
     }
 }

@@ -51,14 +51,26 @@ internal sealed unsafe class PackedRows
     public ReadOnlySpan<byte> Stored => MemoryMarshal.CreateReadOnlySpan(ref Start, _length);
 
     /// <summary>The values as they are stored.</summary>
-    public Column Values => new(ref Unsafe.Add(ref Start, _valuesStart), Count);
+    public Column Values
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => new(ref Unsafe.Add(ref Start, _valuesStart), Count);
+    }
 
     /// <summary>The bytes after the columns, which edits of the rows preserve.</summary>
-    public ReadOnlySpan<byte> Tail => MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref Start, _length - TailLength), TailLength);
+    public ReadOnlySpan<byte> Tail
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref Start, _length - TailLength), TailLength);
+    }
 
     public int TailLength { get; private set; }
 
-    private Column Keys => new(ref Unsafe.Add(ref Start, StoredCollection.HeaderBytes), Count);
+    private Column Keys
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => new(ref Unsafe.Add(ref Start, StoredCollection.HeaderBytes), Count);
+    }
 
     private ref byte Start
     {
@@ -111,11 +123,15 @@ internal sealed unsafe class PackedRows
         TryWrite(rows, next, tail, checksSize: false);
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    /// <remarks>The common case makes no call, so it needs no stack frame.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public Item At(int row)
     {
-        ReadOnlySpan<byte> value = Values.At(row, ref _valueCursor);
-        return new Item(KeyAt(row), _hasNumericValues ? Decode(value, _hasNumericKeys ? Count + row : row) : value);
+        Column keys = Keys;
+        Column values = Values;
+        return !_hasNumericKeys && !_hasNumericValues && keys.IsNear(row, _keyCursor) && values.IsNear(row, _valueCursor)
+            ? new Item(keys.NearAt(row, ref _keyCursor), values.NearAt(row, ref _valueCursor))
+            : AtAnywhere(row);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -212,6 +228,13 @@ internal sealed unsafe class PackedRows
             Numerals.Encode(text, column.Add(numeralWidth));
         else
             column.Add(text);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private Item AtAnywhere(int row)
+    {
+        ReadOnlySpan<byte> value = Values.At(row, ref _valueCursor);
+        return new Item(KeyAt(row), _hasNumericValues ? Decode(value, _hasNumericKeys ? Count + row : row) : value);
     }
 
     private bool Fits(int rows, int bytes) =>

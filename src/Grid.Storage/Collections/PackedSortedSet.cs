@@ -48,7 +48,7 @@ internal sealed class PackedSortedSet(PackedRows rows)
     }
 
     /// <summary>Returns the member and score of an item of either kind, without building the item.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public ReadOnlySpan<byte> MemberAt(int rank, out double score)
     {
         int row = RowOf(rank);

@@ -66,16 +66,35 @@ internal static class ShortCopy
         nuint address = (nuint)Unsafe.AsPointer(ref destination);
         if (Unsafe.IsAddressLessThan(ref destination, ref source))
         {
-            for (nuint at = Step - (address % Step); at < lastAt; at += Step)
+            nuint at = Step - (address % Step);
+            for (; at + (3 * Step) < lastAt; at += 4 * Step)
+                MoveBlock(ref Unsafe.Add(ref source, at), ref Unsafe.Add(ref destination, at));
+            for (; at < lastAt; at += Step)
                 Vector256.LoadUnsafe(ref source, at).StoreUnsafe(ref destination, at);
         }
         else
         {
-            for (nint at = (nint)(lastAt - ((address + length) % Step)); at > 0; at -= Step)
+            nint at = (nint)(lastAt - ((address + length) % Step));
+            for (; at > 3 * Step; at -= 4 * Step)
+                MoveBlock(ref Unsafe.Add(ref source, at - (3 * Step)), ref Unsafe.Add(ref destination, at - (3 * Step)));
+            for (; at > 0; at -= Step)
                 Vector256.LoadUnsafe(ref source, (nuint)at).StoreUnsafe(ref destination, (nuint)at);
         }
 
         first.StoreUnsafe(ref destination);
         last.StoreUnsafe(ref destination, lastAt);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void MoveBlock(ref byte source, ref byte destination)
+    {
+        Vector256<byte> first = Vector256.LoadUnsafe(ref source);
+        Vector256<byte> second = Vector256.LoadUnsafe(ref source, Step);
+        Vector256<byte> third = Vector256.LoadUnsafe(ref source, 2 * Step);
+        Vector256<byte> fourth = Vector256.LoadUnsafe(ref source, 3 * Step);
+        first.StoreUnsafe(ref destination);
+        second.StoreUnsafe(ref destination, Step);
+        third.StoreUnsafe(ref destination, 2 * Step);
+        fourth.StoreUnsafe(ref destination, 3 * Step);
     }
 }

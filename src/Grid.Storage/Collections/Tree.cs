@@ -62,15 +62,34 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
         return isFound;
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    /// <summary>Makes the reader read another tree, or its tree after a change.</summary>
+    public void Reset(in Tree changed)
+    {
+        tree = changed;
+        _leafCount = 0;
+    }
+
+    /// <remarks>The common case makes no call, so it needs no stack frame.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public Item At(long rank)
+    {
+        if ((ulong)(rank - _leafRank) >= (ulong)_leafCount || _hasBlobs)
+            return AtAnywhere(rank);
+        int index = (int)(rank - _leafRank);
+        Column values = new(ref *_values, _leafCount);
+        return values.IsNear(index, _cursor)
+            ? new Item(new Column(ref *_keys, _leafCount).IndexedAt(index), values.NearAt(index, ref _cursor))
+            : AtAnywhere(rank);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private Item AtAnywhere(long rank)
     {
         if ((ulong)(rank - _leafRank) >= (ulong)_leafCount)
             Seek(rank);
         int index = (int)(rank - _leafRank);
-        if (_hasBlobs && _leaf.BlobAt(index) is not 0 and int blob)
-            return heap.Blobs[blob];
-        return new Item(new Column(ref *_keys, _leafCount).IndexedAt(index), new Column(ref *_values, _leafCount).At(index, ref _cursor));
+        int blob = _leaf.BlobAt(index);
+        return blob != 0 ? heap.Blobs[blob] : new Item(_leaf.Keys.IndexedAt(index), _leaf.Values.At(index, ref _cursor));
     }
 
     private void Seek(long rank)

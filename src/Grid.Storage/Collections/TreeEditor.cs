@@ -126,18 +126,18 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     {
         Descend(ref tree, rank);
         (Node leaf, int index) = _path[0];
-        bool isInline = leaf.BlobAt(index) == 0;
-        Span<byte> old = leaf.Values[index];
-        if (isInline && old.Length == value.Length)
-        {
-            value.CopyTo(old);
-            return;
-        }
+        if (leaf.BlobAt(index) == 0 && leaf.Values.LengthAt(index) == value.Length)
+            value.CopyTo(leaf.Values[index]);
+        else
+            Reinsert(ref tree, leaf, index, value);
+    }
 
+    private void Reinsert(ref Tree tree, Node leaf, int index, ReadOnlySpan<byte> value)
+    {
         // The removal overwrites an inline key. The span keeps the array of any other key alive.
         scoped ReadOnlySpan<byte> key = _blobs.KeyOf(leaf, index);
         Span<byte> copy = stackalloc byte[Cell.MaxKeyBytes];
-        if (isInline)
+        if (leaf.BlobAt(index) == 0)
         {
             key.CopyTo(copy);
             key = copy[..key.Length];
