@@ -20,7 +20,10 @@ public class WorkQueue
         ArgumentNullException.ThrowIfNull(grid);
         Validate(name, options);
         Name = name;
-        Store = new QueueStore(grid.GetKeyspace(KeyspaceName, new() { Durability = options.Durability }), name, grid.TimeProvider);
+
+        // The client's default read mode could return a stale lease or guard.
+        KeyspaceOptions calls = new() { Durability = options.Durability, ReadMode = ReadMode.Linearizable };
+        Store = new QueueStore(grid.GetKeyspace(KeyspaceName, calls), name, grid.TimeProvider);
     }
 
     /// <summary>Gets the queue's name.</summary>
@@ -67,9 +70,10 @@ public class WorkQueue
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(options.Serializer);
         if (name.Length > MaxNameLength || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or ':'))
-            throw new ArgumentException($"'{name}' is not a queue name. Use 1 to {MaxNameLength} ASCII letters, digits and . _ - :", nameof(name));
-        if (options.Durability is not (Durability.Replicated or Durability.Persisted))
-            throw new ArgumentException("A queue's durability must be Replicated or Persisted, so that a failover loses no job.", nameof(options));
+        {
+            throw new ArgumentException(
+                $"'{name}' is not a queue name. Use 1 to {MaxNameLength} ASCII letters, digits and . _ - :", nameof(name));
+        }
     }
 
     private static DeadLetter ToDeadLetter(GridStreamEntry<byte[]> entry)

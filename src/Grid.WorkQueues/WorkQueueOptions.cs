@@ -6,10 +6,8 @@ namespace Grid.WorkQueues;
 /// <summary>Options for the calls made through one queue object. Give producers and workers the same values.</summary>
 public sealed record WorkQueueOptions
 {
-    /// <summary>
-    /// The durability of writes: <see cref="Durability.Replicated"/> (the default) or <see cref="Durability.Persisted"/>.
-    /// </summary>
-    public Durability Durability { get; init; } = Durability.Replicated;
+    /// <summary>The durability of writes, or null (the default) for that of <see cref="GridClientOptions"/>.</summary>
+    public Durability? Durability { get; init; }
 
     /// <summary>The serializer of the jobs' values. The default is <see cref="GridJsonSerializer"/>.</summary>
     public IGridSerializer Serializer { get; init; } = GridJsonSerializer.Instance;

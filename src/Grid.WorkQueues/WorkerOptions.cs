@@ -13,7 +13,7 @@ public sealed record WorkerOptions
 
     /// <summary>
     /// The delay before the first retry, from zero to <see cref="MaxRetryDelay"/>. The default is 1 s. It doubles with each attempt, and
-    /// is shortened at random by up to a fifth.
+    /// is shortened at random by up to half.
     /// </summary>
     public TimeSpan RetryDelay { get; init; } = TimeSpan.FromSeconds(1);
 
@@ -44,14 +44,6 @@ public sealed record WorkerOptions
         CheckRange(VisibilityTimeout, TimeSpan.FromSeconds(1), Day, nameof(VisibilityTimeout));
         CheckRange(JobTimeout ?? Day, TimeSpan.FromMilliseconds(1), Day, nameof(JobTimeout));
         CheckRange(ShutdownTimeout, TimeSpan.Zero, Day, nameof(ShutdownTimeout));
-    }
-
-    /// <summary>Returns the delay after a failed attempt. The jitter separates the retries of jobs that failed together.</summary>
-    internal TimeSpan DelayAfter(int attempt)
-    {
-        double doubled = Math.ScaleB(RetryDelay.TotalMilliseconds, Math.Min(attempt - 1, 64));
-        double jitter = 1 - (Random.Shared.NextDouble() / 5);
-        return TimeSpan.FromMilliseconds(Math.Min(doubled, MaxRetryDelay.TotalMilliseconds) * jitter);
     }
 
     private static void CheckRange<T>(T value, T min, T max, string name)

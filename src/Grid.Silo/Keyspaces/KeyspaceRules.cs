@@ -72,6 +72,7 @@ internal static class KeyspaceRules
     {
         _ when keyspace.StartsWith("grid-queue:", StringComparison.Ordinal) => "a lost job never runs",
         _ when keyspace.StartsWith("orleans:journals:", StringComparison.Ordinal) => "a lost journal loses grain state or durable jobs",
+        _ when keyspace.StartsWith("orleans:streams:", StringComparison.Ordinal) => "a lost event or subscription is never delivered",
         _ => Lasting.GetValueOrDefault(keyspace),
     };
 }

@@ -99,7 +99,8 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         }
 
         throw new GridConflictException(
-            $"Dead letter {id} of queue '{name}' was not changed, because other callers kept changing its dead letters. Retry with fewer at a time.");
+            $"Dead letter {id} of queue '{name}' was not changed, because other callers kept changing the queue's dead letters. " +
+            "Retry with fewer concurrent calls.");
     }
 
     public async Task<WorkQueueStatus> GetStatusAsync(CancellationToken token)

@@ -74,6 +74,8 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
         Guid id = new(reader.ReadBytes(IdBytes), bigEndian: true);
         DateTimeOffset enqueuedAt = DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64());
         int attempts = reader.ReadInt32();
+        if (attempts is < 0 or int.MaxValue)
+            throw new FormatException($"Its number of attempts is {attempts}.");
         string traceParent = reader.ReadString();
         string traceState = reader.ReadString();
         string error = reader.ReadString();

@@ -4,19 +4,24 @@ namespace Grid.WorkQueues.Telemetry;
 
 internal static partial class WorkerLog
 {
-    [LoggerMessage(EventId = 6400, Level = LogLevel.Warning, Message = "Attempt {Attempt} of job {Job} in queue {Queue} failed; retrying in {Delay}.")]
+    [LoggerMessage(EventId = 6400, Level = LogLevel.Warning,
+        Message = "Attempt {Attempt} of job {Job} in queue {Queue} failed; retrying in {Delay}.")]
     public static partial void AttemptFailed(this ILogger logger, Exception error, int attempt, Guid job, string queue, TimeSpan delay);
 
-    [LoggerMessage(EventId = 6401, Level = LogLevel.Error, Message = "Job {Job} in queue {Queue} becomes a dead letter: {Reason}")]
+    [LoggerMessage(EventId = 6401, Level = LogLevel.Error,
+        Message = "Job {Job} in queue {Queue} becomes a dead letter: {Reason}")]
     public static partial void DeadLettered(this ILogger logger, Exception? error, Guid job, string queue, string reason);
 
-    [LoggerMessage(EventId = 6402, Level = LogLevel.Warning, Message = "A call of the worker of queue {Queue} failed; retrying.")]
+    [LoggerMessage(EventId = 6402, Level = LogLevel.Warning,
+        Message = "A call of the worker of queue {Queue} failed; retrying.")]
     public static partial void CallFailed(this ILogger logger, Exception error, string queue);
 
-    [LoggerMessage(EventId = 6403, Level = LogLevel.Warning, Message = "The worker of queue {Queue} lost its lease; {Jobs} jobs can run again.")]
+    [LoggerMessage(EventId = 6403, Level = LogLevel.Warning,
+        Message = "The worker of queue {Queue} lost its lease; {Jobs} jobs can run again.")]
     public static partial void LeaseLost(this ILogger logger, string queue, int jobs);
 
-    [LoggerMessage(EventId = 6404, Level = LogLevel.Warning, Message = "Recovered {Jobs} jobs of queue {Queue} from the lost worker {Worker}.")]
+    [LoggerMessage(EventId = 6404, Level = LogLevel.Warning,
+        Message = "Recovered {Jobs} jobs of queue {Queue} from the lost worker {Worker}.")]
     public static partial void Recovered(this ILogger logger, int jobs, string queue, string worker);
 
     [LoggerMessage(

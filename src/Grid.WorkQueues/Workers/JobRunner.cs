@@ -34,7 +34,8 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
         long start = context.Time.GetTimestamp();
         TimeSpan? limit = context.Options.JobTimeout;
         using CancellationTokenSource? timeout = limit is null ? null : new(limit.Value, context.Time);
-        using CancellationTokenSource? linked = timeout is null ? null : CancellationTokenSource.CreateLinkedTokenSource(interrupted, timeout.Token);
+        using CancellationTokenSource? linked =
+            timeout is null ? null : CancellationTokenSource.CreateLinkedTokenSource(interrupted, timeout.Token);
         CancellationToken token = linked?.Token ?? interrupted;
 
         // With a timeout, a handler that blocks its thread must not delay the outcome.
@@ -87,7 +88,7 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
             return new Settlement(entry, JobOutcome.DeadLettered, failed);
         }
 
-        TimeSpan delay = context.Options.DelayAfter(failed.Attempts);
+        TimeSpan delay = GridBackoff.GetDelay(failed.Attempts, context.Options.RetryDelay, context.Options.MaxRetryDelay);
         context.Logger.AttemptFailed(error, failed.Attempts, job.Id, context.Store.Name, delay);
         return new Settlement(entry, JobOutcome.Retried, failed, context.Time.GetUtcNow() + delay);
     }

@@ -50,8 +50,8 @@ internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
         if (!Array.Exists(groups, static group => group.Name == QueueStore.GroupName))
             return;
         GridConsumerInfo[] consumers = await Store.Group.GetConsumersAsync(default, token).ConfigureAwait(false);
-        bool[] isAlive = await Task.WhenAll(consumers.Select(consumer => Store.LeaseOf(consumer.Name).ExistsAsync(default, token).AsTask()))
-            .ConfigureAwait(false);
+        IEnumerable<Task<bool>> leases = consumers.Select(consumer => Store.LeaseOf(consumer.Name).ExistsAsync(default, token).AsTask());
+        bool[] isAlive = await Task.WhenAll(leases).ConfigureAwait(false);
         foreach (GridConsumerInfo lost in consumers.Where((_, index) => !isAlive[index]))
         {
             bool hasMore = true;
@@ -77,6 +77,7 @@ internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
         Settlement[] settlements = [.. pending.Value.Select(entry => SettleLost(entry, entry.Id.ToString() == ranAlone.Value.Value))];
         bool isLast = settlements.Length < QueueStore.MaxBatchJobs;
         GridBatch move = new();
+        move.RequireAbsent(Store.LeaseOf(consumer));
         Store.Settle(move, settlements);
         if (isLast)
         {

@@ -23,6 +23,10 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
     private readonly Queue<(StreamEntryId Entry, StoredJob Job)> _isolated = new();
 
     private StreamEntryId? _runningAlone;
+
+    /// <summary>Whether the entries that are pending for this lease may differ from <see cref="_held"/>.</summary>
+    private bool _isInDoubt;
+
     private volatile bool _mayHaveJobs = true;
     private volatile bool _isWatching;
     private CancellationToken _interrupted;
@@ -51,16 +55,16 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
 
     public void Dispose() => _wake.Dispose();
 
+    private static GridConsumerGroup<byte[]> GroupOf(GridStream<byte[]> jobs) => jobs.GetGroup(QueueStore.GroupName);
+
     private async Task ServeAsync(CancellationToken stopping, CancellationToken ended)
     {
-        bool isInDoubt = false;
         while (!ended.IsCancellationRequested && !lease.Lost.IsCancellationRequested)
         {
             try
             {
-                if (isInDoubt)
+                if (_isInDoubt)
                     await ReconcileAsync(ended).ConfigureAwait(false);
-                isInDoubt = false;
                 if (stopping.IsCancellationRequested && _held.Count == 0)
                 {
                     await lease.ReleaseAsync(ended).ConfigureAwait(false);
@@ -77,7 +81,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
             }
             catch (Exception error)
             {
-                isInDoubt = true;
+                _isInDoubt = true;
                 if (!lease.Lost.IsCancellationRequested)
                     await context.BackOffAsync(error, ended).ConfigureAwait(false);
             }
@@ -110,15 +114,17 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         if (wanted > 0)
         {
             _mayHaveJobs = false;
-            received = batch.Add(Store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).ReadAsync(lease.Name, wanted));
+            received = batch.Add(Store.Jobs, jobs => GroupOf(jobs).ReadAsync(lease.Name, wanted));
         }
 
         if (startsAlone)
             RecordIsolation(batch, _isolated.Peek().Entry);
+        GridBatchValue<GridPendingEntry[]>? pending = lease.IsRenewalDue ? ListPending(batch, _held.Count + wanted + 1) : null;
         await lease.ExecuteAsync(batch, token).ConfigureAwait(false);
         _sending.ForEach(OnSettled);
         _sending.Clear();
         Array.ForEach(received?.Value ?? [], OnReceived);
+        _isInDoubt = pending is not null && Array.Exists(pending.Value, entry => !_held.Contains(entry.Id));
         if (startsAlone)
         {
             (StreamEntryId entry, StoredJob job) = _isolated.Dequeue();
@@ -131,10 +137,17 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         return true;
     }
 
+    /// <summary>
+    /// A restart of all silos can undo settlements that were not persisted, without a failed call. Their jobs are then pending for a live
+    /// lease, so no other worker would recover them.
+    /// </summary>
+    private GridBatchValue<GridPendingEntry[]> ListPending(GridBatch batch, int count) =>
+        batch.Add(Store.Jobs, jobs => GroupOf(jobs).GetPendingAsync(lease.Name, count: count));
+
     private void RecordIsolation(GridBatch batch, StreamEntryId entry)
     {
         // The claim changes no owner. It marks the batch as one that drains the queue, which a memory limit admits.
-        batch.Add(Store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).ClaimAsync(lease.Name, TimeSpan.Zero, [entry]));
+        batch.Add(Store.Jobs, jobs => GroupOf(jobs).ClaimAsync(lease.Name, TimeSpan.Zero, [entry]));
         batch.Add(Store.Isolated, isolated => isolated.SetAsync(lease.Name, entry.ToString()));
     }
 
@@ -151,7 +164,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         {
             GridBatch batch = new();
             GridBatchValue<GridStreamEntry<byte[]>[]> page =
-                batch.Add(Store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).ReadPendingAsync(lease.Name, after, QueueStore.MaxBatchJobs));
+                batch.Add(Store.Jobs, jobs => GroupOf(jobs).ReadPendingAsync(lease.Name, after, QueueStore.MaxBatchJobs));
             await lease.ExecuteAsync(batch, token).ConfigureAwait(false);
             pending.UnionWith(page.Value.Select(static entry => entry.Id));
             unknown.AddRange(page.Value.Where(entry => !_held.Contains(entry.Id)));
@@ -163,18 +176,24 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         _sending.FindAll(settlement => !pending.Contains(settlement.Entry)).ForEach(OnSettled);
         _sending.RemoveAll(settlement => !pending.Contains(settlement.Entry));
         unknown.ForEach(OnReceived);
+        _isInDoubt = false;
         _mayHaveJobs = true;
     }
 
     private void OnReceived(GridStreamEntry<byte[]> entry)
     {
         _mayHaveJobs = true;
-        _held.Add(entry.Id);
+
+        // If the cluster has lost recent writes, it can deliver a running job again, or hold more jobs for the lease than it has slots.
+        if (!_held.Add(entry.Id))
+            return;
         StoredJob job = StoredJob.From(entry);
         if (job.IsIsolated)
             _isolated.Enqueue((entry.Id, job));
-        else
+        else if (runner.FreeSlots > 0)
             runner.Start(entry.Id, job, OnFinished, _interrupted);
+        else
+            OnFinished(new Settlement(entry.Id, JobOutcome.Requeued, job));
     }
 
     private void OnFinished(Settlement settlement)

@@ -1,4 +1,9 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
 using Grid.Client;
+using Grid.WorkQueues;
+using Grid.WorkQueues.Storage;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace Grid.Cluster.Tests.WorkQueues;
@@ -56,6 +61,25 @@ public sealed class WorkerTests : QueueTest
     }
 
     [Fact]
+    public async Task A_renewal_finds_the_jobs_that_are_pending_without_the_workers_knowledge()
+    {
+        await EnqueueAsync("running");
+        _ = StartWorker(new() { MaxConcurrency = 1 });
+        Attempt running = await NextAsync();
+
+        // This is the state after the cluster has lost a settlement.
+        await EnqueueAsync("forgotten");
+        string worker = Assert.Single(await Queue.Store.Group.GetConsumersAsync(cancellationToken: Token)).Name;
+        await Queue.Store.Group.ReadAsync(worker, cancellationToken: Token);
+        await UntilStatusAsync(running: 2);
+        Time.Advance(TimeSpan.FromSeconds(10));
+
+        await UntilStatusAsync(ready: 1, running: 1);
+        running.Outcome.SetResult();
+        Assert.Equal("forgotten", (await NextAsync()).Job.Value.To);
+    }
+
+    [Fact]
     public async Task Only_the_job_that_kills_its_worker_becomes_a_dead_letter()
     {
         await EnqueueAsync("before");
@@ -108,7 +132,40 @@ public sealed class WorkerTests : QueueTest
         await Until.OverAsync("the worker", worker);
         await UntilStatusAsync(ready: 2);
         GridStreamEntry<byte[]>[] entries = await Queue.Store.Jobs.RangeAsync(cancellationToken: Token);
-        Assert.All(entries, static entry => Assert.Equal(0, Grid.WorkQueues.Storage.StoredJob.From(entry).Attempts));
+        Assert.All(entries, static entry => Assert.Equal(0, StoredJob.From(entry).Attempts));
+    }
+
+    [Fact]
+    public async Task A_worker_counts_its_attempts_by_outcome()
+    {
+        await using ServiceProvider services = new ServiceCollection().AddMetrics().BuildServiceProvider();
+        IMeterFactory meters = services.GetRequiredService<IMeterFactory>();
+        ConcurrentQueue<string> counted = new();
+        using MeterListener listener = new();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Meter.Scope == meters)
+                listener.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>((instrument, count, tags, _) => counted.Enqueue($"{instrument.Name} {tags[1].Value} {count}"));
+        listener.Start();
+        foreach (string to in (string[])["ada", "failing", "rejected"])
+            await EnqueueAsync(to);
+
+        Task worker = Store.GetWorkQueue<Mail>(Queue.Name, new() { MeterFactory = meters }).RunWorkerAsync(
+            static (job, _) => job.Value.To switch
+            {
+                "failing" => throw new IOException(),
+                "rejected" => throw new JobRejectedException("No."),
+                _ => Task.CompletedTask,
+            },
+            stoppingToken: Stopping.Token);
+        await UntilStatusAsync(delayed: 1, dead: 1);
+        await Stopping.CancelAsync();
+        await Until.OverAsync("the worker", worker);
+
+        Assert.Equal(
+            ["grid.queue.attempts completed 1", "grid.queue.attempts dead_lettered 1", "grid.queue.attempts retried 1"], counted.Order());
     }
 
     private async Task<GridHash<string, string>> GetLeaseAsync() =>
