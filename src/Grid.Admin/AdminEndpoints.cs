@@ -1,4 +1,5 @@
 using Grid.Admin.Data;
+using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Silo;
@@ -18,7 +19,7 @@ internal static class AdminEndpoints
     /// <param name="site">Describes the silo that serves the page.</param>
     /// <param name="cluster">Returns the operator grain, or null while the cluster is unavailable.</param>
     /// <param name="links">Returns the grain that controls the links, while the cluster is available.</param>
-    /// <param name="grid">Returns the silo's client, for the data browser.</param>
+    /// <param name="grid">Returns the silo's client, for the queues and the data browser.</param>
     /// <param name="recovery">Recovers from a permanent loss.</param>
     /// <param name="actionFilter">Decides whether an action may run.</param>
     /// <param name="logger">Logs the actions.</param>
@@ -31,6 +32,7 @@ internal static class AdminEndpoints
         routes.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(api.Dispose);
         AdminAssets.Map(routes);
         api.Map(routes);
+        QueueApi.Map(routes, api, grid);
         RouteGroupBuilder actions = new AdminActions(api, logger).Map(routes).AddEndpointFilter(actionFilter);
         new DataApi(site.DataAccess, () => cluster() is null ? null : grid(), TimeProvider.System, logger).Map(actions, api);
         return actions;

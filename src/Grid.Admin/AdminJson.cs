@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Grid.Admin.Data;
+using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Silo;
@@ -14,6 +15,8 @@ namespace Grid.Admin;
 [JsonSerializable(typeof(EventPage))]
 [JsonSerializable(typeof(KeyspacePage))]
 [JsonSerializable(typeof(TransactionReport))]
+[JsonSerializable(typeof(QueueReport[]))]
+[JsonSerializable(typeof(DeadLetterPage))]
 [JsonSerializable(typeof(DataRequest))]
 [JsonSerializable(typeof(SearchResult))]
 [JsonSerializable(typeof(ShownEntry))]

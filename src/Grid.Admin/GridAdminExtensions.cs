@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Silo;
@@ -70,5 +71,16 @@ public static class GridAdminExtensions
         if (options.ActionPolicy is { } policy)
             actions.RequireAuthorization(new ActionPolicyAttribute(policy));
         return page;
+    }
+
+    /// <summary>
+    /// Makes this silo report the lag, the age of the oldest item and the dead letters of work queues and durable streams, on the meter
+    /// <c>Grid</c>. Call it on every silo, because each reports the queues in its own shards. <c>grid serve</c> always reports them.
+    /// </summary>
+    /// <param name="services">The services of an application that hosts a silo.</param>
+    public static IServiceCollection AddGridQueueMetrics(this IServiceCollection services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        return services.AddHostedService<SiloQueueMetrics>();
     }
 }

@@ -1,3 +1,4 @@
+using Grid.Admin.Queues;
 using Grid.Client.Contracts.Operator;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
@@ -34,6 +35,9 @@ internal sealed record Overview
     public required IReadOnlyList<ShardView> Shards { get; init; }
 
     public required IReadOnlyList<KeyspaceReport> Keyspaces { get; init; }
+
+    /// <summary>Whether a keyspace belongs to a queue. Only then does the page ask for the queues' status.</summary>
+    public bool HasQueues => QueueName.Among(Keyspaces).Length > 0;
 
     /// <summary>The keyspaces that have settings.</summary>
     public required IReadOnlyList<LimitedKeyspace> Limited { get; init; }

@@ -10,6 +10,7 @@ using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Init;
 using Grid.Server.Commands.Operations;
 using Grid.Server.Commands.Queries;
+using Grid.Server.Commands.Queues;
 using Grid.Server.Commands.Status;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Commands.Users;
@@ -98,6 +99,7 @@ internal static class GridCommand
         RestoreCommand.Create(),
         FollowCommand.Create(),
         TransactionsCommand.Create(),
+        QueueCommand.Create(),
         DigestCommand.Create(),
         DoctorCommand.Create(),
         DropCommand.Create(),

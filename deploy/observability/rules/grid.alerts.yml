@@ -192,6 +192,36 @@ groups:
           description: "The link has been over 30 s behind for two minutes. A forced promotion would lose these changes. Run 'grid follow status'."
           runbook_url: deploy/README.md#gridfollowerlagging
 
+      - alert: GridQueueStalled
+        expr: max by (job, grid_queue_kind, grid_queue) (grid_queue_oldest_age_seconds) > 600 and max by (job, grid_queue_kind, grid_queue) (grid_queue_lag) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.grid_queue }} has an item that is over 10 minutes old"
+          description: "Jobs or events are waiting, and the oldest is not being processed. Its consumers are stopped, stuck or too slow. Run 'grid queue list'."
+          runbook_url: deploy/README.md#gridqueuestalled
+
+      - alert: GridQueueLagGrowing
+        expr: max by (job, grid_queue_kind, grid_queue) (grid_queue_lag) > 10000 and max by (job, grid_queue_kind, grid_queue) (grid_queue_lag) > max by (job, grid_queue_kind, grid_queue) (grid_queue_lag offset 5m)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The lag of queue {{ $labels.grid_queue }} keeps growing"
+          description: "More than 10,000 jobs or events are waiting, and their number has grown for 10 minutes. They use the silos' memory. Run 'grid queue list'."
+          runbook_url: deploy/README.md#gridqueuelaggrowing
+
+      - alert: GridQueueDeadLetters
+        expr: max by (job, grid_queue_kind, grid_queue) (grid_queue_dead_letters) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.grid_queue }} has dead letters"
+          description: "Jobs or events have failed permanently, and stay until they are replayed or discarded. Run 'grid queue dead-letters'."
+          runbook_url: deploy/README.md#gridqueuedeadletters
+
       - alert: GridOperationsFailing
         expr: job:grid_operations_failed:ratio_rate5m > 0.01
         for: 5m

@@ -33,6 +33,9 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         Write("add", static editor => editor.AddAsync());
         Write("change", static editor => editor.ChangeAsync());
         Write("expire", static editor => editor.ExpireAsync());
+        DeadLetters("dead-letters", AdminDataAccess.Read, json.DeadLetterPage, static letters => letters.ListAsync());
+        DeadLetters("replay", AdminDataAccess.Write, json.ActionAnswer, static letters => letters.ReplayAsync());
+        DeadLetters("discard", AdminDataAccess.Write, json.ActionAnswer, static letters => letters.DiscardAsync());
         actions.MapPost("/data/transactions", (Delegate)ReadTransactionsAsync);
 
         async Task<IResult> ReadTransactionsAsync(HttpContext context)
@@ -46,6 +49,10 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
 
         void Read<T>(string name, JsonTypeInfo<T> type, Handler<T> read) => Post(actions, name, AdminDataAccess.Read, type, read);
 
+        void DeadLetters<T>(string name, AdminDataAccess needed, JsonTypeInfo<T> type, Func<DeadLetterEditor, Task<T>> run) =>
+            Post(actions, name, needed, type, (_, request, token) =>
+                run(new DeadLetterEditor(grid() ?? throw new GridUnavailableException("The silo has left the cluster."), request, token)));
+
         void Write(string name, Func<EntryEditor, Task> edit) =>
             Post(actions, name, AdminDataAccess.Write, json.ActionAnswer, async (keyspace, request, token) =>
             {
@@ -56,6 +63,15 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
 
     private static IResult Forbidden(AdminDataAccess needed) =>
         AdminApi.Error(StatusCodes.Status403Forbidden, $"this needs {needed} in Admin:DataAccess or GridAdminOptions.DataAccess");
+
+    /// <summary>Returns the key and the dead letter that a request names, escaped so that they cannot forge a line of the log.</summary>
+    private static IEnumerable<JsonEncodedText> LoggedNames(DataRequest request)
+    {
+        if (request.Key is not null)
+            yield return JsonEncodedText.Encode(ShownBytes.Of(request.Key).Text);
+        if (request.Id is not null)
+            yield return JsonEncodedText.Encode(request.Id);
+    }
 
     private static string UserOf(HttpContext context) => context.User.Identity?.Name ?? "the admin token";
 
@@ -89,7 +105,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
             DataRequest request = await JsonSerializer.DeserializeAsync(context.Request.Body, AdminJson.Default.DataRequest, context.RequestAborted)
                 ?? throw new FormatException("the request is empty");
             IKeyspace keyspace = started.GetKeyspace(request.Keyspace ?? "");
-            string key = JsonEncodedText.Encode(ShownBytes.Of(request.Key).Text).ToString();
+            string key = string.Join(' ', LoggedNames(request));
             string user = UserOf(context);
             LogAccess(context.Request.Path, user, context.Connection.RemoteIpAddress, keyspace.Name, key);
             return AdminApi.Json(await handle(keyspace, request, context.RequestAborted), type);

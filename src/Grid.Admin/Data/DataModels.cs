@@ -32,6 +32,9 @@ internal sealed record DataRequest
 
     public byte[]? Key { get; init; }
 
+    /// <summary>The ID of a dead letter.</summary>
+    public string? Id { get; init; }
+
     /// <summary>For a change, the version that the entry must still have.</summary>
     public string? Version { get; init; }
 

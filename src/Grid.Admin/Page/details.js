@@ -5,6 +5,7 @@ import { progress } from "./cluster.js";
 import { state } from "./data.js";
 import { h } from "./dom.js";
 import { events } from "./events.js";
+import { queues } from "./queues.js";
 import { address, bytes, count, seconds, short } from "./text.js";
 
 export function shard(number, redraw) {
@@ -71,6 +72,7 @@ export function keyspace(name, browser, redraw) {
       tile("Expired", count(one.expired), "since the silos started"),
       limited ? tile("Limits", limits(limited), `${limited.eviction === "None" ? "no eviction" : `evicts ${limited.eviction}`}, set by ${limited.settingsVersion ? "the cluster" : "configuration"}`) : null,
       limited?.timeToLive || limited?.idleTime ? tile("Expiry", times(limited), limited.timeToLive ? "for entries written without a time to live" : "") : null),
+    queues(name, redraw),
     browser,
     h("section", { key: "curves", class: "charts", "aria-label": "Since this page was opened" },
       chart({ title: "Operations per second", now: Date.parse(overview.time), redraw, format: short, filled: true, series: [

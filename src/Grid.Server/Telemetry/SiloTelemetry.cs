@@ -1,4 +1,5 @@
 using System.Reflection;
+using Grid.Admin;
 using Grid.Server.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -26,6 +27,7 @@ internal static class SiloTelemetry
         bool scraped = MetricsEndpoint.IsServed(settings.Telemetry, variables) && settings.HttpPort != 0;
         if (scraped || variables.Exports(OtelVariables.Signal.Metrics))
         {
+            builder.Services.AddGridQueueMetrics();
             telemetry.WithMetrics(metrics =>
             {
                 metrics.AddGridInstrumentation().AddMeter(Meters);

@@ -40,6 +40,7 @@ public sealed class AdminPageTests
         await using Browser browser = await Browser.StartAsync(home.Sub("browser"));
         await ActAsync(cluster, browser);
         await DataBrowserSteps.RunAsync(cluster, browser, Page(cluster, 0, "keyspaces/browsed"), Token);
+        await QueuePageSteps.RunAsync(cluster.Grid, browser);
         Assert.Equal(HttpStatusCode.Unauthorized, await PostAsync(cluster, "data/search", """{"keyspace":"browsed"}""", null));
         await FillAsync(cluster);
         await browser.GoAsync(Page(cluster, 0));

@@ -6,6 +6,7 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
 using Grid.Server.Clusters;
+using Grid.WorkQueues;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -75,6 +76,7 @@ public sealed class ObservedCluster : IAsyncLifetime
             _processes.Add(StartSilo(i));
         await StartClientAsync();
         await UntilHealthyAsync();
+        await _connection!.Grid.GetWorkQueue<string>("observed").EnqueueAsync("waiting");
         Prometheus = await PrometheusServer.StartAsync(_home.Sub("prometheus"), new Dictionary<string, string[]>
         {
             ["grid"] = [.. Enumerable.Range(0, Silos).Select(i => $"127.0.0.1:{HttpPort(i)}")],

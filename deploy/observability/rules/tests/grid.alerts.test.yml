@@ -913,3 +913,102 @@ tests:
       - eval_time: 12m
         alertname: GridRecordKeeperAway
         exp_alerts: []
+
+  - name: GridQueueStalled fires
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_oldest_age_seconds{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '700+60x30'
+      - series: 'grid_queue_oldest_age_seconds{job="grid", instance="b:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '700+60x30'
+      - series: 'grid_queue_lag{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '3x30'
+      - series: 'grid_queue_lag{job="grid", instance="b:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '3x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridQueueStalled
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_queue: "mail"
+              grid_queue_kind: "stream"
+            exp_annotations:
+              summary: "Queue mail has an item that is over 10 minutes old"
+              description: "Jobs or events are waiting, and the oldest is not being processed. Its consumers are stopped, stuck or too slow. Run 'grid queue list'."
+              runbook_url: "deploy/README.md#gridqueuestalled"
+
+  - name: GridQueueStalled is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_oldest_age_seconds{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '700+60x30'
+      - series: 'grid_queue_lag{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '0x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridQueueStalled
+        exp_alerts: []
+
+  - name: GridQueueLagGrowing fires
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_lag{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '20000+1000x30'
+      - series: 'grid_queue_lag{job="grid", instance="b:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '20000+1000x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridQueueLagGrowing
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_queue: "mail"
+              grid_queue_kind: "stream"
+            exp_annotations:
+              summary: "The lag of queue mail keeps growing"
+              description: "More than 10,000 jobs or events are waiting, and their number has grown for 10 minutes. They use the silos' memory. Run 'grid queue list'."
+              runbook_url: "deploy/README.md#gridqueuelaggrowing"
+
+  - name: GridQueueLagGrowing is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_lag{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '90000-1000x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridQueueLagGrowing
+        exp_alerts: []
+
+  - name: GridQueueDeadLetters fires
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_dead_letters{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '2x30'
+      - series: 'grid_queue_dead_letters{job="grid", instance="b:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '2x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridQueueDeadLetters
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_queue: "mail"
+              grid_queue_kind: "stream"
+            exp_annotations:
+              summary: "Queue mail has dead letters"
+              description: "Jobs or events have failed permanently, and stay until they are replayed or discarded. Run 'grid queue dead-letters'."
+              runbook_url: "deploy/README.md#gridqueuedeadletters"
+
+  - name: GridQueueDeadLetters is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_dead_letters{job="grid", instance="a:8080", grid_queue="mail", grid_queue_kind="stream"}'
+        values: '2x10 0x20'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridQueueDeadLetters
+        exp_alerts: []

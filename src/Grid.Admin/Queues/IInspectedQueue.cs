@@ -1,0 +1,35 @@
+using Grid.Client;
+
+namespace Grid.Admin.Queues;
+
+/// <summary>A work queue or a durable stream provider, as the admin page, the metrics and <c>grid queue</c> use it.</summary>
+internal interface IInspectedQueue
+{
+    Task<QueueStatus> GetStatusAsync(CancellationToken token);
+
+    /// <summary>Lists at most <paramref name="count"/> dead letters, up to 200, oldest first. The default ID is the start.</summary>
+    Task<IReadOnlyList<QueueDeadLetter>> GetDeadLettersAsync(StreamEntryId after, int count, CancellationToken token);
+
+    /// <summary>Has a dead letter delivered again. Returns false if it does not exist.</summary>
+    Task<bool> ReplayAsync(StreamEntryId id, CancellationToken token);
+
+    /// <summary>Deletes a dead letter. Returns false if it does not exist.</summary>
+    Task<bool> DiscardAsync(StreamEntryId id, CancellationToken token);
+}
+
+/// <summary>The contents of a queue at one moment.</summary>
+/// <param name="Lag">The jobs that wait for a worker, or the events that are not delivered yet.</param>
+/// <param name="OldestAgeSeconds">The age of the oldest unfinished job or event, or zero if there is none.</param>
+/// <param name="DeadLetters">The number of dead letters.</param>
+/// <param name="Running">For a work queue, the jobs that workers hold.</param>
+/// <param name="Delayed">For a work queue, the jobs that are not due yet.</param>
+internal sealed record QueueStatus(long Lag, double OldestAgeSeconds, long DeadLetters, long? Running = null, long? Delayed = null);
+
+/// <summary>A job or event that is not delivered again until it is replayed. The subject, the error and the payload are user data.</summary>
+/// <param name="Id">The ID by which to replay or discard it, or to continue a listing.</param>
+/// <param name="FailedAt">The time at which it became a dead letter.</param>
+/// <param name="Subject">The job's ID, or the event's stream.</param>
+/// <param name="Error">The reason why its last delivery failed.</param>
+/// <param name="Payload">The serialized value.</param>
+internal sealed record QueueDeadLetter(
+    StreamEntryId Id, DateTimeOffset FailedAt, string Subject, string Error, ReadOnlyMemory<byte> Payload);

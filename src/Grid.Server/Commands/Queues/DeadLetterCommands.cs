@@ -1,0 +1,170 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Grid.Admin.Queues;
+using Grid.Client;
+using Grid.Client.Serialization;
+using Grid.Server.Commands.Entries;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Queues;
+
+/// <summary>The subcommands of <c>grid queue</c> that list, replay and discard dead letters.</summary>
+internal static class DeadLetterCommands
+{
+    private const int PageSize = 100;
+    private const int MaxShownPayloadBytes = 200;
+
+    public static Command List()
+    {
+        QueueOptions options = new();
+        Option<StreamEntryId> after = new("--after")
+        {
+            Description = "Start after this dead letter.",
+            HelpName = "ID",
+            CustomParser = static result => ParseIds(result).FirstOrDefault(),
+        };
+        Option<int> limit = new("--limit") { Description = "The maximum number to list.", HelpName = "N", DefaultValueFactory = _ => PageSize };
+        Command command = new("dead-letters", "List a queue's dead letters: ID, time, job or stream, error and payload.") { after, limit };
+        options.AddTo(command);
+        limit.Validators.Add(result =>
+        {
+            if (result.Tokens is [var token] && int.TryParse(token.Value, out int value) && value < 1)
+                result.AddError("--limit must be at least 1.");
+        });
+        command.SetAction((parsed, cancellation) => options.RunAsync(parsed, async (cluster, name) =>
+        {
+            IInspectedQueue queue = name!.Value.Open(cluster.Grid);
+            int listed = 0;
+            StreamEntryId last = default;
+            await foreach (QueueDeadLetter letter in ReadAsync(queue, parsed.GetValue(after), parsed.GetValue(limit) + 1L, cancellation))
+            {
+                if (listed++ == parsed.GetValue(limit))
+                {
+                    Terminal.Note($"there are more dead letters. Continue with --after {last}, or raise --limit.");
+                    break;
+                }
+
+                Print(letter, parsed.GetValue(options.Json));
+                last = letter.Id;
+            }
+
+            if (listed == 0)
+                await QueueOptions.RequireDataAsync(cluster.Grid, name.Value, cancellation);
+            return ExitCode.Done;
+        }, cancellation));
+        return command;
+    }
+
+    public static Command Replay() =>
+        Change(new("replay", "Have dead letters delivered again."), "Replayed", static (queue, id, token) => queue.ReplayAsync(id, token));
+
+    public static Command Discard() =>
+        Change(new("discard", "Delete dead letters permanently."), "Discarded", static (queue, id, token) => queue.DiscardAsync(id, token));
+
+    /// <summary>Makes user text safe for one line of a terminal.</summary>
+    public static string Escape(string text) => EntryText.Line(Encoding.UTF8.GetBytes(text));
+
+    private static Command Change(Command command, string done, Func<IInspectedQueue, StreamEntryId, CancellationToken, Task<bool>> change)
+    {
+        QueueOptions options = new();
+        Argument<StreamEntryId[]> ids = new("ID")
+        {
+            Description = "The dead letters' IDs.",
+            Arity = ArgumentArity.ZeroOrMore,
+            CustomParser = ParseIds,
+        };
+        Option<bool> all = new("--all") { Description = "Select all dead letters that the queue has now." };
+        options.AddTo(command);
+        command.Add(ids);
+        command.Add(all);
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(all) == (result.GetResult(ids)?.Tokens.Count > 0))
+                result.AddError("Specify either the IDs of dead letters or --all.");
+        });
+        command.SetAction((parsed, cancellation) => options.RunAsync(parsed, async (cluster, name) =>
+        {
+            IInspectedQueue queue = name!.Value.Open(cluster.Grid);
+            StreamEntryId[] selected = parsed.GetValue(all) ? await ListIdsAsync(queue, cancellation) : parsed.GetValue(ids)!;
+            if (selected.Length == 0)
+                await QueueOptions.RequireDataAsync(cluster.Grid, name.Value, cancellation);
+            List<string> problems = [];
+            foreach (StreamEntryId id in selected)
+            {
+                try
+                {
+                    if (!await change(queue, id, cancellation))
+                        problems.Add($"dead letter {id} does not exist. It may already have been replayed or discarded.");
+                }
+                catch (GridConflictException refused)
+                {
+                    problems.Add(Escape(refused.Message));
+                }
+            }
+
+            int changed = selected.Length - problems.Count;
+            if (parsed.GetValue(options.Json))
+                Terminal.WriteJson(new { Changed = changed, Problems = problems });
+            else
+                Console.Out.WriteLine($"{done} {Amounts.Count(changed)} dead letter{(changed == 1 ? "" : "s")}.");
+            problems.ForEach(Terminal.Note);
+            return problems.Count == 0 ? ExitCode.Done : ExitCode.No;
+        }, cancellation));
+        return command;
+    }
+
+    private static StreamEntryId[] ParseIds(ArgumentResult result)
+    {
+        List<StreamEntryId> ids = [];
+        foreach (string text in result.Tokens.Select(static token => token.Value).Distinct())
+        {
+            if (StreamEntryId.TryParse(text, out StreamEntryId id))
+                ids.Add(id);
+            else
+                result.AddError($"'{text}' is not the ID of a dead letter. 'grid queue dead-letters' lists them in its first column.");
+        }
+
+        return [.. ids];
+    }
+
+    /// <summary>Lists the IDs before the first change, because a replayed item that fails again would otherwise be replayed forever.</summary>
+    private static async Task<StreamEntryId[]> ListIdsAsync(IInspectedQueue queue, CancellationToken cancellation)
+    {
+        QueueStatus status = await queue.GetStatusAsync(cancellation);
+        return await ReadAsync(queue, after: default, status.DeadLetters, cancellation).Select(static one => one.Id).ToArrayAsync(cancellation);
+    }
+
+    private static async IAsyncEnumerable<QueueDeadLetter> ReadAsync(
+        IInspectedQueue queue, StreamEntryId after, long limit, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (long left = limit; left > 0;)
+        {
+            IReadOnlyList<QueueDeadLetter> page = await queue.GetDeadLettersAsync(after, (int)Math.Min(left, PageSize), cancellation);
+            if (page.Count == 0)
+                yield break;
+            foreach (QueueDeadLetter letter in page)
+                yield return letter;
+            left -= page.Count;
+            after = page[^1].Id;
+        }
+    }
+
+    private static void Print(QueueDeadLetter letter, bool json)
+    {
+        ReadOnlySpan<byte> payload = letter.Payload.Span;
+        if (json)
+        {
+            string? text = StoredText.TryText(payload);
+            string? base64 = text is null ? Convert.ToBase64String(payload) : null;
+            Terminal.WriteJson(
+                new { Id = $"{letter.Id}", letter.FailedAt, letter.Subject, letter.Error, Payload = text, PayloadBase64 = base64 },
+                oneLine: true);
+            return;
+        }
+
+        string shown = payload.Length > MaxShownPayloadBytes ? $"{EntryText.Line(payload[..MaxShownPayloadBytes])}…" : EntryText.Line(payload);
+        Console.Out.WriteLine($"{letter.Id}\t{letter.FailedAt.UtcDateTime:s}Z\t{Escape(letter.Subject)}\t{Escape(letter.Error)}\t{shown}");
+    }
+}

@@ -1,0 +1,72 @@
+using System.CommandLine;
+using Grid.Admin.Queues;
+using Grid.Client.Contracts.Operator;
+using Grid.Server.Clusters;
+using Grid.Server.Terminals;
+using Spectre.Console;
+
+namespace Grid.Server.Commands.Queues;
+
+/// <summary><c>grid queue</c>: inspects work queues and durable streams, and manages their dead letters.</summary>
+internal static class QueueCommand
+{
+    public static Command Create() => new("queue", "Inspect work queues and durable streams, and replay their dead letters.")
+    {
+        List(),
+        DeadLetterCommands.List(),
+        DeadLetterCommands.Replay(),
+        DeadLetterCommands.Discard(),
+    };
+
+    private static Command List()
+    {
+        QueueOptions options = new(isNameOptional: true);
+        Command command = new("list", "Show the lag, the age of the oldest item and the dead letters of all queues, or of one.");
+        options.AddTo(command);
+        command.SetAction((parsed, cancellation) => options.RunAsync(parsed, async (cluster, named) =>
+        {
+            QueueName[] queues = named is { } one ? [one] : await FindAllAsync(cluster, cancellation);
+            QueueReport[] reports = await QueueReport.ReadAsync(cluster.Grid, queues, cluster.Plan.Timeout, cancellation);
+            if (named is not null && reports[0].Status is { Lag: 0, DeadLetters: 0, Running: null or 0, Delayed: null or 0 })
+                await QueueOptions.RequireDataAsync(cluster.Grid, named.Value, cancellation);
+            if (parsed.GetValue(options.Json))
+                Terminal.WriteJson(reports);
+            else
+                Show(reports);
+            QueueReport[] failed = Array.FindAll(reports, static report => report.Error is not null);
+            foreach (QueueReport report in failed)
+                Terminal.Note($"cannot read {report.Keyspace}: {DeadLetterCommands.Escape(report.Error!)}");
+            return failed.Length == 0 ? ExitCode.Done : ExitCode.Failed;
+        }, cancellation));
+        return command;
+    }
+
+    private static async Task<QueueName[]> FindAllAsync(ClusterConnection cluster, CancellationToken cancellation)
+    {
+        KeyspacePage page = await OperatorCalls.ReadAsync(() => cluster.Operator.GetKeyspacesAsync(null), cancellation);
+        foreach (string silo in page.Silent)
+            Terminal.Note($"warning: silo {silo} did not respond, so queues may be missing.");
+        return QueueName.Among(page.Keyspaces);
+    }
+
+    private static void Show(QueueReport[] reports)
+    {
+        if (reports.Length == 0)
+        {
+            Terminal.Out.WriteLine("The cluster has no work queues or durable streams.");
+            return;
+        }
+
+        Table table = new Table().Border(TableBorder.Simple).AddColumns("Name", "Kind", "Lag", "Oldest", "Running", "Delayed", "Dead letters");
+        foreach ((string kind, string name, _, QueueStatus? status, _) in reports)
+        {
+            string age = status is { OldestAgeSeconds: > 0 } ? Amounts.Seconds(TimeSpan.FromSeconds(status.OldestAgeSeconds)) : "-";
+            table.AddRow(
+                Markup.Escape(name), kind, Count(status?.Lag), age, Count(status?.Running), Count(status?.Delayed), Count(status?.DeadLetters));
+        }
+
+        Terminal.Out.Write(table);
+
+        static string Count(long? count) => count is null ? "-" : Amounts.Count(count.Value);
+    }
+}
