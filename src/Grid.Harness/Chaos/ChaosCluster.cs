@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Networks;
 using Grid.Harness.Processes;
 using Grid.Server;
@@ -43,6 +44,9 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <summary>Returns a silo's endpoint for Redis clients.</summary>
     public static IPEndPoint RespEndpointOf(int silo) => new(ChaosNetwork.AddressOf(silo), RespPort);
 
+    /// <summary>Returns the directory in which the silos record the events and jobs that they receive.</summary>
+    public static string DeliveriesOf(ChaosOptions options) => Path.Combine(DataOf(options), "deliveries");
+
     /// <summary>The number of silos.</summary>
     public int Count => _silos.Length;
 
@@ -52,6 +56,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         // Delete the data of an earlier run, which would appear as values that no client wrote.
         if (Directory.Exists(DataOf(options)))
             Directory.Delete(DataOf(options), recursive: true);
+        Directory.CreateDirectory(DeliveriesOf(options));
         ChaosCluster cluster = new(network, options, options.Provider == MetadataStore.Redis ? await StartStoreAsync(network, options, cancellation) : null);
         try
         {
@@ -165,8 +170,13 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     private string LogOf(int silo) => Path.Combine(_options.Folder, NameOf(silo) + ".log");
 
+    private string[] Consumers(int silo) => _options.Messages == 0
+        ? []
+        : [ConsumerSettings.OptionName, new ConsumerSettings(silo, _options.MessageDurability, DeliveriesOf(_options)).ToString()];
+
     private string[] Settings(int silo) =>
     [
+        .. Consumers(silo),
         "--set", $"Clustering:Provider={_options.Provider}",
         "--set", $"Clustering:ConnectionString={StoreConnection}",
         "--set", $"Clustering:Silos={string.Join(',', Enumerable.Range(0, Count).Select(static one => ChaosNetwork.AddressOf(one)))}",

@@ -26,7 +26,7 @@ internal static class ChaosCommand
         Option<string?> plan = new("--plan") { Description = "An alternative to --rounds: a JSON array of rounds. Each can override seed, seconds, count, faults, overlap, durability and mustLose.", HelpName = "FILE" };
         Option<int?> seed = new("--seed") { Description = "The random seed. Default: a new seed, which is printed." };
         Option<bool> overlap = new("--overlap") { Description = "Inject up to three faults at once, without waiting for the cluster to recover." };
-        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge, and KillMost only with --durability Persisted.", AllowMultipleArgumentsPerToken = true };
+        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge and Rolling, and KillMost only with --durability Persisted.", AllowMultipleArgumentsPerToken = true };
         Option<Durability> durability = new("--durability") { Description = "The durability of writes. Primary loses acknowledged writes, which the checker must detect with exit code 4.", DefaultValueFactory = _ => round.Durability };
         Option<int> silos = new("--silos") { Description = "The number of silos.", DefaultValueFactory = _ => defaults.Silos };
         Option<int> shards = new("--shards") { Description = "The number of shards.", DefaultValueFactory = _ => defaults.Shards };
@@ -34,6 +34,11 @@ internal static class ChaosCommand
         Option<int> keys = new("--keys") { Description = "The number of keys that the clients contend for.", DefaultValueFactory = _ => defaults.Keys };
         Option<int> rate = new("--rate") { Description = "The recorded calls per second.", DefaultValueFactory = _ => defaults.Rate };
         Option<int> flood = new("--flood") { Description = "Additional writes per second, which are checked for loss but not recorded in histories.", DefaultValueFactory = _ => defaults.Flood };
+        Option<int> messages = new("--messages")
+        {
+            Description = "Calls per second that publish numbered events to durable streams or enqueue numbered jobs. 0 disables them.",
+            DefaultValueFactory = _ => defaults.Messages,
+        };
         Option<int> faultsMax = new("--count") { Description = "End a round after this many faults. 0 means no limit.", DefaultValueFactory = _ => round.FaultsMax };
         Option<string[]> set = new("--set") { Description = "A setting for all silos.", HelpName = "SECTION:KEY=VALUE" };
         Option<string?> logs = new("--logs") { Description = "The directory for logs and evidence. Default: a temporary directory, which is kept if a check fails.", HelpName = "FOLDER" };
@@ -41,13 +46,15 @@ internal static class ChaosCommand
         Option<string?> within = WithinOption();
         Command chaos = new("chaos", "Start a test cluster, kill, freeze and partition its silos under load, and check the clients' results. Exits with 4 if a check fails.")
         {
-            seconds, rounds, plan, seed, overlap, faults, durability, provider, silos, shards, keys, rate, flood, faultsMax, set, logs, json, within, MeasureCommand.Create(),
+            seconds, rounds, plan, seed, overlap, faults, durability, provider, silos, shards, keys, rate, flood, messages, faultsMax,
+            set, logs, json, within, MeasureCommand.Create(),
         };
         silos.Limit(3, 9);
         shards.Limit(1, GridOptions.ShardCountMax);
         keys.Limit(1, 1_000_000);
         rate.Limit(1, 1_000_000);
         flood.Limit(0, 10_000_000);
+        messages.Limit(0, 10_000);
         chaos.SetAction(async (parsed, cancellation) =>
         {
             string? folder = parsed.GetValue(logs);
@@ -71,6 +78,7 @@ internal static class ChaosCommand
                 Keys = parsed.GetValue(keys),
                 Rate = parsed.GetValue(rate),
                 Flood = parsed.GetValue(flood),
+                Messages = parsed.GetValue(messages),
                 Settings = parsed.GetValue(set) ?? [],
                 Folder = "",
             };

@@ -34,6 +34,12 @@ internal sealed record ChaosOptions
     /// </summary>
     public int Flood { get; init; }
 
+    /// <summary>The calls per second that publish numbered events or enqueue numbered jobs. 0 disables them.</summary>
+    public int Messages { get; init; }
+
+    /// <summary>The durability of events and jobs. It applies to all rounds, because the silos host their consumers.</summary>
+    public Durability MessageDurability => PersistsRespWrites ? Durability.Persisted : Durability.Replicated;
+
     /// <summary>The number of contended keys.</summary>
     public int Keys { get; init; } = 150;
 

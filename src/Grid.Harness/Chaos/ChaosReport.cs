@@ -1,3 +1,4 @@
+using Grid.Harness.Chaos.Delivery;
 using Grid.Histories;
 
 namespace Grid.Harness.Chaos;
@@ -71,6 +72,12 @@ internal sealed record ChaosReport
     /// <summary>The queues that lost an element to a consumer that had left.</summary>
     public IReadOnlyList<string> ConsumerViolations { get; init; } = [];
 
+    /// <summary>The numbered events, which went through durable streams.</summary>
+    public DeliveryReport Events { get; init; } = DeliveryReport.Empty;
+
+    /// <summary>The numbered jobs, which went through work queues.</summary>
+    public DeliveryReport Jobs { get; init; } = DeliveryReport.Empty;
+
     /// <summary>The number of shards whose copies differ at the end.</summary>
     public int Differing { get; init; }
 
@@ -90,6 +97,7 @@ internal sealed record ChaosReport
     /// Whether the round passed. With <see cref="MustLose"/>, the checker must have found a violation and no other problem.
     /// </summary>
     public bool IsGood => Violated > 0 == MustLose && GaveUp == 0 && Differing == 0 && Problem is null && TransactionAnomalies.Count == 0
+        && Events.Violations.Count + Jobs.Violations.Count == 0
         && (MustLose || FloodWrong.Count + AtomicViolations.Count + OrderViolations.Count + ConsumerViolations.Count == 0);
 
     /// <summary>Counts the calls with each outcome.</summary>

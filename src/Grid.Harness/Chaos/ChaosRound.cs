@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
+using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Faults;
 using Grid.Harness.Chaos.Load;
 using Grid.Harness.Networks;
@@ -54,12 +55,14 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await using OrderLoad order = new(clients, OrderKeyspace, options, plan);
         await using ListLoad lists = new(clients, ListPrefix, options, plan, clock);
         await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
+        await using DeliveryLoad messages = new(clients, number, options, plan);
         await using WriteFlood? flood = options.Flood > 0 ? new WriteFlood(clients, FloodKeyspace, options.Flood, plan.Durability) : null;
         await Task.Delay(QuietPeriod, cancellation);
         problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, lists, clock, cancellation);
         Task<string?> consumersLeft = consumers.StopAsync();
         await Task.Delay(QuietPeriod, cancellation);
-        string?[] hung = await Task.WhenAll(load.StopAsync(), atomic.StopAsync(), order.StopAsync(), lists.StopAsync(), consumersLeft);
+        string?[] hung = await Task.WhenAll(
+            load.StopAsync(), atomic.StopAsync(), order.StopAsync(), lists.StopAsync(), consumersLeft, messages.StopAsync());
         problem ??= hung.OfType<string>().FirstOrDefault();
         if (flood is not null && await flood.StopAsync() is { } left)
             problem ??= left;
@@ -80,13 +83,15 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         bool isComplete = unavailable == 0 && !plan.MustLose;
         if (await consumers.FinishAsync(clients[0].Grid, isComplete ? ReadTries : 1) is > 0 and var unknown && isComplete)
             problem ??= $"the queues of {unknown} consumers cannot be read although every shard has a primary";
+        string? undecided = await messages.FinishAsync(waits: unavailable == 0, cancellation);
+        problem ??= undecided;
         if (flood is not null)
             await flood.ReadAllAsync(clients[0], FloodKeyspace, cancellation);
         if (unavailable == 0)
             problem ??= await observer.UntilNoneInDoubtAsync(DigestTime, cancellation);
         int differing = unavailable == 0 ? await CountDifferingAsync(cancellation) : 0;
         progress($"round {number}: checking {load.Count:N0} calls");
-        return Check(load, atomic, order, lists, consumers, clock, flood, problem, unavailable, differing);
+        return Check(load, atomic, order, lists, consumers, messages, clock, flood, problem, unavailable, differing);
     }
 
     /// <summary>
@@ -184,8 +189,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     }
 
     private ChaosReport Check(
-        MixedLoad load, AtomicLoad atomic, OrderLoad order, ListLoad lists, ConsumerLoad consumers, HistoryClock clock, WriteFlood? flood,
-        string? problem, int unavailable, int differing)
+        MixedLoad load, AtomicLoad atomic, OrderLoad order, ListLoad lists, ConsumerLoad consumers, DeliveryLoad messages,
+        HistoryClock clock, WriteFlood? flood, string? problem, int unavailable, int differing)
     {
         History history = load.History();
         IReadOnlyList<KeyVerdict> verdicts = Check(history, clock);
@@ -214,9 +219,15 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             NativeConsumers = consumers.Native,
             RedisConsumers = consumers.Disconnected,
             ConsumerViolations = consumers.Violations,
+            Events = messages.Events,
+            Jobs = messages.Jobs,
             Differing = differing,
             Unavailable = unavailable,
-            Unexpected = [.. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. lists.Unexpected, .. consumers.Unexpected],
+            Unexpected =
+            [
+                .. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. lists.Unexpected, .. consumers.Unexpected,
+                .. messages.Unexpected,
+            ],
             Problem = problem,
         };
         return report.IsGood ? report : report with { Evidence = Keep(history, bad, transactions) };

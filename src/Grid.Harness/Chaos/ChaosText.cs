@@ -1,4 +1,5 @@
 using System.Globalization;
+using Grid.Harness.Chaos.Delivery;
 
 namespace Grid.Harness.Chaos;
 
@@ -27,6 +28,8 @@ internal static class ChaosText
             string[] violations = [.. report.AtomicViolations, .. report.OrderViolations, .. report.ConsumerViolations, .. report.TransactionAnomalies];
             foreach (string violation in violations)
                 Console.WriteLine($"  VIOLATED: {violation}");
+            Show("events", report.Events);
+            Show("jobs", report.Jobs);
             if (report.MustLose)
                 Console.WriteLine(report.Violated > 0 ? "  the checker detected the expected write loss" : "  NOT FOUND: this round must lose writes, but the checker detected no loss");
             if (report.FloodWrites > 0)
@@ -42,5 +45,16 @@ internal static class ChaosText
         }
 
         Console.WriteLine(reports.All(static report => report.IsGood) ? "all checks passed" : "checks FAILED");
+    }
+
+    private static void Show(string items, DeliveryReport report)
+    {
+        if (report.Acknowledged + report.Failed == 0)
+            return;
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+            $"  {report.Acknowledged:N0} {items} checked: {report.Violations.Count} violations, {report.Duplicates:N0} repeated " +
+            $"deliveries; {report.Failed:N0} more were refused or have an unknown outcome"));
+        foreach (string violation in report.Violations)
+            Console.WriteLine($"  VIOLATED: {violation}");
     }
 }

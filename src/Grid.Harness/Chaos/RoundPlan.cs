@@ -21,7 +21,7 @@ internal sealed record RoundPlan
 
     /// <summary>
     /// The faults to choose from. Default: all that must not lose acknowledged writes at this durability, except for
-    /// <see cref="FaultKind.Bridge"/>, which lasts much longer than the others.
+    /// <see cref="FaultKind.Bridge"/> and <see cref="FaultKind.Rolling"/>, which last much longer than the others.
     /// </summary>
     public IReadOnlyList<FaultKind> Faults
     {
@@ -53,6 +53,8 @@ internal sealed record RoundPlan
             ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{place}: seconds is {Time.TotalSeconds}; it must be more than 0 and at most {SecondsMax}.")),
         { FaultsMax: < 0 } => throw new CommandException(ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{place}: count is {FaultsMax}; it must be positive, or 0 for no limit.")),
         { Overlap: true } when Faults.Contains(FaultKind.KillMost) => throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.KillMost} cannot overlap with other faults."),
+        { Overlap: true } when Faults.Contains(FaultKind.Rolling) =>
+            throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.Rolling} cannot overlap with other faults."),
         { Faults.Count: 0 } => throw new CommandException(ExitCode.Usage, $"{place}: faults is empty; specify any of {string.Join(", ", Enum.GetNames<FaultKind>())}, or omit it to use the default ones."),
         _ => this,
     };
@@ -60,7 +62,7 @@ internal sealed record RoundPlan
     private bool IsDefault(FaultKind kind) => kind switch
     {
         FaultKind.KillMost => Durability == Durability.Persisted && !Overlap,
-        FaultKind.Bridge => false,
+        FaultKind.Bridge or FaultKind.Rolling => false,
         _ => true,
     };
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Grid.Harness.Chaos.Delivery;
 using Grid.Server.Configuration;
 
 namespace Grid.Server.Serving;
@@ -32,7 +33,11 @@ internal static class ServeCommand
             Description = "The addresses and silo ports of the cluster's seed silos (Clustering:Silos).",
             HelpName = "HOST:PORT,...",
         };
-        Command serve = new("serve", "Run a silo until SIGTERM or Ctrl-C.") { siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first };
+        Option<string?> consumers = new(ConsumerSettings.OptionName) { Hidden = true };
+        Command serve = new("serve", "Run a silo until SIGTERM or Ctrl-C.")
+        {
+            siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first, consumers,
+        };
         options.AddTo(serve);
         serve.SetAction((parsed, _) => RunAsync(ServerSettings.Read(options.Load(
             parsed,
@@ -43,13 +48,14 @@ internal static class ServeCommand
             ("Grid:RespSingleShard", parsed.GetValue(singleShard) ? "true" : null),
             ("Silo:Name", parsed.GetValue(name)),
             ("Clustering:Silos", parsed.GetValue(join)),
-            ("Clustering:FirstSilo", parsed.GetValue(first))), startsSilo: true)));
+            ("Clustering:FirstSilo", parsed.GetValue(first))), startsSilo: true), parsed.GetValue(consumers)));
         return serve;
     }
 
-    private static async Task<int> RunAsync(ServerSettings settings)
+    private static async Task<int> RunAsync(ServerSettings settings, string? chaosConsumers)
     {
+        Action<ISiloBuilder>? extend = chaosConsumers is null ? null : ConsumerSettings.Parse(chaosConsumers).AddTo;
         await new DefaultClustering(settings).ResolveAsync();
-        return await SiloProcess.RunAsync(settings);
+        return await SiloProcess.RunAsync(settings, extend);
     }
 }

@@ -19,7 +19,7 @@ namespace Grid.Server.Serving;
 /// <summary>Builds a silo host from its settings.</summary>
 internal static class SiloHost
 {
-    public static IHost Build(ServerSettings settings)
+    public static IHost Build(ServerSettings settings, Action<ISiloBuilder>? extend = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "grid" });
         builder.Configuration.AddConfiguration(settings.Configuration.Root);
@@ -33,7 +33,11 @@ internal static class SiloHost
 
         // Registered before the silo so that HTTP is available from before the silo joins until after it leaves.
         builder.Services.AddHostedService<WebHost>();
-        builder.UseOrleans(silo => Configure(silo, settings));
+        builder.UseOrleans(silo =>
+        {
+            Configure(silo, settings);
+            extend?.Invoke(silo);
+        });
         builder.Services.AddSingleton(settings);
         builder.Services.AddHostedService<SettingsWatch>();
         return builder.Build();

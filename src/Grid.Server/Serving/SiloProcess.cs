@@ -20,13 +20,15 @@ internal static partial class SiloProcess
     private static readonly TimeSpan FirstSiloPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Runs until SIGTERM or Ctrl-C.</summary>
+    /// <param name="settings">The silo's settings.</param>
+    /// <param name="extend">Adds further services to the silo, or null.</param>
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The silo cannot start.</exception>
-    public static async Task<int> RunAsync(ServerSettings settings)
+    public static async Task<int> RunAsync(ServerSettings settings, Action<ISiloBuilder>? extend)
     {
         StartupFailure.CheckMemory(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
         SiloPorts.Check(settings);
-        IHost host = await BuildAsync(settings);
+        IHost host = await BuildAsync(settings, extend);
         ILogger logger = host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Grid.Server");
         DrainSignals started = await StartOrFlushLogsAsync(host, settings, logger);
         using IHost running = host;
@@ -42,12 +44,12 @@ internal static partial class SiloProcess
         return bootstrap.Dismissal is { } dismissal ? throw ServerSettings.Wrong([dismissal]) : ExitCode.Done;
     }
 
-    private static async Task<IHost> BuildAsync(ServerSettings settings)
+    private static async Task<IHost> BuildAsync(ServerSettings settings, Action<ISiloBuilder>? extend)
     {
         try
         {
             await PrepareStoresAsync(settings);
-            return SiloHost.Build(settings);
+            return SiloHost.Build(settings, extend);
         }
         catch (Exception failure) when (failure is not CommandException)
         {

@@ -10,7 +10,7 @@ namespace Grid.Harness.Chaos.Faults;
 internal sealed record Fault(FaultKind Kind, IReadOnlyList<int> Silos, TimeSpan Time, bool WithStore)
 {
     /// <summary>Whether the fault terminates the silos' processes, which are restarted afterwards.</summary>
-    public bool EndsProcesses => Kind is FaultKind.Kill or FaultKind.Restart or FaultKind.KillMost or FaultKind.Stop;
+    public bool EndsProcesses => Kind is FaultKind.Kill or FaultKind.Restart or FaultKind.KillMost or FaultKind.Stop or FaultKind.Rolling;
 
     /// <inheritdoc/>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,

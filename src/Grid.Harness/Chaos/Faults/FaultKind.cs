@@ -39,4 +39,7 @@ internal enum FaultKind
     /// Partitions two silos from each other, while both reach all others. No quorum suspends either, and transactions must continue.
     /// </summary>
     Bridge,
+
+    /// <summary>Stops and restarts every silo in turn, each when the cluster is healthy again.</summary>
+    Rolling,
 }

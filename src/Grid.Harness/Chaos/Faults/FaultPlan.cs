@@ -25,6 +25,7 @@ internal sealed class FaultPlan(int seed, int silos, IReadOnlyList<FaultKind> ki
             FaultKind.Isolate => new Fault(kind, order[..1], Seconds(0.5, 6, rng), withStore),
             FaultKind.Split => new Fault(kind, order[..(silos / 2)], Seconds(0.5, 6, rng), withStore),
             FaultKind.Bridge => new Fault(kind, order[..2], Seconds(4, 10, rng), false),
+            FaultKind.Rolling => new Fault(kind, order, TimeSpan.Zero, false),
             _ => new Fault(kind, order[..(withStore ? 2 : 1)], Seconds(0.5, 5, rng), false),
         };
     }

@@ -8,11 +8,18 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
 {
     /// <summary>Longer than the slowest shutdown: up to 25 s for handovers, plus 30 s for the host.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>Injects a fault and waits for its duration.</summary>
-    /// <exception cref="CommandException">A silo did not exit after SIGTERM.</exception>
+    /// <exception cref="CommandException">A silo did not exit after SIGTERM, or a rolling restart stalled.</exception>
     public async Task CarryOutAsync(Fault fault, CancellationToken cancellation)
     {
+        if (fault.Kind == FaultKind.Rolling)
+        {
+            await RestartInTurnAsync(fault, cancellation);
+            return;
+        }
+
         if (fault.EndsProcesses)
             await observer.NoteGoneAsync([.. fault.Silos.Select(ChaosCluster.NameOf)]);
         cluster.Mark($"{fault}");
@@ -52,6 +59,21 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
         {
             cluster.Silo(silo)?.Thaw();
             cluster.StartSilo(silo);
+        }
+    }
+
+    private async Task RestartInTurnAsync(Fault rolling, CancellationToken cancellation)
+    {
+        foreach (int silo in rolling.Silos)
+        {
+            Fault stop = rolling with { Kind = FaultKind.Stop, Silos = [silo] };
+            await CarryOutAsync(stop, cancellation);
+            await RepairAsync(stop);
+            if (await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation) is { } missing)
+            {
+                throw new CommandException(
+                    ExitCode.No, $"the cluster did not recover within {RecoveryTimeout.TotalSeconds} s of restarting silo-{silo}: {missing}");
+            }
         }
     }
 
