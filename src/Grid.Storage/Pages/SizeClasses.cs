@@ -35,7 +35,8 @@ internal static class SizeClasses
                 bytes.Add(octave + (step * octave / 8));
         }
 
-        ReadOnlySpan<int> parts = [56, 50, 45, 40, 36, 32, 28, 25, 22, 20, 18, 16, 14, 12, 11, 10, 9, 8, 7, 6, 5, 4];
+        // With its header and key, a value whose size is a power of two is just too large for 1/64, 1/32 or 1/16 of a page.
+        ReadOnlySpan<int> parts = [60, 56, 50, 45, 40, 36, 32, 30, 28, 25, 22, 20, 18, 16, 15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4];
         foreach (int part in parts)
             bytes.Add(65536 / part & ~7);
         return [.. bytes.Select(size => (ushort)(size / 8))];

@@ -1,4 +1,3 @@
-using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
@@ -186,15 +185,24 @@ internal sealed unsafe partial class RecordHeap(PagePool pool)
         return page;
     }
 
-    // Picks the smallest page that holds two slots and a quarter of the class's current data, so that a small keyspace does not hold a
-    // large page for every size class.
+    /// <summary>Picks the size of a class's next page.</summary>
+    /// <remarks>
+    /// Every class of every shard has a partly filled page, so a page is only a sixteenth of the class's data. It is up to half of the data
+    /// if that avoids a large unusable tail.
+    /// </remarks>
     private static int PageLog2For(int slotBytes, long usedBytes)
     {
-        long wanted = Math.Max(2L * slotBytes, usedBytes / 4);
-        int log2 = wanted >= 1L << PagePool.LargestPageLog2
-            ? PagePool.LargestPageLog2
-            : BitOperations.Log2(BitOperations.RoundUpToPowerOf2((uint)wanted));
-        return Math.Clamp(log2, PagePool.SmallestPageLog2, PagePool.LargestPageLog2);
+        int log2 = PagePool.SmallestPageLog2;
+        for (; log2 < PagePool.LargestPageLog2; log2++)
+        {
+            int pageBytes = 1 << log2;
+            bool isTooSmall = pageBytes < Math.Max(2L * slotBytes, usedBytes / 16);
+            bool hasLargeTail = pageBytes % slotBytes > pageBytes / 32;
+            if (!isTooSmall && !(hasLargeTail && pageBytes <= usedBytes / 4))
+                break;
+        }
+
+        return log2;
     }
 
     private int AddPage(int sizeClass)
