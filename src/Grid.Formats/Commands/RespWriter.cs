@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Buffers;
 
@@ -92,6 +93,22 @@ internal readonly struct RespWriter(PooledBuffer buffer, bool isResp3, int maxBy
     private static int WriteHeader(Span<byte> destination, byte type, long number)
     {
         destination[0] = type;
+        return (ulong)number < 100 ? WriteShortNumber(destination, (uint)number) : WriteNumber(destination, number);
+    }
+
+    /// <summary>Completes a header with one or two digits, which most lengths have.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int WriteShortNumber(Span<byte> destination, uint number)
+    {
+        int last = number < 10 ? 1 : 2;
+        destination[1] = (byte)('0' + (number / 10));
+        destination[last] = (byte)('0' + (number % 10));
+        "\r\n"u8.CopyTo(destination[(last + 1)..]);
+        return last + 3;
+    }
+
+    private static int WriteNumber(Span<byte> destination, long number)
+    {
         int length = 1 + NumberText.Format(number, destination[1..]).Length;
         "\r\n"u8.CopyTo(destination[length..]);
         return length + 2;
