@@ -1,3 +1,4 @@
+using System.Text;
 using CsCheck;
 using Grid.Storage;
 using Grid.Storage.Pages;
@@ -31,6 +32,27 @@ public sealed class AccountingTests
             },
             iter: 10,
             threads: 1);
+
+    [Theory]
+    [InlineData(32, 32, 84)]
+    [InlineData(1024, 1024, 1120)]
+    [InlineData(4096, 4096, 4450)]
+    [InlineData(50, 2000, 1200)]
+    public void A_shard_of_a_few_megabytes_wastes_little_memory(int minValueBytes, int maxValueBytes, int maxBytesPerEntry)
+    {
+        var random = new Random(1);
+        using var store = new ShardStore(new PagePool());
+        Keyspace keyspace = store.GetOrCreate(0, "default");
+        byte[] value = new byte[maxValueBytes];
+        int entries = 4_000_000 / maxBytesPerEntry;
+        for (int i = 1; i <= entries; i++)
+        {
+            byte[] key = Encoding.ASCII.GetBytes($"key:{i:D12}");
+            keyspace.Set(key, KeyHash.Compute(key), value.AsSpan(0, random.Next(minValueBytes, maxValueBytes + 1)), 0, (ulong)i);
+        }
+
+        Assert.InRange(keyspace.MemoryBytes / entries, minValueBytes, maxBytesPerEntry);
+    }
 
     [Fact]
     public void A_store_gives_all_its_pages_back()
