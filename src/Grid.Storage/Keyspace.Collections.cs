@@ -42,7 +42,7 @@ public sealed partial class Keyspace
             if (_store.HasSnapshots)
                 _store.KeepForSnapshots(this, contents, hash, place.Address);
             var record = new Record(ref contents.Heap.At(place.Address));
-            if (record.IsLarge || record.Expiry != expiryMs)
+            if (record.IsLarge || record.Expiry != expiryMs || record.ValueLength != collection.Stored.Length)
                 contents.Overwrite(place, key, collection.Stored, expiryMs, version, Record.CollectionFlag);
             collection.Apply(edit);
             try
@@ -89,6 +89,8 @@ public sealed partial class Keyspace
             collection.Open(new EntryView(CollectionAt(contents, exists, place)));
         if (!piece.IsFirst && !collection.IsTree)
             throw new MalformedException($"A piece continues a {collection.Type} that is already complete.");
+        if (!piece.IsFirst && collection.PrepareLoad(piece))
+            contents.Overwrite(place, piece.Key, collection.Stored, piece.ExpiryUnixMs, piece.Version, Record.CollectionFlag);
         try
         {
             collection.Load(piece);
@@ -107,7 +109,8 @@ public sealed partial class Keyspace
         _store.NoteVersion(piece.Version);
     }
 
-    /// <summary>Applies further edits to a tree, and returns their number. It leaves an edit that lacks memory to the next call.</summary>
+    /// <summary>Applies further edits to a tree, and returns their number.</summary>
+    /// <remarks>It leaves an edit that lacks memory, or needs a longer record, to the next call.</remarks>
     private static int ApplyMore(OpenCollection tree, ref SpanReader edits)
     {
         int applied = 0;
@@ -117,7 +120,8 @@ public sealed partial class Keyspace
             ItemEdit edit = ItemEdit.Read(ref rest);
             try
             {
-                tree.Prepare(edit);
+                if (!tree.TryPrepare(edit, canResize: false))
+                    break;
             }
             catch (OutOfMemoryException)
             {

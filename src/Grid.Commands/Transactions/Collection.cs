@@ -13,8 +13,8 @@ namespace Grid.Commands.Transactions;
 /// is fastest if it does all of its reading first. <see cref="Count"/> is not a read.
 /// </para>
 /// <para>
-/// The spans of an item are valid until the first read after a write. Reading neighboring ranks, or the rank that <see cref="Find"/>
-/// returned, takes constant time.
+/// The spans of an item are valid until the first read after a write, and those of a stream's entry until the next read. Reading
+/// neighboring ranks, or the rank that <see cref="Find"/> returned, takes constant time.
 /// </para>
 /// </remarks>
 internal sealed class Collection(Transaction transaction, Entry entry)

@@ -15,7 +15,7 @@ namespace Grid.Storage.Collections;
 /// Whether edits change the store's trees or a draft depends on the state of the <see cref="NodeHeap"/>. Open it again after the store has
 /// changed, because it reads the store in place.
 /// </remarks>
-internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFields
+internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFields
 {
     /// <summary>A tree this small is packed again. The limits are well below those for packing, so that conversions do not alternate.</summary>
     private const int SmallTreeBytes = 1536;
@@ -24,8 +24,8 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
     private const int SmallSortedSetItems = 2 * 112;
 
     private readonly PackedRows _packed = new();
-    private readonly byte[] _handle = new byte[StoredCollection.TreeLength];
     private readonly ArrayBufferWriter<byte> _fieldKey = new();
+    private byte[] _handle = new byte[StoredCollection.TreeLength];
     private Tree _tree;
     private TreeReader _reader = new(default, heap);
 
@@ -43,7 +43,7 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
     /// <summary>Whether this is a tree that has become small enough for <see cref="TryPack"/>.</summary>
     public bool IsSmallTree => IsTree && _tree.Count > 0 && (IsSortedSet
         ? _tree.Bytes <= SmallSortedSetBytes && _tree.Count <= SmallSortedSetItems
-        : _tree.Bytes <= SmallTreeBytes && _tree.Count <= SmallTreeItems);
+        : (IsStream ? DecodedStreamBytes : _tree.Bytes) <= SmallTreeBytes && _tree.Count <= SmallTreeItems);
 
     /// <summary>The record value that represents the current contents.</summary>
     public ReadOnlySpan<byte> Stored
@@ -52,9 +52,15 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         {
             if (!IsTree)
                 return _packed.Stored;
+            ReadOnlySpan<byte> dictionary = IsStream ? Stream.Dictionary.Stored : [];
+            int length = StoredCollection.TreeLength + dictionary.Length;
+            if (_handle.Length < length)
+                _handle = new byte[length];
             Unsafe.WriteUnaligned(ref _handle[0], (ushort)((int)Type | StoredCollection.TreeFlag));
             Unsafe.WriteUnaligned(ref _handle[StoredCollection.HeaderBytes], _tree);
-            return _handle;
+            if (IsStream)
+                dictionary.CopyTo(_handle.AsSpan(StoredCollection.TreeLength));
+            return _handle.AsSpan(0, length);
         }
     }
 
@@ -74,28 +80,36 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         StoredCollection stored = new(entry.Stored);
         Type = stored.Type;
         IsTree = stored.IsTree;
-        if (IsTree)
-            Use(stored.Tree);
-        else
+        if (!IsTree)
+        {
             _packed.Open(entry.Stored, entry.IsPinned);
+            return;
+        }
+
+        _tree = stored.Tree;
+        _reader.Reset(_tree);
+        if (IsStream)
+            Stream.Dictionary.Open(stored.StreamDictionary);
     }
 
     /// <inheritdoc cref="TreeReader.Find"/>
     public bool Find(ReadOnlySpan<byte> key, out long rank)
     {
         if (IsTree)
-            return _reader.Find(key, out rank);
+            return _reader.Find(IsStream ? Stream.EncodeSearchKey(key) : key, out rank);
         bool isFound = IsSortedSet ? SortedSet.Find(key, out int row) : _packed.Find(key, out row);
         rank = row;
         return isFound;
     }
 
-    /// <summary>Returns the item at a rank. Its spans are valid until the next edit.</summary>
+    /// <summary>Returns the item at a rank. Its spans are valid until the next edit or, for a stream's entry, the next read.</summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
     public Item At(long rank)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Count, nameof(rank));
-        return IsTree ? _reader.At(rank) : IsSortedSet ? SortedSet.At((int)rank) : _packed.At((int)rank);
+        if (IsTree)
+            return IsStream ? StreamItemAt(rank) : _reader.At(rank);
+        return IsSortedSet ? SortedSet.At((int)rank) : _packed.At((int)rank);
     }
 
     /// <summary>Returns the member and score of a sorted set's item. For a packed set, this is faster than <see cref="At"/>.</summary>
@@ -133,19 +147,30 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         return true;
     }
 
-    /// <summary>Allocates the memory that an edit of a tree needs, so that <see cref="Apply"/> cannot fail.</summary>
+    /// <summary>
+    /// Allocates the memory that an edit of a tree needs, so that <see cref="Apply"/> cannot fail. For a stream, it can change the length of
+    /// <see cref="Stored"/>.
+    /// </summary>
     /// <exception cref="MalformedException">The edit's rank is out of range.</exception>
-    public void Prepare(in ItemEdit edit)
+    public void Prepare(in ItemEdit edit) => TryPrepare(edit, canResize: true);
+
+    /// <summary>Like <see cref="Prepare"/>, but returns false if the length of <see cref="Stored"/> might change and must not.</summary>
+    /// <exception cref="MalformedException">The edit's rank is out of range.</exception>
+    public bool TryPrepare(in ItemEdit edit, bool canResize)
     {
         if (!edit.Fits(Count))
             throw new MalformedException($"An edit at rank {edit.Rank} does not fit a collection of {Count} items.");
         if (!IsTree)
-            return;
+            return true;
+        if (IsStream && !TryEncode(edit, canResize))
+            return false;
         heap.Reserve(_tree);
+        Item item = IsStream ? Stream.Encoded(edit.Item) : edit.Item;
 
         // Finding the key of a replaced item takes a search. In a store without blobs, no key can make a short value need one.
-        bool needsKey = edit.Kind == ItemEditKind.Replace && (heap.Blobs.Bytes > 0 || edit.Item.Value.Length > Cell.MaxShortValueBytes);
-        heap.Blobs.Reserve(needsKey ? new Item(At(edit.Rank).Key, edit.Item.Value) : edit.Item);
+        bool needsKey = edit.Kind == ItemEditKind.Replace && (heap.Blobs.Bytes > 0 || item.Value.Length > Cell.MaxShortValueBytes);
+        heap.Blobs.Reserve(needsKey ? new Item(_reader.At(edit.Rank).Key, item.Value) : item);
+        return true;
     }
 
     /// <summary>Applies a prepared edit. If converting to a tree runs out of memory, nothing changes.</summary>
@@ -153,7 +178,10 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
     {
         if (IsTree)
         {
-            editor.Apply(ref _tree, edit);
+            if (IsStream)
+                editor.Apply(ref _tree, EncodedEdit(edit));
+            else
+                editor.Apply(ref _tree, edit);
             _reader.Reset(_tree);
         }
         else if (!TryApplyPacked(edit))
@@ -191,12 +219,10 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
             if (piece.IsLast && piece.TotalItems <= StoredCollection.MaxRows && TryLoadPacked(piece.Items))
                 return;
             _packed.Create(Type);
-            _tree = editor.Create();
-            IsTree = true;
+            CreateTree();
         }
 
-        editor.Append(ref _tree, piece.Items);
-        _reader.Reset(_tree);
+        Append(piece.Items);
     }
 
     /// <summary>Changes from a tree to a packed copy of its items if they allow that. The tree itself is not released.</summary>
@@ -236,10 +262,8 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         try
         {
             new StoredCollection(_packed.Stored).WriteItems(items);
-            _tree = editor.Create();
-            IsTree = true;
-            editor.Append(ref _tree, items.Span);
-            _reader.Reset(_tree);
+            CreateTree();
+            Append(items.Span);
             Prepare(edit);
             Apply(edit);
         }
@@ -255,9 +279,20 @@ internal sealed class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFi
         }
     }
 
-    private void Use(Tree tree)
+    private void CreateTree()
     {
-        _tree = tree;
-        _reader.Reset(tree);
+        if (IsStream)
+            Stream.Dictionary.Create();
+        _tree = editor.Create();
+        IsTree = true;
+    }
+
+    private void Append(ReadOnlySpan<byte> items)
+    {
+        if (IsStream)
+            AppendToStream(items);
+        else
+            editor.Append(ref _tree, items);
+        _reader.Reset(_tree);
     }
 }

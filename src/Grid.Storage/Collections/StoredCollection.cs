@@ -32,6 +32,9 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
 
     public Tree Tree => Unsafe.ReadUnaligned<Tree>(ref MemoryMarshal.GetReference(_value[HeaderBytes..TreeLength]));
 
+    /// <summary>The <see cref="Collections.StreamDictionary"/> that follows the handle of a stream's tree. Other trees have none.</summary>
+    public ReadOnlySpan<byte> StreamDictionary => _value[TreeLength..];
+
     /// <summary>The number of items.</summary>
     public long Count => IsTree ? Tree.Count : Rows + (Type == EntryType.SortedSet ? ScoreOrder.Length : 0);
 

@@ -11,24 +11,30 @@ internal sealed class PendingTrees(NodeHeap nodes)
     private const int PieceBytes = 64 << 10;
 
     private readonly Queue<Entry> _entries = new();
+    private StreamCodec? _stream;
     private long _rank;
 
     public bool IsEmpty => _entries.Count == 0;
 
     public void Add(ReadOnlySpan<byte> key, StoredCollection stored, long expiryUnixMs, ulong version) =>
-        _entries.Enqueue(new Entry(key.ToArray(), stored.Type, stored.Tree, expiryUnixMs, version));
+        _entries.Enqueue(new Entry(key.ToArray(), stored.Type, stored.Tree, stored.StreamDictionary.ToArray(), expiryUnixMs, version));
 
     /// <summary>Passes the next piece to the sink and returns its size in bytes. A piece has at least one item.</summary>
     public int EmitPiece(ISnapshotSink sink, long maxBytes)
     {
         Entry entry = _entries.Peek();
         TreeReader reader = new(entry.Tree, nodes);
+        StreamCodec? stream = entry.Type == EntryType.Stream ? _stream ??= new StreamCodec() : null;
+        stream?.Dictionary.Open(entry.StreamDictionary);
         PooledBuffer items = PooledBuffer.Rent(2 * PieceBytes);
         try
         {
             long rank = _rank;
             do
-                reader.At(rank++).Write(items);
+            {
+                Item item = reader.At(rank++);
+                (stream is null ? item : stream.Decode(item)).Write(items);
+            }
             while (rank < entry.Tree.Count && items.Length < Math.Min(PieceBytes, maxBytes));
             bool isLast = rank == entry.Tree.Count;
             sink.OnCollection(new CollectionPiece
@@ -53,5 +59,5 @@ internal sealed class PendingTrees(NodeHeap nodes)
         }
     }
 
-    private sealed record Entry(byte[] Key, EntryType Type, Tree Tree, long ExpiryUnixMs, ulong Version);
+    private sealed record Entry(byte[] Key, EntryType Type, Tree Tree, byte[] StreamDictionary, long ExpiryUnixMs, ulong Version);
 }
