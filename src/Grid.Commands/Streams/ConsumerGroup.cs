@@ -127,22 +127,34 @@ internal sealed class ConsumerGroup
     /// <summary>Makes an entry pending for a consumer, and takes it from its previous owner.</summary>
     public void Deliver(StreamId id, Delivery delivery)
     {
-        byte[]? owner = DeliveryOf(id)?.Consumer;
-        Items.Put(StreamLayout.WithId(_pendingPrefix, id), delivery.ToBytes());
-        if (owner is not null && owner.AsSpan().SequenceEqual(delivery.Consumer))
-            return;
-        if (owner is not null)
-            Items.Remove(OwnedKey(owner, id));
-        Items.Put(OwnedKey(delivery.Consumer, id), []);
+        // Owned items have higher ranks, so changing them first saves a search for the pending item.
+        byte[] pendingKey = StreamLayout.WithId(_pendingPrefix, id);
+        bool isPending = Items.Find(pendingKey, out long rank);
+        byte[]? owner = isPending ? Delivery.Read(Items[rank].Value).Consumer : null;
+        byte[] value = delivery.ToBytes();
+        bool isUnchanged = isPending && Items[rank].Value.SequenceEqual(value);
+        if (owner is null || !owner.AsSpan().SequenceEqual(delivery.Consumer))
+        {
+            if (owner is not null)
+                Items.Remove(OwnedKey(owner, id));
+            Items.Put(OwnedKey(delivery.Consumer, id), []);
+        }
+
+        if (!isPending)
+            Items.Insert(rank, pendingKey, value);
+        else if (!isUnchanged)
+            Items.Replace(rank, value);
     }
 
     /// <returns>Whether the entry was pending.</returns>
     public bool Acknowledge(StreamId id)
     {
-        if (DeliveryOf(id) is not { } delivery)
+        if (!Items.Find(StreamLayout.WithId(_pendingPrefix, id), out long rank))
             return false;
-        Items.Remove(StreamLayout.WithId(_pendingPrefix, id));
-        Items.Remove(OwnedKey(delivery.Consumer, id));
+
+        // The owned item has the higher rank, so removing it does not shift the other.
+        Items.Remove(OwnedKey(Delivery.Read(Items[rank].Value).Consumer, id));
+        Items.RemoveRange(rank, 1);
         return true;
     }
 

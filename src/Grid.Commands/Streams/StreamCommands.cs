@@ -10,6 +10,7 @@ namespace Grid.Commands.Streams;
 internal static class StreamCommands
 {
     private const KeyAccess ReadWrite = KeyAccess.Read | KeyAccess.Write;
+    private const int MaxStackBytes = 256;
 
     public static CommandSpec[] All =>
     [
@@ -85,16 +86,23 @@ internal static class StreamCommands
 
     private static void Append(StreamView stream, StreamId id, CommandArguments fields)
     {
-        PooledBuffer value = PooledBuffer.Rent(256);
+        Span<byte> key = stackalloc byte[StreamLayout.EntryKeyLength];
+        Span<byte> stack = stackalloc byte[MaxStackBytes];
+        int maxLength = 0;
+        for (int i = 0; i < fields.Count; i++)
+            maxLength += BufferFields.VarIntBytesMax + fields[i].Length;
+        PooledBuffer? rented = maxLength > MaxStackBytes ? PooledBuffer.Rent(maxLength) : null;
         try
         {
+            Span<byte> value = rented is null ? stack : rented.GetSpan(maxLength);
+            int length = 0;
             for (int i = 0; i < fields.Count; i++)
-                value.WriteBytes(fields[i]);
-            stream.Items.Insert(stream.Items.Count, StreamLayout.EntryKey(id, stackalloc byte[StreamLayout.EntryKeyLength]), value.Span);
+                length = BufferFields.WriteBytes(value, length, fields[i]);
+            stream.Items.Insert(stream.Items.Count, StreamLayout.EntryKey(id, key), value[..length]);
         }
         finally
         {
-            value.Release();
+            rented?.Release();
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 
@@ -22,7 +23,13 @@ internal readonly ref struct Item(ReadOnlySpan<byte> key, ReadOnlySpan<byte> val
 
     public ReadOnlySpan<byte> Value { get; } = value;
 
-    public int PackedLength => BufferFields.VarIntLength(Key.Length) + Key.Length + BufferFields.VarIntLength(Value.Length) + Value.Length;
+    public int PackedLength
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => (Key.Length | Value.Length) < 0x80
+            ? 2 + Key.Length + Value.Length
+            : BufferFields.VarIntLength(Key.Length) + Key.Length + BufferFields.VarIntLength(Value.Length) + Value.Length;
+    }
 
     /// <exception cref="MalformedException">The item is incomplete.</exception>
     public static Item Read(scoped ref SpanReader reader) => new(reader.ReadBytes(), reader.ReadBytes());
