@@ -42,7 +42,7 @@ public sealed partial class Keyspace
             if (_store.HasSnapshots)
                 _store.KeepForSnapshots(this, contents, hash, place.Address);
             var record = new Record(ref contents.Heap.At(place.Address));
-            if (record.IsLarge || record.Expiry != expiryMs || record.ValueLength != collection.Stored.Length)
+            if (record.IsLarge || record.Expiry != expiryMs || record.ValueLength != collection.TreeValueLength)
                 contents.Overwrite(place, key, collection.Stored, expiryMs, version, Record.CollectionFlag);
             collection.Apply(edit);
             try
@@ -84,13 +84,23 @@ public sealed partial class Keyspace
         if (piece.IsFirst && exists)
             throw new MalformedException($"A key of {piece.Key.Length} bytes occurs twice.");
         if (piece.IsFirst)
-            collection.Create(piece.Type);
+        {
+            LoadFirstPiece(contents, hash, collection, piece);
+        }
         else
+        {
             collection.Open(new EntryView(CollectionAt(contents, exists, place)));
-        if (!piece.IsFirst && !collection.IsTree)
-            throw new MalformedException($"A piece continues a {collection.Type} that is already complete.");
-        if (!piece.IsFirst && collection.PrepareLoad(piece))
-            contents.Overwrite(place, piece.Key, collection.Stored, piece.ExpiryUnixMs, piece.Version, Record.CollectionFlag);
+            AppendPiece(contents, place, collection, piece);
+            if (piece.IsLast)
+                PackIfSmall(contents, piece.Key, hash, collection, piece.ExpiryUnixMs, piece.Version);
+        }
+
+        _store.NoteVersion(piece.Version);
+    }
+
+    private void LoadFirstPiece(KeyspaceContents contents, ulong hash, OpenCollection collection, in CollectionPiece piece)
+    {
+        collection.Create(piece.Type);
         try
         {
             collection.Load(piece);
@@ -98,15 +108,27 @@ public sealed partial class Keyspace
         finally
         {
             // Keep the nodes reachable even after a failure, so that disposing the store frees them.
-            if (piece.IsFirst)
-                Store(contents, piece.Key, hash, collection, piece.ExpiryUnixMs, piece.Version);
-            else
-                contents.RewriteTree(place, collection.Stored, piece.Version);
+            Store(contents, piece.Key, hash, collection, piece.ExpiryUnixMs, piece.Version);
         }
+    }
 
-        if (piece.IsLast && !piece.IsFirst)
-            PackIfSmall(contents, piece.Key, hash, collection, piece.ExpiryUnixMs, piece.Version);
-        _store.NoteVersion(piece.Version);
+    private static void AppendPiece(KeyspaceContents contents, in SlotPlace place, OpenCollection collection, in CollectionPiece piece)
+    {
+        if (!collection.IsTree)
+            throw new MalformedException($"A piece continues a {collection.Type} that is already complete.");
+        int oldLength = collection.TreeValueLength;
+        ReadOnlySpan<byte> items = collection.PrepareAppend(piece.Items);
+        if (collection.TreeValueLength != oldLength)
+            contents.Overwrite(place, piece.Key, collection.Stored, piece.ExpiryUnixMs, piece.Version, Record.CollectionFlag);
+        try
+        {
+            collection.Append(items);
+        }
+        finally
+        {
+            // Even a failed append can have changed the root.
+            contents.RewriteTree(place, collection.Stored, piece.Version);
+        }
     }
 
     /// <summary>Applies further edits to a tree, and returns their number.</summary>

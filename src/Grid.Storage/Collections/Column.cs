@@ -124,6 +124,8 @@ internal readonly ref struct Column
     /// <summary>Returns the first index from <paramref name="low"/> on whose string is not less than <paramref name="key"/>.</summary>
     public int Search(int low, scoped ReadOnlySpan<byte> key, out bool isEqual)
     {
+        if (key.Length < sizeof(ulong) && Format != Lengths)
+            return SearchShort(low, key, out isEqual);
         ColumnCursor cursor = default;
         for (int high = _count; low < high;)
         {
@@ -209,6 +211,37 @@ internal readonly ref struct Column
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         static Vector128<ushort> SumPairs(Vector128<byte> bytes) =>
             (bytes.AsUInt16() & Vector128.Create((ushort)byte.MaxValue)) + (bytes.AsUInt16() >>> 8);
+    }
+
+    /// <summary>Searches for a key of up to 7 bytes. Each comparison is of two numbers: the first 7 bytes, and then the length up to 8.</summary>
+    /// <remarks>A word is read so that it ends in the string, and can start before the column. See <see cref="SumLengths"/>.</remarks>
+    private int SearchShort(int low, scoped ReadOnlySpan<byte> key, out bool isEqual)
+    {
+        ulong wanted = (uint)key.Length;
+        for (int i = 0; i < key.Length; i++)
+            wanted |= (ulong)key[i] << (56 - (8 * i));
+        isEqual = false;
+        for (int high = _count; low < high;)
+        {
+            int middle = (low + high) >>> 1;
+            Span<byte> text = IndexedAt(middle);
+            int length = Math.Min(text.Length, sizeof(ulong));
+            ulong word = Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref MemoryMarshal.GetReference(text), length - sizeof(ulong)));
+            ulong start = length == 0 ? 0 : BinaryPrimitives.ReverseEndianness(word) << (64 - (8 * length));
+            ulong found = (start & ~(ulong)byte.MaxValue) | (uint)length;
+            if (found == wanted)
+            {
+                isEqual = true;
+                return middle;
+            }
+
+            if (found < wanted)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+
+        return low;
     }
 
     private int InsertBytes(int index, scoped ReadOnlySpan<byte> value, bool isIndexed, int extent)

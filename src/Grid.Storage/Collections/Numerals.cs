@@ -35,6 +35,24 @@ internal static class Numerals
         return destination;
     }
 
+    /// <summary>Writes a text in the smallest width. Returns false, with the destination undefined, unless the text <see cref="Fits"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryEncode(ReadOnlySpan<byte> text, Span<byte> destination)
+    {
+        if (text.Length > MaxLength)
+            return false;
+        int pair = 0;
+        for (int i = 0; i < text.Length; i++)
+        {
+            if (text[i] is < First or > Last)
+                return false;
+            pair = (i & 1) == 0 ? (text[i] - Padding) << 4 : pair | (text[i] - Padding);
+            destination[i >> 1] = (byte)pair;
+        }
+
+        return true;
+    }
+
     /// <summary>Writes the text at the start of <paramref name="destination"/>, and returns it.</summary>
     /// <param name="encoded">A string of a <see cref="Column"/>, where the bytes before it are readable.</param>
     /// <param name="destination"><see cref="MaxLength"/> bytes, all of which can be overwritten.</param>

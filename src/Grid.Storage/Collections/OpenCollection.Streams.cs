@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 
@@ -8,49 +7,60 @@ namespace Grid.Storage.Collections;
 /// <content>Passes the items of a stream's tree through a <see cref="StreamCodec"/>. A packed stream stores them as they are.</content>
 internal sealed partial class OpenCollection
 {
+    /// <summary>Searching a full dictionary for unused names would otherwise slow down every entry whose names are unique.</summary>
+    private const int RejectionsPerCleanup = 17;
+
+    private StreamCodec? _stream;
+    private uint _rejectedNames;
+    private ReusableBuffer? _encodedItems;
+
+    /// <summary>Whether the prepared edit must be applied as <see cref="EncodedEdit"/>.</summary>
+    private bool _isEditEncoded;
+
     private bool IsStream => Type == EntryType.Stream;
 
-    private StreamCodec Stream => field ??= new StreamCodec();
+    private StreamCodec Stream
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => _stream ?? CreateCodec();
+    }
 
     /// <summary>An estimate of the size of a stream's items after decoding. The dictionary is longer than any entry's names.</summary>
     private long DecodedStreamBytes => _tree.Bytes + (_tree.Count * (StreamLayout.EntryKeyLength + Stream.Dictionary.Stored.Length));
 
-    /// <summary>Adds the field names of a stream's next piece to <see cref="Stored"/>, so that <see cref="Load"/> keeps its length.</summary>
-    /// <returns>Whether the length has changed.</returns>
-    public bool PrepareLoad(in CollectionPiece piece)
-    {
-        bool hasChanged = false;
-        for (SpanReader items = new(piece.Items); IsStream && items.Remaining > 0;)
-            hasChanged |= Stream.AddNames(Item.Read(ref items));
-        return hasChanged;
-    }
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private StreamCodec CreateCodec() => _stream = new StreamCodec();
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private Item StreamItemAt(long rank) => Stream.Decode(_reader.At(rank));
+    private Item StreamItemAt(long rank)
+    {
+        Item stored = _reader.At(rank);
+        return StreamKeys.IsEncoded(stored.Key) ? Stream.Decode(stored.Key, stored.Value) : stored;
+    }
 
     /// <summary>Encodes the item of an edit for <see cref="EncodedEdit"/>.</summary>
     /// <returns>False if the item has new field names and <paramref name="canAddNames"/> is false.</returns>
     private bool TryEncode(in ItemEdit edit, bool canAddNames)
     {
-        bool needsKey = edit.Kind == ItemEditKind.Replace && StreamCodec.StartsWithMarker(edit.Item.Value);
-        Stream.Encode(needsKey ? new Item(At(edit.Rank).Key, edit.Item.Value) : edit.Item);
+        Stream.Encode(edit.Kind == ItemEditKind.Replace ? At(edit.Rank).Key : edit.Item.Key, edit.Item.Value);
         if (!Stream.HasUnknownNames || edit.Kind != ItemEditKind.Insert)
             return true;
         if (!canAddNames)
             return false;
         StreamDictionary dictionary = Stream.Dictionary;
         ulong timeMs = StreamKeys.TimeOf(edit.Item.Key);
-        if (dictionary.TryAdd(Stream.Names, timeMs) || (dictionary.RemoveUnused(FindOldestEntryMs()) && dictionary.TryAdd(Stream.Names, timeMs)))
-            Stream.Encode(edit.Item);
+        bool isAdded = dictionary.TryAdd(Stream.Names, timeMs);
+        if (!isAdded && ++_rejectedNames % RejectionsPerCleanup == 0 && dictionary.RemoveUnused(FindOldestEntryMs()))
+            isAdded = dictionary.TryAdd(Stream.Names, timeMs);
+        if (isAdded)
+            Stream.Encode(edit.Item.Key, edit.Item.Value);
         return true;
     }
 
-    private ItemEdit EncodedEdit(scoped in ItemEdit edit) => edit.Kind switch
-    {
-        ItemEditKind.Insert => ItemEdit.Insert(edit.Rank, Stream.Encoded(edit.Item)),
-        ItemEditKind.Replace => ItemEdit.Replace(edit.Rank, Stream.Encoded(edit.Item).Value),
-        _ => edit,
-    };
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ItemEdit EncodedEdit(scoped in ItemEdit edit) => edit.Kind == ItemEditKind.Insert
+        ? ItemEdit.Insert(edit.Rank, Stream.Encoded(edit.Item))
+        : ItemEdit.Replace(edit.Rank, Stream.Encoded(edit.Item).Value);
 
     /// <summary>Returns a lower bound on the times of the entries.</summary>
     private ulong FindOldestEntryMs()
@@ -62,17 +72,11 @@ internal sealed partial class OpenCollection
         return StreamKeys.IsEntry(key) ? StreamKeys.TimeOf(key) : 0;
     }
 
-    private void AppendToStream(ReadOnlySpan<byte> items)
+    private ReadOnlySpan<byte> EncodeStreamItems(ReadOnlySpan<byte> items)
     {
-        PooledBuffer encoded = PooledBuffer.Rent(items.Length);
-        try
-        {
-            Stream.EncodeAll(items, encoded);
-            editor.Append(ref _tree, encoded.Span);
-        }
-        finally
-        {
-            encoded.Release();
-        }
+        _encodedItems ??= new ReusableBuffer();
+        _encodedItems.Clear();
+        Stream.EncodeAll(items, _encodedItems.Buffer);
+        return _encodedItems.Buffer.Span;
     }
 }

@@ -52,17 +52,19 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         {
             if (!IsTree)
                 return _packed.Stored;
-            ReadOnlySpan<byte> dictionary = IsStream ? Stream.Dictionary.Stored : [];
-            int length = StoredCollection.TreeLength + dictionary.Length;
+            int length = TreeValueLength;
             if (_handle.Length < length)
                 _handle = new byte[length];
             Unsafe.WriteUnaligned(ref _handle[0], (ushort)((int)Type | StoredCollection.TreeFlag));
             Unsafe.WriteUnaligned(ref _handle[StoredCollection.HeaderBytes], _tree);
             if (IsStream)
-                dictionary.CopyTo(_handle.AsSpan(StoredCollection.TreeLength));
+                Stream.Dictionary.Stored.CopyTo(_handle.AsSpan(StoredCollection.TreeLength));
             return _handle.AsSpan(0, length);
         }
     }
+
+    /// <summary>The length of <see cref="Stored"/> for a tree.</summary>
+    public int TreeValueLength => StoredCollection.TreeLength + (IsStream ? Stream.Dictionary.Stored.Length : 0);
 
     private bool IsSortedSet => Type == EntryType.SortedSet;
 
@@ -96,7 +98,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     public bool Find(ReadOnlySpan<byte> key, out long rank)
     {
         if (IsTree)
-            return _reader.Find(IsStream ? Stream.EncodeSearchKey(key) : key, out rank);
+            return _reader.Find(IsStream && StreamKeys.IsEncoded(key) ? Stream.EncodeSearchKey(key) : key, out rank);
         bool isFound = IsSortedSet ? SortedSet.Find(key, out int row) : _packed.Find(key, out row);
         rank = row;
         return isFound;
@@ -148,13 +150,13 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     }
 
     /// <summary>
-    /// Allocates the memory that an edit of a tree needs, so that <see cref="Apply"/> cannot fail. For a stream, it can change the length of
-    /// <see cref="Stored"/>.
+    /// Allocates the memory that an edit of a tree needs, so that <see cref="Apply"/> cannot fail. For a stream, it can change
+    /// <see cref="TreeValueLength"/>.
     /// </summary>
     /// <exception cref="MalformedException">The edit's rank is out of range.</exception>
     public void Prepare(in ItemEdit edit) => TryPrepare(edit, canResize: true);
 
-    /// <summary>Like <see cref="Prepare"/>, but returns false if the length of <see cref="Stored"/> might change and must not.</summary>
+    /// <summary>Like <see cref="Prepare"/>, but returns false if <see cref="TreeValueLength"/> might change and must not.</summary>
     /// <exception cref="MalformedException">The edit's rank is out of range.</exception>
     public bool TryPrepare(in ItemEdit edit, bool canResize)
     {
@@ -162,10 +164,11 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
             throw new MalformedException($"An edit at rank {edit.Rank} does not fit a collection of {Count} items.");
         if (!IsTree)
             return true;
-        if (IsStream && !TryEncode(edit, canResize))
+        _isEditEncoded = IsStream && StreamCodec.MayChange(edit.Item);
+        if (_isEditEncoded && !TryEncode(edit, canResize))
             return false;
         heap.Reserve(_tree);
-        Item item = IsStream ? Stream.Encoded(edit.Item) : edit.Item;
+        Item item = _isEditEncoded ? Stream.Encoded(edit.Item) : edit.Item;
 
         // Finding the key of a replaced item takes a search. In a store without blobs, no key can make a short value need one.
         bool needsKey = edit.Kind == ItemEditKind.Replace && (heap.Blobs.Bytes > 0 || item.Value.Length > Cell.MaxShortValueBytes);
@@ -178,7 +181,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     {
         if (IsTree)
         {
-            if (IsStream)
+            if (_isEditEncoded)
                 editor.Apply(ref _tree, EncodedEdit(edit));
             else
                 editor.Apply(ref _tree, edit);
@@ -210,19 +213,25 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         return 1;
     }
 
-    /// <summary>Fills a new collection with the first piece of a snapshot, or appends a later piece to its tree.</summary>
+    /// <summary>Fills a new collection with the first piece of a snapshot.</summary>
     /// <remarks>If it runs out of memory, the collection is valid but incomplete.</remarks>
     public void Load(in CollectionPiece piece)
     {
-        if (piece.IsFirst)
-        {
-            if (piece.IsLast && piece.TotalItems <= StoredCollection.MaxRows && TryLoadPacked(piece.Items))
-                return;
-            _packed.Create(Type);
-            CreateTree();
-        }
+        if (piece.IsLast && piece.TotalItems <= StoredCollection.MaxRows && TryLoadPacked(piece.Items))
+            return;
+        _packed.Create(Type);
+        CreateTree(piece.Items);
+    }
 
-        Append(piece.Items);
+    /// <summary>Returns serialized items in the form that <see cref="Append"/> takes. It can change <see cref="TreeValueLength"/>.</summary>
+    public ReadOnlySpan<byte> PrepareAppend(ReadOnlySpan<byte> items) => IsStream ? EncodeStreamItems(items) : items;
+
+    /// <summary>Appends prepared items to a tree. If it runs out of memory, the tree is valid but incomplete.</summary>
+    public void Append(ReadOnlySpan<byte> prepared)
+    {
+        editor.Append(ref _tree, prepared);
+        _reader.Reset(_tree);
+        _encodedItems?.Clear();
     }
 
     /// <summary>Changes from a tree to a packed copy of its items if they allow that. The tree itself is not released.</summary>
@@ -262,8 +271,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         try
         {
             new StoredCollection(_packed.Stored).WriteItems(items);
-            CreateTree();
-            Append(items.Span);
+            CreateTree(items.Span);
             Prepare(edit);
             Apply(edit);
         }
@@ -279,20 +287,12 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         }
     }
 
-    private void CreateTree()
+    private void CreateTree(ReadOnlySpan<byte> items)
     {
         if (IsStream)
             Stream.Dictionary.Create();
         _tree = editor.Create();
         IsTree = true;
-    }
-
-    private void Append(ReadOnlySpan<byte> items)
-    {
-        if (IsStream)
-            AppendToStream(items);
-        else
-            editor.Append(ref _tree, items);
-        _reader.Reset(_tree);
+        Append(PrepareAppend(items));
     }
 }

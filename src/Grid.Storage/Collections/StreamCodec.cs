@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -45,85 +46,119 @@ internal sealed class StreamCodec
     /// <summary>The field names of the last encoded item, if <see cref="HasUnknownNames"/> is true.</summary>
     public ReadOnlySpan<byte> Names => _names.AsSpan(0, _namesLength);
 
-    /// <summary>Returns whether the stored form of a value depends on its item's key.</summary>
-    public static bool StartsWithMarker(ReadOnlySpan<byte> value) => value is [>= Escape, ..];
+    /// <summary>Returns false if the item of an edit is stored as it is. A replacement has no key, so only its value counts.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool MayChange(Item item) => item.Key.IsEmpty ? StartsWithMarker(item.Value) : StreamKeys.IsEncoded(item.Key);
 
-    /// <summary>Returns the stored form of a key for a search. It is valid until the next call.</summary>
+    /// <summary>Returns the stored form of a key that <see cref="StreamKeys.IsEncoded"/>. It is valid until the next call.</summary>
     public ReadOnlySpan<byte> EncodeSearchKey(ReadOnlySpan<byte> key)
     {
-        if (!StreamKeys.IsEncoded(key))
-            return key;
+        if (key is [(byte)StreamSection.Entry])
+            return StreamKeys.StartOfEntries;
         Span<byte> buffer = Reserve(ref _searchKey, key.Length + StreamKeys.MaxGrowth);
         return buffer[..StreamKeys.Encode(key, Dictionary.BaseMs, buffer)];
     }
 
     /// <summary>Encodes an item that is about to be stored. <see cref="Encoded"/> returns the result.</summary>
-    public void Encode(scoped Item item)
+    public void Encode(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
     {
         HasUnknownNames = false;
         _keyLength = 0;
         _valueLength = 0;
-        if (!StreamKeys.IsEncoded(item.Key))
+        if (!StreamKeys.IsEncoded(key))
             return;
-        bool isEntry = StreamKeys.IsEntry(item.Key);
-        ulong timeMs = isEntry ? StreamKeys.TimeOf(item.Key) : 0;
+        bool isEntry = StreamKeys.IsEntry(key);
+        ulong timeMs = isEntry ? StreamKeys.TimeOf(key) : 0;
         Dictionary.InitializeBase(timeMs);
-        _keyLength = StreamKeys.Encode(item.Key, Dictionary.BaseMs, Reserve(ref _key, item.Key.Length + StreamKeys.MaxGrowth));
-        if (isEntry && item.Value.Length <= MaxEncodedBytes && TrySplit(item.Value))
+        _keyLength = StreamKeys.Encode(key, Dictionary.BaseMs, Reserve(ref _key, key.Length + StreamKeys.MaxGrowth));
+        if (isEntry && value.Length <= MaxEncodedBytes && TrySplit(value))
         {
             int list = Dictionary.Use(Names, timeMs);
             HasUnknownNames = list < 0;
-            _value[0] = (byte)(FirstListMarker + list);
             if (!HasUnknownNames)
+            {
+                _value[0] = (byte)(FirstListMarker + list);
                 return;
+            }
         }
 
         _valueLength = 0;
-        if (!StartsWithMarker(item.Value))
+        if (!StartsWithMarker(value))
             return;
-        Reserve(ref _value, 1 + item.Value.Length)[0] = Escape;
-        item.Value.CopyTo(_value.AsSpan(1));
-        _valueLength = 1 + item.Value.Length;
+        Reserve(ref _value, 1 + value.Length)[0] = Escape;
+        value.CopyTo(_value.AsSpan(1));
+        _valueLength = 1 + value.Length;
     }
 
     /// <summary>Returns the stored form of the item that was last passed to <see cref="Encode"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Item Encoded(Item item) =>
         new(_keyLength == 0 ? item.Key : _key.AsSpan(0, _keyLength), _valueLength == 0 ? item.Value : _value.AsSpan(0, _valueLength));
-
-    /// <summary>Adds an item's field names to the dictionary if they are new and fit. Returns whether it did.</summary>
-    public bool AddNames(Item item)
-    {
-        Encode(item);
-        return HasUnknownNames && Dictionary.TryAdd(Names, StreamKeys.TimeOf(item.Key));
-    }
 
     /// <summary>Encodes serialized items, and adds their field names to the dictionary as far as they fit.</summary>
     public void EncodeAll(ReadOnlySpan<byte> items, PooledBuffer destination)
     {
         for (SpanReader reader = new(items); reader.Remaining > 0;)
         {
-            Item item = Item.Read(ref reader);
-            if (AddNames(item))
-                Encode(item);
-            Encoded(item).Write(destination);
+            ReadOnlySpan<byte> key = reader.Read(reader.ReadVarInt());
+            ReadOnlySpan<byte> value = reader.Read(reader.ReadVarInt());
+            Encode(key, value);
+            if (HasUnknownNames && Dictionary.TryAdd(Names, StreamKeys.TimeOf(key)))
+                Encode(key, value);
+            Item stored = Encoded(new Item(key, value));
+            Span<byte> output = destination.GetSpan((2 * BufferFields.VarIntBytesMax) + stored.Key.Length + stored.Value.Length);
+            destination.Advance(WriteText(output, WriteText(output, 0, stored.Key), stored.Value));
         }
     }
 
-    /// <summary>Returns the item that a stored one stands for. It is valid until the next call.</summary>
-    public Item Decode(Item stored)
+    /// <summary>Decodes a stored item whose key <see cref="StreamKeys.IsEncoded"/>. The result is valid until the next call.</summary>
+    public Item Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        if (!StreamKeys.IsEncoded(stored.Key))
-            return stored;
-        ReadOnlySpan<byte> value = stored.Value;
-        ReadOnlySpan<byte> names = value is [>= FirstListMarker, ..] ? Dictionary.NamesOf(value[0] - FirstListMarker) : default;
-        int maxValueLength = names.IsEmpty ? 0 : names.Length + (2 * value.Length);
-        Span<byte> buffer = Reserve(ref _decoded, stored.Key.Length + StreamKeys.MaxGrowth + maxValueLength);
-        int keyLength = StreamKeys.Decode(stored.Key, Dictionary.BaseMs, buffer);
+        ReadOnlySpan<byte> names = NamesOf(value);
+        Span<byte> buffer = Reserve(ref _decoded, DecodingBytes(key, names, value));
+        int keyLength = StreamKeys.Decode(key, Dictionary.BaseMs, buffer);
         if (!names.IsEmpty)
             value = buffer.Slice(keyLength, Join(names, value, buffer[keyLength..]));
         else if (StartsWithMarker(value))
             value = value[1..];
         return new Item(buffer[..keyLength], value);
+    }
+
+    /// <summary>Serializes the result of <see cref="Decode"/>, without an intermediate copy for an entry that shares its names.</summary>
+    public void WriteDecoded(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, PooledBuffer destination)
+    {
+        const int LengthAt = 1 + StreamLayout.EntryKeyLength;
+        ReadOnlySpan<byte> names = NamesOf(value);
+        if (names.IsEmpty)
+        {
+            Decode(key, value).Write(destination);
+            return;
+        }
+
+        Span<byte> output = destination.GetSpan(DecodingBytes(key, names, value));
+        output[0] = (byte)StreamKeys.Decode(key, Dictionary.BaseMs, output[1..]);
+        int length = Join(names, value, output[(LengthAt + 1)..]);
+        if (length >= 0x80)
+            output.Slice(LengthAt + 1, length).CopyTo(output[(LengthAt + BufferFields.VarIntLength(length))..]);
+        destination.Advance(BufferFields.WriteVarLong(output, LengthAt, length) + length);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool StartsWithMarker(ReadOnlySpan<byte> value) => value is [>= Escape, ..];
+
+    /// <summary>Returns the buffer size for decoding an item. It includes the bytes that a copy can overwrite after the end.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int DecodingBytes(ReadOnlySpan<byte> key, ReadOnlySpan<byte> names, ReadOnlySpan<byte> value) =>
+        key.Length + StreamKeys.MaxGrowth + (names.IsEmpty ? 0 : names.Length + (2 * value.Length));
+
+    /// <summary>Writes a text with a length prefix, and returns the position after it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int WriteText(Span<byte> destination, int position, ReadOnlySpan<byte> text, int lengthBias = 0)
+    {
+        position = BufferFields.WriteVarLong(destination, position, text.Length + lengthBias);
+        ref byte target = ref MemoryMarshal.GetReference(destination.Slice(position, text.Length));
+        ShortCopy.Move(ref MemoryMarshal.GetReference(text), ref target, text.Length);
+        return position + text.Length;
     }
 
     /// <summary>Returns a buffer with undefined contents. It does not keep the array of an unusually large item.</summary>
@@ -152,7 +187,7 @@ internal sealed class StreamCodec
             int tag = reader.ReadVarInt();
             if (tag >= FirstTextTag)
             {
-                length = BufferFields.WriteBytes(destination, length, reader.Read(tag - FirstTextTag));
+                length = WriteText(destination, length, reader.Read(tag - FirstTextTag));
                 continue;
             }
 
@@ -167,6 +202,11 @@ internal sealed class StreamCodec
     private static int CopyLongName(ReadOnlySpan<byte> names, Span<byte> destination) =>
         BufferFields.WriteBytes(destination, 0, new SpanReader(names).ReadBytes());
 
+    /// <summary>Returns the padded names that a stored value refers to, or nothing if it has its own.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ReadOnlySpan<byte> NamesOf(scoped ReadOnlySpan<byte> value) =>
+        value is [>= FirstListMarker, ..] ? Dictionary.NamesOf(value[0] - FirstListMarker) : default;
+
     /// <summary>Separates the names and the values of an entry's fields. Returns false if they could not be joined to the same bytes.</summary>
     private bool TrySplit(ReadOnlySpan<byte> fields)
     {
@@ -179,19 +219,15 @@ internal sealed class StreamCodec
         {
             if (!TryReadField(ref fields, out ReadOnlySpan<byte> name) || !TryReadField(ref fields, out ReadOnlySpan<byte> text))
                 return false;
-            namesLength = BufferFields.WriteBytes(names, namesLength, name);
-            if (!text.IsEmpty && Numerals.Fits(text))
+            namesLength = WriteText(names, namesLength, name);
+            if (!text.IsEmpty && Numerals.TryEncode(text, values[(valuesLength + 1)..]))
             {
-                int width = Numerals.WidthOf(text.Length);
-                values[valuesLength] = (byte)width;
-                Numerals.Encode(text, values.Slice(valuesLength + 1, width));
-                valuesLength += 1 + width;
+                values[valuesLength] = (byte)Numerals.WidthOf(text.Length);
+                valuesLength += 1 + Numerals.WidthOf(text.Length);
             }
             else
             {
-                valuesLength = BufferFields.WriteVarLong(values, valuesLength, FirstTextTag + text.Length);
-                text.CopyTo(values[valuesLength..]);
-                valuesLength += text.Length;
+                valuesLength = WriteText(values, valuesLength, text, lengthBias: FirstTextTag);
             }
         }
 

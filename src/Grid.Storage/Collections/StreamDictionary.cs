@@ -47,6 +47,7 @@ internal sealed class StreamDictionary
     }
 
     /// <summary>Sets the base time, unless it has been set. Call it before the first key that depends on it is stored.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void InitializeBase(ulong timeMs)
     {
         if (BaseMs == NoBase)
@@ -58,7 +59,8 @@ internal sealed class StreamDictionary
     {
         for (int list = FirstList; list < _length; list = EndOf(list))
         {
-            if (!names.SequenceEqual(_bytes.AsSpan(list + NamesOffset, LengthOf(list))))
+            ReadOnlySpan<byte> known = _bytes.AsSpan(list + NamesOffset, LengthOf(list));
+            if (known.Length != names.Length || known[^1] != names[^1] || !known.SequenceEqual(names))
                 continue;
             MemoryMarshal.Write(_bytes.AsSpan(list), Math.Max(timeMs, LatestTimeOf(list)));
             return _bytes[list + NumberOffset];
@@ -121,10 +123,13 @@ internal sealed class StreamDictionary
         return _length < oldLength;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong LatestTimeOf(int list) => MemoryMarshal.Read<ulong>(_bytes.AsSpan(list));
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int LengthOf(int list) => MemoryMarshal.Read<ushort>(_bytes.AsSpan(list + LengthOffset));
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int EndOf(int list) => list + NamesOffset + LengthOf(list);
 
     private void EnsureCapacity(int length)

@@ -35,6 +35,9 @@ internal static class StreamKeys
     /// <summary>The tier of the numbers that are stored in 8 bytes after their first byte.</summary>
     private const int LastTier = 5;
 
+    /// <summary>The stored form of the key that has only the section of the entries.</summary>
+    public static ReadOnlySpan<byte> StartOfEntries => [BeforeAllIds, 1];
+
     /// <summary>
     /// The lowest first byte of each tier of numbers. Tier N has N more bytes, and the first byte holds the highest bits. As differences
     /// in milliseconds, 3 bytes reach 17 minutes, 4 bytes 6 days and 5 bytes 6 years.
@@ -42,12 +45,15 @@ internal static class StreamKeys
     private static ReadOnlySpan<byte> FirstBytes => [BeforeBase + 1, 135, 151, 167, 199, 247];
 
     /// <summary>Returns whether a key is changed for storage. The result is the same for the stored key.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool IsEncoded(ReadOnlySpan<byte> key) => key is [>= (byte)StreamSection.Entry, ..];
 
     /// <summary>Returns whether a key, which is not a stored one, is that of an entry.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool IsEntry(ReadOnlySpan<byte> key) => key.Length == StreamLayout.EntryKeyLength && key[0] == (byte)StreamSection.Entry;
 
     /// <summary>Returns the time of a key for which <see cref="IsEntry"/> is true.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong TimeOf(ReadOnlySpan<byte> key) => BinaryPrimitives.ReadUInt64BigEndian(key[1..]);
 
     /// <summary>Writes the stored form of a key for which <see cref="IsEncoded"/> is true, and returns its length.</summary>
@@ -131,9 +137,11 @@ internal static class StreamKeys
         return length + WriteNumber(sequence, destination[length..]);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int WriteNumber(ulong number, Span<byte> destination)
     {
-        for (int tier = 0; tier < LastTier; tier++)
+        // Each tier holds at most as many bits as its bytes.
+        for (int tier = (int)ulong.Log2(number) / 8; tier < LastTier; tier++)
         {
             int shift = 8 * tier;
             if (number >> shift >= (ulong)(FirstBytes[tier + 1] - FirstBytes[tier]))

@@ -33,7 +33,10 @@ internal sealed class PendingTrees(NodeHeap nodes)
             do
             {
                 Item item = reader.At(rank++);
-                (stream is null ? item : stream.Decode(item)).Write(items);
+                if (stream is not null && StreamKeys.IsEncoded(item.Key))
+                    stream.WriteDecoded(item.Key, item.Value, items);
+                else
+                    item.Write(items);
             }
             while (rank < entry.Tree.Count && items.Length < Math.Min(PieceBytes, maxBytes));
             bool isLast = rank == entry.Tree.Count;
