@@ -8,6 +8,7 @@ using Grid.Storage.Collections;
 using Xunit;
 using static Grid.Tests.Engine.StoredItems;
 using Items = System.Collections.Generic.List<(string Key, string Value)>;
+using StreamId = Grid.Formats.Collections.StreamId;
 
 namespace Grid.Tests.Engine;
 

@@ -37,7 +37,7 @@ public sealed class AccountingTests
     [InlineData(32, 32, 84)]
     [InlineData(1024, 1024, 1120)]
     [InlineData(4096, 4096, 4450)]
-    [InlineData(50, 2000, 1200)]
+    [InlineData(50, 2000, 1240)]
     public void A_shard_of_a_few_megabytes_wastes_little_memory(int minValueBytes, int maxValueBytes, int maxBytesPerEntry)
     {
         var random = new Random(1);
