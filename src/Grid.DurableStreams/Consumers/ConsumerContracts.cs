@@ -1,0 +1,90 @@
+using Grid.DurableStreams.Storage;
+
+namespace Grid.DurableStreams.Consumers;
+
+/// <summary>Receives the events for all subscriptions of a grain.</summary>
+[Alias("Grid.DurableStreams.IGrainConsumer")]
+internal interface IGrainConsumer : IGrainExtension
+{
+    [Alias("Deliver")]
+    Task<DeliveryResult> DeliverAsync(EventDelivery delivery);
+}
+
+/// <summary>Receives the events for one subscription outside a grain. Orleans runs the calls of different observers concurrently.</summary>
+[Alias("Grid.DurableStreams.IClientConsumer")]
+internal interface IClientConsumer : IGrainObserver
+{
+    [Alias("Deliver")]
+    Task<DeliveryResult> DeliverAsync(EventDelivery delivery);
+}
+
+/// <summary>The next events of a subscription. All its earlier events have been handled or have become dead letters.</summary>
+[GenerateSerializer]
+[Immutable]
+[Alias("Grid.DurableStreams.EventDelivery")]
+internal sealed record EventDelivery
+{
+    /// <summary>Stays the same until a call is answered, so that a repeated call can return the failure whose reply was lost.</summary>
+    [Id(0)]
+    public required long Id { get; init; }
+
+    [Id(1)]
+    public required string Provider { get; init; }
+
+    [Id(2)]
+    public required StreamId Stream { get; init; }
+
+    [Id(3)]
+    public required Guid Subscription { get; init; }
+
+    /// <summary>The last log entry that the sender had applied. A consumer that has rewound with a later entry ignores the events.</summary>
+    [Id(4)]
+    public required EventPosition ReadThrough { get; init; }
+
+    /// <summary>The log entry whose rewind the sender is carrying out, or the default value.</summary>
+    [Id(5)]
+    public required EventPosition RewoundAt { get; init; }
+
+    [Id(6)]
+    public required DeliveredEvent[] Events { get; init; }
+
+    /// <summary>An error for the observer, which precedes the events.</summary>
+    [Id(7)]
+    public Exception? Error { get; init; }
+}
+
+[GenerateSerializer]
+[Immutable]
+[Alias("Grid.DurableStreams.DeliveredEvent")]
+internal readonly record struct DeliveredEvent(
+    [property: Id(0)] EventPosition Position, [property: Id(1)] ReadOnlyMemory<byte> Payload, [property: Id(2)] EventContext? Context);
+
+/// <summary>The reply to a delivery.</summary>
+/// <param name="Handled">The number of leading events that are done. The sender delivers the others again.</param>
+[GenerateSerializer]
+[Immutable]
+[Alias("Grid.DurableStreams.DeliveryResult")]
+internal readonly record struct DeliveryResult([property: Id(0)] int Handled)
+{
+    private const int MaxFailureLength = 1000;
+
+    /// <summary>The consumer is still handling an earlier call, has rewound or unsubscribed, or has met an outage.</summary>
+    public static DeliveryResult Deferred => new(0) { IsDeferred = true };
+
+    [Id(1)]
+    public bool IsDeferred { get; init; }
+
+    /// <summary>The reason why the events after the handled ones failed, or null.</summary>
+    [Id(2)]
+    public string? Failure { get; init; }
+
+    /// <summary>The number of events that failed together.</summary>
+    [Id(3)]
+    public int Failed { get; init; }
+
+    public static DeliveryResult Fail(string reason, int handled = 0, int failed = 1) =>
+        new(handled) { Failure = reason.Length > MaxFailureLength ? reason[..MaxFailureLength] : reason, Failed = failed };
+
+    public static DeliveryResult Fail(Exception error, int handled = 0, int failed = 1) =>
+        Fail($"{error.GetType().FullName}: {error.Message}", handled, failed);
+}

@@ -1,0 +1,138 @@
+using Grid.Client;
+using Grid.DurableStreams.Provider;
+using Grid.DurableStreams.Storage;
+using Orleans.Streams;
+
+namespace Grid.DurableStreams.Consumers;
+
+/// <summary>Subscribes, resumes and unsubscribes for the calling grain or client. Continuations stay on the grain's scheduler.</summary>
+/// <param name="context">The provider.</param>
+/// <param name="accessor">Finds the calling grain, or is null in a client.</param>
+/// <param name="implicitSubscribers">The implicit subscriptions.</param>
+/// <param name="clients">The subscriptions outside grains.</param>
+internal sealed class Subscriber(
+    ProviderContext context, IGrainContextAccessor? accessor, ImplicitSubscribers implicitSubscribers, ClientConsumers clients)
+{
+    private IGrainContext? CurrentGrain => accessor?.GrainContext is { } current && !current.GrainId.IsClient() ? current : null;
+
+    public async Task<Subscription> SubscribeAsync(StreamId stream, EventObserver observer, StreamSequenceToken? token, string? filterData)
+    {
+        if (CurrentGrain is not { } grain)
+            return await clients.AddAsync(stream, StoreAsync);
+        if (FindImplicit(stream, grain.GrainId) is { } existing)
+        {
+            await ResumeAsync(existing, observer, token);
+            return existing;
+        }
+
+        Subscription created = new(Guid.NewGuid(), stream, grain.GrainId);
+        var consumer = GrainConsumer.Of(grain);
+        try
+        {
+            await StoreAsync(created, consumer.GetOrAdd(context, created.Id));
+            return created;
+        }
+        catch
+        {
+            consumer.Remove(created.Id);
+            throw;
+        }
+
+        Task StoreAsync(Subscription subscription, SubscriptionEndpoint endpoint)
+        {
+            EventPosition? start = token is null ? null : EventPosition.Of(token);
+            return endpoint.MoveAsync(observer, start ?? default, async () =>
+            {
+                PartitionStore partition = await OpenAsync(stream, start);
+                return await partition.Subscriptions.AddAsync(subscription with { FilterData = filterData }, start);
+            });
+        }
+    }
+
+    /// <summary>Attaches an observer. Without a token, it continues with the first undelivered event and sends no request.</summary>
+    public Task ResumeAsync(Subscription subscription, EventObserver observer, StreamSequenceToken? token)
+    {
+        SubscriptionEndpoint endpoint = FindEndpoint(subscription) ?? throw new InvalidOperationException(
+            $"Subscription {subscription.Id} to stream {subscription.Stream} has ended or belongs to another consumer. " +
+            $"Only {subscription.Consumer} can resume it.");
+        if (token is null)
+        {
+            endpoint.SetObserver(observer);
+            return Task.CompletedTask;
+        }
+
+        // As with Orleans' providers, an implicit subscription continues after its token, and an explicit one starts at it.
+        var position = EventPosition.Of(token);
+        EventPosition start = subscription.IsImplicit && position != default ? position.Next() : position;
+        return endpoint.MoveAsync(observer, start, async () =>
+        {
+            PartitionStore partition = await OpenAsync(subscription.Stream, position);
+            return await partition.Subscriptions.ExistsAsync(subscription)
+                ? await partition.Subscriptions.RewindAsync(subscription, start)
+                : throw new InvalidOperationException($"Subscription {subscription.Id} to stream {subscription.Stream} has ended. Subscribe again.");
+        });
+    }
+
+    /// <summary>Ends an explicit subscription of any consumer, and removes the caller's observer.</summary>
+    public async Task UnsubscribeAsync(Subscription subscription)
+    {
+        IGrainContext? grain = CurrentGrain;
+        if (!subscription.IsImplicit)
+            await (await OpenAsync(subscription.Stream)).Subscriptions.RemoveAsync(subscription);
+        if (grain?.GrainId == subscription.Consumer)
+            GrainConsumer.Of(grain).Remove(subscription.Id);
+        clients.Remove(subscription.Id);
+    }
+
+    /// <summary>Subscribes another grain, unless it subscribes implicitly.</summary>
+    public async Task<Subscription> AddAsync(StreamId stream, GrainId grain)
+    {
+        if (FindImplicit(stream, grain) is { } existing)
+            return existing;
+        Subscription subscription = new(Guid.NewGuid(), stream, grain);
+        await (await OpenAsync(stream)).Subscriptions.AddAsync(subscription, start: null);
+        return subscription;
+    }
+
+    /// <summary>Returns the caller's subscriptions to a stream.</summary>
+    public async Task<Subscription[]> GetOwnAsync(StreamId stream)
+    {
+        if (CurrentGrain is not { } grain)
+            return clients.Of(stream);
+        return Array.FindAll(await GetAllAsync(stream), subscription => subscription.Consumer == grain.GrainId);
+    }
+
+    public async Task<Subscription[]> GetAllAsync(StreamId stream) =>
+        [.. implicitSubscribers.Of(stream), .. await (await OpenAsync(stream)).Subscriptions.GetAsync(stream)];
+
+    private Subscription? FindImplicit(StreamId stream, GrainId grain) =>
+        Array.Find(implicitSubscribers.Of(stream), subscription => subscription.Consumer == grain);
+
+    private SubscriptionEndpoint? FindEndpoint(Subscription subscription) =>
+        CurrentGrain is { } grain && grain.GrainId == subscription.Consumer
+            ? GrainConsumer.Of(grain).GetOrAdd(context, subscription.Id)
+            : clients.Find(subscription.Id);
+
+    /// <summary>Returns the partition of a stream, after checking that it retains a position.</summary>
+    private async Task<PartitionStore> OpenAsync(StreamId stream, EventPosition? start = null)
+    {
+        await context.CheckPartitionsAsync().ConfigureAwait(false);
+        PartitionStore partition = context.PartitionOf(stream);
+        if (start is not { } position || position == default)
+            return partition;
+        StreamEntryId? first = await partition.ReadFirstIdAsync(default).ConfigureAwait(false);
+        if (first is null || position.Entry < first)
+        {
+            throw new DataNotAvailableException(
+                $"Token {position.ToToken().SequenceNumber} of stream {stream} has been trimmed. Pass DurableStreamTokens.Earliest for " +
+                "the oldest retained event or no token for the undelivered events, and consider raising RetentionTime and RetentionBytes.");
+        }
+
+        StreamEntryId last = await partition.ReadLastIdAsync().ConfigureAwait(false);
+        return position.Milliseconds <= last.Milliseconds
+            ? partition
+            : throw new DataNotAvailableException(
+                $"Token {position.ToToken().SequenceNumber} is beyond the end of stream {stream}. It is from another stream, or the " +
+                "grid has lost its event. Pass an earlier token or none.");
+    }
+}

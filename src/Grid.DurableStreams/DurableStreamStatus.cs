@@ -1,0 +1,8 @@
+namespace Grid.DurableStreams;
+
+/// <summary>The progress of a durable stream provider. It includes deliveries up to the last checkpoints, about 250 ms ago.</summary>
+/// <param name="Lag">The number of undelivered events. One that waits for several subscriptions can count once for each.</param>
+/// <param name="OldestAge">The time since the oldest undelivered event was published, or zero if there is none.</param>
+/// <param name="DeadLetters">The number of dead letters.</param>
+/// <param name="BacklogBytes">The largest backlog of a partition, which <see cref="DurableStreamOptions.MaxBacklogBytes"/> limits.</param>
+public readonly record struct DurableStreamStatus(long Lag, TimeSpan OldestAge, long DeadLetters, long BacklogBytes);

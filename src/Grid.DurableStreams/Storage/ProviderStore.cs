@@ -1,0 +1,88 @@
+using System.IO.Hashing;
+using Grid.Client;
+
+namespace Grid.DurableStreams.Storage;
+
+/// <summary>The keyspace of one provider: its settings, silos and dead letters. Thread-safe.</summary>
+internal sealed class ProviderStore
+{
+    private const int MaxNameLength = 100;
+    private const string PartitionsField = "partitions";
+    private const string DurabilityField = "durability";
+
+    private readonly IKeyspace _keyspace;
+    private readonly IKeyspace<string, byte[]> _values;
+    private readonly GridHash<string, int> _settings;
+
+    public ProviderStore(IGrid grid, string name, Durability durability)
+    {
+        KeyspaceOptions options = new() { Durability = durability, ReadMode = ReadMode.Linearizable };
+        Name = name;
+        _keyspace = grid.GetKeyspace(DurableStreamAdmin.KeyspacePrefix + name, options);
+        _values = grid.GetKeyspace<string, byte[]>(_keyspace.Name, options);
+        _settings = _keyspace.GetHash<string, int>($"{{{name}}}:settings");
+        Silos = _keyspace.GetSet<string>($"{{{name}}}:silos");
+        DeadLetters = _keyspace.GetStream<byte[]>($"{{{name}}}:dead");
+    }
+
+    public string Name { get; }
+
+    /// <summary>The addresses of the silos that run the provider.</summary>
+    public GridSet<string> Silos { get; }
+
+    public GridStream<byte[]> DeadLetters { get; }
+
+    public static void ValidateName(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        if (name.Length > MaxNameLength || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or ':'))
+        {
+            throw new ArgumentException(
+                $"'{name}' is not a name for durable streams. Use 1 to {MaxNameLength} ASCII letters, digits and . _ - :", nameof(name));
+        }
+    }
+
+    /// <summary>Returns the partition of a stream. Stored data depends on this function.</summary>
+    public static int PartitionOf(StreamId stream, int partitions) => (int)(XxHash3.HashToUInt64(stream.FullKey.Span) % (ulong)partitions);
+
+    public PartitionStore GetPartition(int index) => new(_keyspace, _values, Name, index);
+
+    /// <summary>Stores the number of partitions if the provider is new.</summary>
+    /// <exception cref="OrleansConfigurationException">The provider has another number of partitions.</exception>
+    public async Task CheckPartitionsAsync(int partitions, CancellationToken token)
+    {
+        GridBatch batch = DrainingBatch.Start(DeadLetters);
+        batch.Add(_settings, settings => settings.TryAddAsync(PartitionsField, partitions));
+        GridBatchValue<GridValue<int>> stored = batch.Add(_settings, static settings => settings.GetAsync(PartitionsField));
+        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+        if (stored.Value.Value != partitions)
+        {
+            throw new OrleansConfigurationException(
+                $"Durable streams '{Name}' have {stored.Value.Value} partitions, but {nameof(DurableStreamOptions.PartitionCount)} is " +
+                $"{partitions} here. The number cannot change: set it to {stored.Value.Value}, or use another provider name.");
+        }
+    }
+
+    /// <summary>Adds a silo, and stores the durability for callers that have no options.</summary>
+    public async Task RegisterAsync(string silo, Durability durability, CancellationToken token)
+    {
+        GridBatch batch = DrainingBatch.Start(DeadLetters);
+        batch.Add(_settings, settings => settings.SetAsync(DurabilityField, (int)durability));
+        batch.Add(Silos, silos => silos.AddAsync(silo));
+        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+    }
+
+    public async Task AddDeadLetterAsync(StoredDeadLetter letter, CancellationToken token)
+    {
+        GridBatch batch = DrainingBatch.Start(DeadLetters);
+        batch.Add(DeadLetters, letters => letters.AppendAsync(letter.Encode()));
+        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads the settings. A provider that was never used has no partitions.</summary>
+    public async Task<(int Partitions, Durability Durability)> ReadSettingsAsync(CancellationToken token)
+    {
+        GridValue<int>[] values = await _settings.GetManyAsync([PartitionsField, DurabilityField], default, token).ConfigureAwait(false);
+        return (values[0].OrElse(0), (Durability)values[1].OrElse((int)Durability.Replicated));
+    }
+}

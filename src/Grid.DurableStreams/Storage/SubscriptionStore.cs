@@ -1,0 +1,79 @@
+using System.Text;
+using Grid.Client;
+
+namespace Grid.DurableStreams.Storage;
+
+/// <summary>The explicit subscriptions of one partition. Each change is also appended to the log in the same step. Thread-safe.</summary>
+internal sealed class SubscriptionStore(IKeyspace keyspace, string tag, PartitionStore partition)
+{
+    private readonly GridHash<Guid, byte[]> _subscriptions = keyspace.GetHash<Guid, byte[]>($"{tag}:subscriptions");
+    private readonly byte[] _streamPrefix = Encoding.UTF8.GetBytes($"{tag}:subscribers:");
+
+    /// <summary>Stores a subscription.</summary>
+    /// <param name="subscription">The subscription.</param>
+    /// <param name="start">The position of its first event, or null for the end of the log.</param>
+    /// <returns>The ID of the last log entry that this call has appended.</returns>
+    public async Task<StreamEntryId> AddAsync(Subscription subscription, EventPosition? start)
+    {
+        subscription = subscription with { Since = await partition.ReadLastIdAsync().ConfigureAwait(false) };
+        GridBatch batch = new();
+        batch.Add(_subscriptions, all => all.SetAsync(subscription.Id, subscription.Encode()));
+        batch.Add(IdsOf(subscription.Stream), ids => ids.AddAsync(subscription.Id));
+        GridBatchValue<StreamEntryId> last = partition.Append(batch, LogEntry.For(LogEntryKind.Subscribe, subscription).Encode());
+        if (start is { } position)
+            last = AppendRewind(batch, subscription, position);
+        await batch.ExecuteAsync().ConfigureAwait(false);
+        return last.Value;
+    }
+
+    /// <summary>Moves an explicit or implicit subscription to a position.</summary>
+    /// <returns>The ID of the log entry that does so.</returns>
+    public async Task<StreamEntryId> RewindAsync(Subscription subscription, EventPosition start)
+    {
+        GridBatch batch = new();
+        GridBatchValue<StreamEntryId> entry = AppendRewind(batch, subscription, start);
+        await batch.ExecuteAsync().ConfigureAwait(false);
+        return entry.Value;
+    }
+
+    /// <summary>Removes a subscription if it exists.</summary>
+    public async Task RemoveAsync(Subscription subscription, CancellationToken token = default)
+    {
+        GridBatch batch = new();
+        batch.Add(_subscriptions, all => all.RemoveAsync(subscription.Id));
+        batch.Add(IdsOf(subscription.Stream), ids => ids.RemoveAsync(subscription.Id));
+        partition.Append(batch, LogEntry.For(LogEntryKind.Unsubscribe, subscription).Encode());
+        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns whether a subscription is implicit or stored.</summary>
+    public ValueTask<bool> ExistsAsync(Subscription subscription, CancellationToken token = default) =>
+        subscription.IsImplicit ? new(true) : _subscriptions.ContainsAsync(subscription.Id, default, token);
+
+    public async Task<Subscription[]> GetAsync(StreamId stream)
+    {
+        Guid[] ids = await IdsOf(stream).GetAllAsync().ConfigureAwait(false);
+        GridValue<byte[]>[] records = await _subscriptions.GetManyAsync(ids).ConfigureAwait(false);
+        return [.. records.Where(static record => record.Found).Select(static record => Subscription.Decode(record.Value!))];
+    }
+
+    /// <summary>Reads all subscriptions. One that changes meanwhile may be missing, and is found in the log.</summary>
+    public async Task<List<Subscription>> GetAllAsync(CancellationToken token)
+    {
+        List<Subscription> all = [];
+        await foreach (KeyValuePair<Guid, byte[]> record in _subscriptions.ScanAsync(cancellationToken: token).ConfigureAwait(false))
+            all.Add(Subscription.Decode(record.Value));
+        return all;
+    }
+
+    private GridBatchValue<StreamEntryId> AppendRewind(GridBatch batch, Subscription subscription, EventPosition start) =>
+        partition.Append(batch, (LogEntry.For(LogEntryKind.Rewind, subscription) with { Start = start }).Encode());
+
+    /// <summary>The key ends with the length of the namespace, which would otherwise be ambiguous.</summary>
+    private GridSet<Guid> IdsOf(StreamId stream)
+    {
+        byte[] suffix = Encoding.UTF8.GetBytes(FormattableString.Invariant($":{stream.Namespace.Length}"));
+        byte[] key = [.. _streamPrefix, .. stream.FullKey.Span, .. suffix];
+        return keyspace.GetSet<Guid>(key);
+    }
+}
