@@ -48,6 +48,7 @@ public static class GridProvidersExtensions
             "Set Grid:Keyspaces:NAME:Eviction to None for its keyspace.");
         services.TryAddEnumerable(ServiceDescriptor.Singleton<
             IPostConfigureOptions<GridGrainStorageOptions>, DefaultStorageProviderSerializerOptionsConfigurator<GridGrainStorageOptions>>());
+        services.TryAddSingleton<IAttributeToFactoryMapper<OutboxStateAttribute>, OutboxStateMapper>();
         services.AddGrainStorage(name, CreateStorage);
         return builder;
     }
@@ -105,9 +106,10 @@ public static class GridProvidersExtensions
     {
         // Validate the options first. Resolving the grid would recurse if this were the storage for its metadata.
         GridGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<GridGrainStorageOptions>>().Get(name);
-        IKeyspace states = services.GetRequiredService<IGrid>().GetKeyspace(
+        IGrid grid = services.GetRequiredService<IGrid>();
+        IKeyspace<byte[], byte[]> states = grid.GetKeyspace<byte[], byte[]>(
             options.Keyspace ?? $"orleans:{name}",
             new KeyspaceOptions { Durability = options.Durability, ReadMode = ReadMode.Linearizable });
-        return new GridGrainStorage(states, options.GrainStorageSerializer, services.GetRequiredService<IActivatorProvider>());
+        return new GridGrainStorage(grid, states, options.GrainStorageSerializer, services.GetRequiredService<IActivatorProvider>());
     }
 }

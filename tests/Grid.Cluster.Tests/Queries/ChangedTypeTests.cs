@@ -73,7 +73,8 @@ public sealed class ChangedTypeTests : IDisposable
         ServiceCollection services = new();
         services.AddSerializer().AddSingleton<IGrid>(_grid).AddSingleton<OrleansJsonSerializer>();
         services.AddKeyedSingleton<IGrainStorage>(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, (provider, _) => new GridGrainStorage(
-            _grid.GetKeyspace<int, int>("grains").Bytes,
+            _grid,
+            _grid.GetKeyspace<byte[], byte[]>("grains"),
             new JsonGrainStorageSerializer(provider.GetRequiredService<OrleansJsonSerializer>()),
             provider.GetRequiredService<IActivatorProvider>()));
         await using ServiceProvider provider = services.BuildServiceProvider();
