@@ -14,7 +14,8 @@ internal readonly unsafe struct Cell
     /// <summary>The size up to which a value is stored in a node with any key that is.</summary>
     public const int MaxShortValueBytes = MaxItemBytes - MaxKeyBytes;
 
-    private const int MaxItemBytes = 1004;
+    /// <summary>The size up to which an item is stored in a node.</summary>
+    public const int MaxItemBytes = 1004;
 
     private readonly void* _key;
     private readonly void* _value;

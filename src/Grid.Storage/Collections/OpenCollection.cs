@@ -43,7 +43,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     /// <summary>Whether this is a tree that has become small enough for <see cref="TryPack"/>.</summary>
     public bool IsSmallTree => IsTree && _tree.Count > 0 && (IsSortedSet
         ? _tree.Bytes <= SmallSortedSetBytes && _tree.Count <= SmallSortedSetItems
-        : (IsStream ? DecodedStreamBytes : _tree.Bytes) <= SmallTreeBytes && _tree.Count <= SmallTreeItems);
+        : (IsStream ? DecodedStreamBytes : _tree.DecodedBytes) <= SmallTreeBytes && _tree.Count <= SmallTreeItems);
 
     /// <summary>The record value that represents the current contents.</summary>
     public ReadOnlySpan<byte> Stored
@@ -291,7 +291,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     {
         if (IsStream)
             Stream.Dictionary.Create();
-        _tree = editor.Create();
+        _tree = editor.Create(codesValues: Type is EntryType.List or EntryType.Hash);
         IsTree = true;
         Append(PrepareAppend(items));
     }

@@ -10,7 +10,13 @@ internal struct Tree
     public int Root;
 
     /// <summary>The height of the root above the leaves.</summary>
-    public int Level;
+    public short Level;
+
+    /// <summary>Whether the tree uses the <see cref="ValueCoding"/>.</summary>
+    public bool CodesValues;
+
+    /// <summary>False if no value has been coded yet.</summary>
+    public bool HasCodedValues;
 
     /// <summary>The number of items.</summary>
     public long Count;
@@ -18,16 +24,24 @@ internal struct Tree
     /// <summary>The memory of the nodes and of the items' blobs.</summary>
     public long Bytes;
 
+    /// <summary>An upper bound on <see cref="Bytes"/> if no value were coded.</summary>
+    public readonly long DecodedBytes => HasCodedValues ? 2 * Bytes : Bytes;
+
     /// <summary>Returns whether the nodes of a level are too many to be in the CPU cache.</summary>
     public readonly bool IsCold(int level) => level <= 1 && Bytes > (level == 0 ? 1 << 20 : 32 << 20);
 }
 
 /// <summary>Reads a tree by key or by rank. It remembers its leaf, so reading neighboring ranks takes constant time.</summary>
-/// <remarks>Create a new reader after the tree has changed or the heap has moved a node.</remarks>
+/// <remarks>
+/// Reset the reader after the tree has changed or the heap has moved a node. Until then, its items stay valid. Do not copy a reader of a
+/// tree that has coded values.
+/// </remarks>
 internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
 {
     /// <summary>The number of cache lines in a typical node.</summary>
     private const int TypicalLines = 28;
+    private const int MinTextBytes = 256;
+    private const int MaxTextBytes = 16 << 10;
 
     private Node _leaf;
     private long _leafRank;
@@ -36,6 +50,10 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     private byte* _keys;
     private byte* _values;
     private ColumnCursor _cursor;
+
+    /// <summary>The texts of the coded values that were read. When it is full, it is left to the spans that still refer to it.</summary>
+    private byte[] _texts = [];
+    private int _textLength;
 
     /// <summary>Returns whether the key exists.</summary>
     /// <param name="key">The key.</param>
@@ -67,6 +85,7 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     {
         tree = changed;
         _leafCount = 0;
+        _textLength = 0;
     }
 
     /// <remarks>The common case makes no call, so it needs no stack frame.</remarks>
@@ -77,9 +96,9 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
             return AtAnywhere(rank);
         int index = (int)(rank - _leafRank);
         Column values = new(ref *_values, _leafCount);
-        return values.IsNear(index, _cursor)
-            ? new Item(new Column(ref *_keys, _leafCount).IndexedAt(index), values.NearAt(index, ref _cursor))
-            : AtAnywhere(rank);
+        if (!values.IsNear(index, _cursor))
+            return AtAnywhere(rank);
+        return ToItem(new Column(ref *_keys, _leafCount).IndexedAt(index), values.NearAt(index, ref _cursor));
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -89,7 +108,25 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
             Seek(rank);
         int index = (int)(rank - _leafRank);
         int blob = _leaf.BlobAt(index);
-        return blob != 0 ? heap.Blobs[blob] : new Item(_leaf.Keys.IndexedAt(index), _leaf.Values.At(index, ref _cursor));
+        return blob != 0 ? heap.Blobs[blob] : ToItem(_leaf.Keys.IndexedAt(index), _leaf.Values.At(index, ref _cursor));
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Item ToItem(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored) =>
+        tree.HasCodedValues && ValueCoding.IsCoded(stored) ? Decode(key, stored) : new Item(key, stored);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private Item Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)
+    {
+        if (_texts.Length - _textLength < Numerals.MaxLength)
+        {
+            _texts = GC.AllocateUninitializedArray<byte>(Math.Clamp(4 * _texts.Length, MinTextBytes, MaxTextBytes));
+            _textLength = 0;
+        }
+
+        ReadOnlySpan<byte> value = ValueCoding.Decode(stored, _texts.AsSpan(_textLength, Numerals.MaxLength));
+        _textLength += Math.Min(1 + value.Length, Numerals.MaxLength);
+        return new Item(key, value);
     }
 
     private void Seek(long rank)

@@ -21,12 +21,14 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     /// <summary>The node and index of the current position at each level. Level 0 is the leaf.</summary>
     private readonly (Node Node, int Index)[] _path = new (Node, int)[MaxHeight];
     private readonly BlobTable _blobs = heap.Blobs;
+    private readonly byte[] _codedValue = new byte[ValueCoding.MaxBytes];
     private bool _isFirstLeaf;
     private bool _isLastLeaf;
 
-    public Tree Create()
+    /// <param name="codesValues">Whether to use the <see cref="ValueCoding"/>.</param>
+    public Tree Create(bool codesValues = false)
     {
-        Tree tree = default;
+        Tree tree = new() { CodesValues = codesValues };
         tree.Root = CreateNode(ref tree, 0, []).Id;
         return tree;
     }
@@ -95,8 +97,19 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
         return count;
     }
 
-    private void AppendLeaf(ref Tree tree, ReadOnlySpan<Cell> cells)
+    private void AppendLeaf(ref Tree tree, Span<Cell> cells)
     {
+        // A coded value is not longer than its serialized item.
+        Span<byte> buffer = stackalloc byte[MaxLeafBytes];
+        for (int index = 0; tree.CodesValues && index < cells.Length; index++)
+        {
+            if (!ValueCoding.IsNeeded(cells[index].Value))
+                continue;
+            cells[index] = new Cell(cells[index].Key, ValueCoding.Encode(cells[index].Value, buffer));
+            buffer = buffer[cells[index].Value.Length..];
+            tree.HasCodedValues = true;
+        }
+
         Descend(ref tree, tree.Count);
         AddItems(ref tree, 0, cells.Length);
         _isFirstLeaf = false;
@@ -126,10 +139,14 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     {
         Descend(ref tree, rank);
         (Node leaf, int index) = _path[0];
-        if (leaf.BlobAt(index) == 0 && leaf.Values.LengthAt(index) == value.Length)
-            value.CopyTo(leaf.Values[index]);
-        else
-            Reinsert(ref tree, leaf, index, value);
+        if (leaf.BlobAt(index) == 0 && value.Length <= Cell.MaxItemBytes && ToStored(ref tree, value) is var stored
+            && leaf.Values.LengthAt(index) == stored.Length)
+        {
+            stored.CopyTo(leaf.Values[index]);
+            return;
+        }
+
+        Reinsert(ref tree, leaf, index, value);
     }
 
     private void Reinsert(ref Tree tree, Node leaf, int index, ReadOnlySpan<byte> value)
@@ -153,13 +170,28 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     private void InsertItem(ref Tree tree, scoped Item item, int blob)
     {
         tree.Bytes += _blobs.BytesOf(blob);
-        fixed (byte* key = item.Key, value = item.Value)
+        if (blob != 0)
         {
-            Cell cell = blob != 0
-                ? new Cell([], [], blob)
-                : new Cell(new ReadOnlySpan<byte>(key, item.Key.Length), new ReadOnlySpan<byte>(value, item.Value.Length));
+            InsertCell(ref tree, 0, _path[0].Index, new Cell([], [], blob));
+            return;
+        }
+
+        ReadOnlySpan<byte> value = ToStored(ref tree, item.Value);
+        fixed (byte* keyStart = item.Key, valueStart = value)
+        {
+            Cell cell = new(new ReadOnlySpan<byte>(keyStart, item.Key.Length), new ReadOnlySpan<byte>(valueStart, value.Length));
             InsertCell(ref tree, 0, _path[0].Index, cell);
         }
+    }
+
+    /// <summary>Returns the bytes that a leaf stores for a value. They are valid until the next call.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ReadOnlySpan<byte> ToStored(scoped ref Tree tree, ReadOnlySpan<byte> value)
+    {
+        if (!tree.CodesValues || !ValueCoding.IsNeeded(value))
+            return value;
+        tree.HasCodedValues = true;
+        return ValueCoding.Encode(value, _codedValue);
     }
 
     /// <summary>Fills <see cref="_path"/> with writable nodes, from the root to the position of a rank.</summary>
@@ -271,7 +303,7 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
             if (level > tree.Level)
             {
                 tree.Root = CreateNode(ref tree, level, [new Cell([], new ReadOnlySpan<byte>(&leftLink, sizeof(ulong))), separator]).Id;
-                tree.Level = level;
+                tree.Level = (short)level;
                 return;
             }
 

@@ -111,12 +111,14 @@ public sealed class CollectionFormTests
         if (model.Items.Count == 0 || Find(store, model.Key) is not { IsTree: true, Tree: var tree })
             return;
         Assert.Equal(tree.Bytes, BytesUnder(store.Nodes, store.Nodes[tree.Root]));
-        Assert.InRange(tree.Bytes, model.PayloadBytes, (model.PayloadBytes * 3 / 2) + (8 * model.Items.Count) + 2048);
+        Assert.InRange(tree.DecodedBytes, model.PayloadBytes, long.MaxValue);
+        Assert.InRange(tree.Bytes, 0, (model.PayloadBytes * 3 / 2) + (8 * model.Items.Count) + 2048);
     }
 
     private static long BytesUnder(NodeHeap heap, Node node)
     {
-        Assert.InRange(node.Length, Node.EmptyBytes + 1, NodeSlots.CapacityOf(node));
+        Assert.InRange(node.Count, 1, Node.MaxCells);
+        Assert.InRange(node.Length, Node.EmptyBytes, NodeSlots.CapacityOf(node));
         long bytes = NodeSlots.BytesOf(node) + (node.IsLeaf ? heap.Blobs.BytesOf(node, 0, node.Count) : 0);
         for (int i = 0; !node.IsLeaf && i < node.Count; i++)
         {

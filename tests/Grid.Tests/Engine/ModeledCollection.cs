@@ -14,10 +14,10 @@ namespace Grid.Tests.Engine;
 /// <remarks>Its strings follow a pattern that has a compact form, with rare exceptions that make the storage change that form.</remarks>
 internal sealed class ModeledCollection(string key, EntryType type, Random random)
 {
-    private const int Patterns = 7;
+    private const int Patterns = 8;
 
     private static readonly int[] Targets = [0, 1, 8, 16, 40, 112, 130, 260, 520, 1100, 2500];
-    private static readonly int[] ExceptionalLengths = [0, 1, 21, 253, 254, 255, 256, 749, 1004, 1005, 3000];
+    private static readonly int[] ExceptionalLengths = [0, 1, 21, 253, 254, 255, 256, 749, 1003, 1004, 1005, 3000];
     private static readonly double[] ExceptionalScores =
         [0, -1, 127, 128, -129, 1L << 31, 1L << 55, -(1L << 55), 9223372036854775808d, 0.5, double.PositiveInfinity, double.NegativeInfinity];
 
@@ -187,15 +187,16 @@ internal sealed class ModeledCollection(string key, EntryType type, Random rando
     private string Text(int pattern)
     {
         if (IsException())
-            return random.GetString("ab\0\u00ff", ExceptionalLengths[random.Next(ExceptionalLengths.Length)]);
+            return random.GetString("a1\0\u00f0\u00ff", ExceptionalLengths[random.Next(ExceptionalLengths.Length)]);
         return pattern switch
         {
             0 => $"user:{random.Next(100_000):D5}",
             1 => random.Next(4000).ToString(CultureInfo.InvariantCulture),
             2 => (random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(60)).ToString(CultureInfo.InvariantCulture),
-            3 => random.GetString("0123456789-./:;", random.Next(8)),
+            3 => random.GetString("0123456789-./:;", random.Next(random.Next(22))),
             4 => random.GetString("abc", random.Next(20)),
             5 => random.GetString("abcdefgh", 64),
+            6 => random.GetString("1;\u00ef\u00f0\u00f1\u00ff", random.Next(5)),
             _ => new string('p', random.Next(2) * 252) + random.GetString("abcdefgh", random.Next(6)),
         };
     }
