@@ -4,7 +4,9 @@ using Grid.WorkQueues.Storage;
 namespace Grid.WorkQueues;
 
 /// <summary>Inspects a work queue and manages its dead letters, without knowing the type of its jobs.</summary>
-/// <remarks>An instance is a thread-safe reference that holds no data. Its methods throw the exceptions of <see cref="IKeyspace"/>.</remarks>
+/// <remarks>
+/// An instance is a thread-safe reference that holds no data. Its methods throw the exceptions of <see cref="IKeyspace"/>.
+/// </remarks>
 public class WorkQueue
 {
     /// <summary>The prefix of every queue's keyspace, which the queue's name follows.</summary>
@@ -47,7 +49,8 @@ public class WorkQueue
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(count, QueueStore.MaxBatchJobs);
-        GridStreamEntry<byte[]>[] entries = await Store.DeadLetters.ReadAsync(after, count, default, cancellationToken).ConfigureAwait(false);
+        GridStreamEntry<byte[]>[] entries =
+            await Store.DeadLetters.ReadAsync(after, count, default, cancellationToken).ConfigureAwait(false);
         return [.. entries.Select(ToDeadLetter)];
     }
 

@@ -55,7 +55,8 @@ public static class WorkQueueExtensions
     /// <param name="name">The queue's name.</param>
     /// <param name="options">The worker's options, or null for the defaults.</param>
     /// <exception cref="ArgumentException">The name or an option is invalid.</exception>
-    public static IServiceCollection AddGridWorker<T, THandler>(this IServiceCollection services, string name, WorkerOptions? options = null)
+    public static IServiceCollection AddGridWorker<T, THandler>(
+        this IServiceCollection services, string name, WorkerOptions? options = null)
         where THandler : class, IJobHandler<T>
     {
         options?.Validate();
@@ -91,7 +92,8 @@ public static class WorkQueueExtensions
         return names.Length == 1
             ? provider.GetRequiredKeyedService<WorkQueue<T>>(names[0])
             : throw new InvalidOperationException(
-                $"Several queues have jobs of type {typeof(T).Name}: {string.Join(", ", names)}. Select one with [FromKeyedServices(name)].");
+                $"Several queues have jobs of type {typeof(T).Name}: {string.Join(", ", names)}. " +
+                "Select one with [FromKeyedServices(name)].");
     }
 
     private sealed record QueueRegistration<T>(string Name, WorkQueueOptions? Options);

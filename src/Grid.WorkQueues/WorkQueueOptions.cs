@@ -12,6 +12,8 @@ public sealed record WorkQueueOptions
     /// <summary>The serializer of the jobs' values. The default is <see cref="GridJsonSerializer"/>.</summary>
     public IGridSerializer Serializer { get; init; } = GridJsonSerializer.Instance;
 
-    /// <summary>The factory of the queue's meter, or null for that of the service provider or else a meter that the process shares.</summary>
+    /// <summary>
+    /// The factory of the queue's meter, or null for that of the service provider or else a meter that the process shares.
+    /// </summary>
     public IMeterFactory? MeterFactory { get; init; }
 }

@@ -30,8 +30,8 @@ public sealed record WorkerOptions
     public TimeSpan? JobTimeout { get; init; }
 
     /// <summary>
-    /// The time for which a stopping worker lets its jobs finish before it cancels them, from zero to 1 day. The default is 20 s. Keep it at
-    /// least 5 s below the host's shutdown timeout.
+    /// The time for which a stopping worker lets its jobs finish before it cancels them, from zero to 1 day. The default is 20 s. Keep
+    /// it at least 5 s below the host's shutdown timeout.
     /// </summary>
     public TimeSpan ShutdownTimeout { get; init; } = TimeSpan.FromSeconds(20);
 

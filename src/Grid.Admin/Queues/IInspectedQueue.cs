@@ -11,6 +11,7 @@ internal interface IInspectedQueue
     Task<IReadOnlyList<QueueDeadLetter>> GetDeadLettersAsync(StreamEntryId after, int count, CancellationToken token);
 
     /// <summary>Has a dead letter delivered again. Returns false if it does not exist.</summary>
+    /// <exception cref="GridConflictException">This dead letter cannot be replayed, but others can.</exception>
     Task<bool> ReplayAsync(StreamEntryId id, CancellationToken token);
 
     /// <summary>Deletes a dead letter. Returns false if it does not exist.</summary>
@@ -25,10 +26,12 @@ internal interface IInspectedQueue
 /// <param name="Delayed">For a work queue, the jobs that are not due yet.</param>
 internal sealed record QueueStatus(long Lag, double OldestAgeSeconds, long DeadLetters, long? Running = null, long? Delayed = null);
 
-/// <summary>A job or event that is not delivered again until it is replayed. The subject, the error and the payload are user data.</summary>
+/// <summary>
+/// A job or event that is not delivered again until it is replayed. The subject, the error and the payload are user data.
+/// </summary>
 /// <param name="Id">The ID by which to replay or discard it, or to continue a listing.</param>
 /// <param name="FailedAt">The time at which it became a dead letter.</param>
-/// <param name="Subject">The job's ID, or the event's stream.</param>
+/// <param name="Subject">The job's ID, or the event's stream and consumer.</param>
 /// <param name="Error">The reason why its last delivery failed.</param>
 /// <param name="Payload">The serialized value.</param>
 internal sealed record QueueDeadLetter(

@@ -52,7 +52,10 @@ internal sealed class QueueMetrics
         {
             if (_readAt != 0 && Stopwatch.GetElapsedTime(_readAt) < ReadingLifetime)
                 return _reading;
-            _reading = _queues() is { Length: > 0 } queues ? QueueReport.ReadAsync(_grid(), queues, _timeout).GetAwaiter().GetResult() : [];
+
+            // The thread pool runs the reads, because a continuation on the caller's scheduler could wait for this thread.
+            QueueName[] queues = _queues();
+            _reading = queues.Length == 0 ? [] : Task.Run(() => QueueReport.ReadAsync(_grid(), queues, _timeout)).GetAwaiter().GetResult();
             _readAt = Stopwatch.GetTimestamp();
             return _reading;
         }

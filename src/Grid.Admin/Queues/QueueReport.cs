@@ -5,7 +5,9 @@ namespace Grid.Admin.Queues;
 /// <summary>A queue with its status, or with the reason why that could not be read.</summary>
 internal sealed record QueueReport(string Kind, string Name, string Keyspace, QueueStatus? Status = null, string? Error = null)
 {
-    /// <summary>Reads the status of queues. A failure or a timeout becomes part of a report, so that one queue cannot hide the others.</summary>
+    /// <summary>
+    /// Reads the status of queues. A failure or a timeout becomes part of a report, so that one queue cannot hide the others.
+    /// </summary>
     public static async Task<QueueReport[]> ReadAsync(IGrid grid, QueueName[] queues, TimeSpan timeout, CancellationToken token = default)
     {
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(token);
@@ -21,7 +23,8 @@ internal sealed record QueueReport(string Kind, string Name, string Keyspace, Qu
             }
             catch (Exception failure) when (!token.IsCancellationRequested)
             {
-                return report with { Error = failure is OperationCanceledException ? "The queue did not respond in time." : failure.Message };
+                string error = failure is OperationCanceledException ? "The queue did not respond in time." : failure.Message;
+                return report with { Error = error };
             }
         }
     }

@@ -37,7 +37,9 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
 
     public MoveGuard GuardOf(string move) => new(keyspace.GetHash<string, Guid>($"{{{name}}}:guard:{move}"));
 
-    /// <summary>Adds settlements to a batch. The removals come first, which lets the batch exceed a memory limit to drain the queue.</summary>
+    /// <summary>
+    /// Adds settlements to a batch. The removals come first, which lets the batch exceed a memory limit to drain the queue.
+    /// </summary>
     public void Settle(GridBatch batch, IReadOnlyList<Settlement> settlements)
     {
         if (settlements.Count == 0)

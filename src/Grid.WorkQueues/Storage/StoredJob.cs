@@ -3,7 +3,9 @@ using Grid.Client;
 
 namespace Grid.WorkQueues.Storage;
 
-/// <summary>A job as the queue stores it, whether it is ready, delayed or a dead letter. The project's README describes the format.</summary>
+/// <summary>
+/// A job as the queue stores it, whether it is ready, delayed or a dead letter. The project's README describes the format.
+/// </summary>
 internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMemory<byte> Payload)
 {
     public const int MaxTraceStateLength = 512;
@@ -46,7 +48,8 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
     public StoredJob WithError(string error) => this with { Error = error.Length > MaxErrorLength ? error[..MaxErrorLength] : error };
 
     /// <summary>Returns the entry that replays this dead letter.</summary>
-    public byte[] EncodeForReplay() => IsCorrupt ? Payload.ToArray() : (this with { Attempts = 0, IsIsolated = false, Error = "" }).Encode();
+    public byte[] EncodeForReplay() =>
+        IsCorrupt ? Payload.ToArray() : (this with { Attempts = 0, IsIsolated = false, Error = "" }).Encode();
 
     public byte[] Encode()
     {

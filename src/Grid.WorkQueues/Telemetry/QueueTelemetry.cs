@@ -45,7 +45,7 @@ internal sealed class QueueTelemetry
         if (!Source.HasListeners())
             return null;
         string? state = job.TraceState.Length == 0 ? null : job.TraceState;
-        ActivityContext parent = ActivityContext.TryParse(job.TraceParent, state, isRemote: true, out ActivityContext sent) ? sent : default;
+        _ = ActivityContext.TryParse(job.TraceParent, state, isRemote: true, out ActivityContext parent);
         return Source.StartActivity(_processName, ActivityKind.Consumer, parent, _spanTags)
             ?.SetTag(MessageId, job.Id.ToString())
             .SetTag("grid.queue.attempt", job.Attempts + 1);

@@ -62,7 +62,9 @@ internal sealed class WorkerLease(WorkerContext context) : IDisposable
     /// <summary>Deletes the lease. The next recovery removes its consumer.</summary>
     public async Task ReleaseAsync(CancellationToken token) => await Key.DeleteAsync(default, token).ConfigureAwait(false);
 
-    /// <summary>Cancels <see cref="Lost"/>. The callbacks of handlers run on the thread pool, so that they cannot stop the worker.</summary>
+    /// <summary>
+    /// Cancels <see cref="Lost"/>. The callbacks of handlers run on the thread pool, so that they cannot stop the worker.
+    /// </summary>
     public void MarkLost() => _ = _lost.CancelAsync();
 
     public void Dispose() => _lost.Dispose();

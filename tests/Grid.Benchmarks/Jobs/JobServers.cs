@@ -77,7 +77,8 @@ internal sealed class JobServers(int firstPort) : IDisposable
         _home.Delete(recursive: true);
     }
 
-    private static string AddressesFrom(int port) => string.Join(',', Enumerable.Range(port, Silos).Select(static one => $"127.0.0.1:{one}"));
+    private static string AddressesFrom(int port) =>
+        string.Join(',', Enumerable.Range(port, Silos).Select(static one => $"127.0.0.1:{one}"));
 
     private static void Discard(Process server) => server.BeginOutputReadLine();
 

@@ -22,7 +22,7 @@ internal static class JobThroughput
     private const int Concurrency = 20;
     private const int JobsPerRound = 5000;
     private const int Rounds = 7;
-    private const int WarmUpRounds = 5;
+    private const int WarmUpRounds = 10;
 
     /// <summary>Long enough for the runtime to optimize the code of the silos and the client.</summary>
     private static readonly TimeSpan GridWarmUp = TimeSpan.FromSeconds(30);

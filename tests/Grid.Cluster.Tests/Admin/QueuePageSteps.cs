@@ -20,7 +20,7 @@ internal static class QueuePageSteps
         await browser.ClickAsync("#queue-status a");
         await browser.UntilAsync("the queue has a page", "return !!document.querySelector('#list-dead-letters')");
         await browser.ClickAsync("#list-dead-letters");
-        await browser.UntilAsync("the dead letter is text", $"return document.querySelector('#dead-letters')?.innerText.includes('{Markup}')");
+        await browser.UntilAsync("markup stays text", $"return document.querySelector('#dead-letters')?.innerText.includes('{Markup}')");
         await browser.PictureAsync("dead-letters");
 
         await browser.ClickAsync("#dead-letters button");

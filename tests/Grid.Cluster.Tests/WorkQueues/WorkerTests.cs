@@ -147,7 +147,8 @@ public sealed class WorkerTests : QueueTest
             if (instrument.Meter.Scope == meters)
                 listener.EnableMeasurementEvents(instrument);
         };
-        listener.SetMeasurementEventCallback<long>((instrument, count, tags, _) => counted.Enqueue($"{instrument.Name} {tags[1].Value} {count}"));
+        listener.SetMeasurementEventCallback<long>((instrument, count, tags, _) =>
+            counted.Enqueue($"{instrument.Name} {tags[1].Value} {count}"));
         listener.Start();
         foreach (string to in (string[])["ada", "failing", "rejected"])
             await EnqueueAsync(to);

@@ -25,7 +25,12 @@ internal static class DeadLetterCommands
             HelpName = "ID",
             CustomParser = static result => ParseIds(result).FirstOrDefault(),
         };
-        Option<int> limit = new("--limit") { Description = "The maximum number to list.", HelpName = "N", DefaultValueFactory = _ => PageSize };
+        Option<int> limit = new("--limit")
+        {
+            Description = "The maximum number of dead letters to list.",
+            HelpName = "N",
+            DefaultValueFactory = _ => PageSize,
+        };
         Command command = new("dead-letters", "List a queue's dead letters: ID, time, job or stream, error and payload.") { after, limit };
         options.AddTo(command);
         limit.Validators.Add(result =>
@@ -129,11 +134,15 @@ internal static class DeadLetterCommands
         return [.. ids];
     }
 
-    /// <summary>Lists the IDs before the first change, because a replayed item that fails again would otherwise be replayed forever.</summary>
+    /// <summary>
+    /// Lists the IDs before the first change, because a replayed item that fails again would otherwise be replayed forever.
+    /// </summary>
     private static async Task<StreamEntryId[]> ListIdsAsync(IInspectedQueue queue, CancellationToken cancellation)
     {
         QueueStatus status = await queue.GetStatusAsync(cancellation);
-        return await ReadAsync(queue, after: default, status.DeadLetters, cancellation).Select(static one => one.Id).ToArrayAsync(cancellation);
+        return await ReadAsync(queue, after: default, status.DeadLetters, cancellation)
+            .Select(static letter => letter.Id)
+            .ToArrayAsync(cancellation);
     }
 
     private static async IAsyncEnumerable<QueueDeadLetter> ReadAsync(
@@ -164,7 +173,8 @@ internal static class DeadLetterCommands
             return;
         }
 
-        string shown = payload.Length > MaxShownPayloadBytes ? $"{EntryText.Line(payload[..MaxShownPayloadBytes])}…" : EntryText.Line(payload);
+        bool isLong = payload.Length > MaxShownPayloadBytes;
+        string shown = isLong ? $"{EntryText.Line(payload[..MaxShownPayloadBytes])}…" : EntryText.Line(payload);
         Console.Out.WriteLine($"{letter.Id}\t{letter.FailedAt.UtcDateTime:s}Z\t{Escape(letter.Subject)}\t{Escape(letter.Error)}\t{shown}");
     }
 }

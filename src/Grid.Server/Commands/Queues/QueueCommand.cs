@@ -57,12 +57,13 @@ internal static class QueueCommand
             return;
         }
 
-        Table table = new Table().Border(TableBorder.Simple).AddColumns("Name", "Kind", "Lag", "Oldest", "Running", "Delayed", "Dead letters");
+        Table table = new Table().Border(TableBorder.Simple);
+        table.AddColumns("Name", "Kind", "Lag", "Oldest", "Running", "Delayed", "Dead letters");
         foreach ((string kind, string name, _, QueueStatus? status, _) in reports)
         {
             string age = status is { OldestAgeSeconds: > 0 } ? Amounts.Seconds(TimeSpan.FromSeconds(status.OldestAgeSeconds)) : "-";
-            table.AddRow(
-                Markup.Escape(name), kind, Count(status?.Lag), age, Count(status?.Running), Count(status?.Delayed), Count(status?.DeadLetters));
+            string[] figures = [Count(status?.Lag), age, Count(status?.Running), Count(status?.Delayed), Count(status?.DeadLetters)];
+            table.AddRow([Markup.Escape(name), kind, .. figures]);
         }
 
         Terminal.Out.Write(table);

@@ -41,7 +41,8 @@ internal sealed class QueueOptions(bool isNameOptional = false)
     }
 
     /// <summary>Connects, and runs an action with the queue if one was named. An invalid name is a usage error.</summary>
-    public async Task<int> RunAsync(ParseResult parsed, Func<ClusterConnection, QueueName?, Task<int>> action, CancellationToken cancellation)
+    public async Task<int> RunAsync(
+        ParseResult parsed, Func<ClusterConnection, QueueName?, Task<int>> action, CancellationToken cancellation)
     {
         string kind = parsed.GetValue(_stream) ? QueueName.Stream : QueueName.Jobs;
         QueueName? queue = parsed.GetValue(_name) is { } name ? new QueueName(kind, name) : null;

@@ -1,0 +1,38 @@
+using Grid.Client;
+using Grid.DurableStreams;
+
+namespace Grid.Admin.Queues;
+
+/// <summary>The streams of one durable stream provider.</summary>
+internal sealed class InspectedStreams(DurableStreamAdmin streams) : IInspectedQueue
+{
+    public static IInspectedQueue Open(IGrid grid, string name) => new InspectedStreams(grid.GetDurableStreamAdmin(name));
+
+    public async Task<QueueStatus> GetStatusAsync(CancellationToken token)
+    {
+        DurableStreamStatus status = await streams.GetStatusAsync(token);
+        return new QueueStatus(status.Lag, status.OldestAge.TotalSeconds, status.DeadLetters);
+    }
+
+    public async Task<IReadOnlyList<QueueDeadLetter>> GetDeadLettersAsync(StreamEntryId after, int count, CancellationToken token)
+    {
+        IReadOnlyList<StreamDeadLetter> letters = await streams.GetDeadLettersAsync(after, count, token);
+        return [.. letters.Select(static one => new QueueDeadLetter(one.Id, one.FailedAt, SubjectOf(one), one.Error, one.Payload))];
+    }
+
+    public async Task<bool> ReplayAsync(StreamEntryId id, CancellationToken token)
+    {
+        try
+        {
+            return await streams.ReplayDeadLetterAsync(id, token);
+        }
+        catch (InvalidOperationException unsubscribed)
+        {
+            throw new GridConflictException(unsubscribed.Message);
+        }
+    }
+
+    public Task<bool> DiscardAsync(StreamEntryId id, CancellationToken token) => streams.DeleteDeadLetterAsync(id, token);
+
+    private static string SubjectOf(StreamDeadLetter letter) => $"{letter.StreamId} to {letter.Consumer}";
+}
