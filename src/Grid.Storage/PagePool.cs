@@ -138,7 +138,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
             lock (_lock)
             {
                 List<SlabPages> list = _withFree[size];
-                Link(list, AddSlab(size + SmallestPageLog2, data));
+                Link(list, AddSlab(size + SmallestPageLog2, data, isCommitted: true));
                 list[^1].HugeBytes = SlabBytes;
                 // Move it to the front, so that slabs already in use are filled first.
                 (list[0], list[^1]) = (list[^1], list[0]);
@@ -213,7 +213,8 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
             SlabPages pages;
             if (list.Count == 0)
             {
-                pages = AddSlab(pageLog2, TakeFreed() ?? TakeReserved(size) ?? MakeSlab());
+                byte[]? reused = TakeFreed() ?? TakeReserved(size);
+                pages = AddSlab(pageLog2, reused ?? MakeSlab(), isCommitted: reused is not null);
                 Link(list, pages);
             }
             else
@@ -270,7 +271,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
 
     private bool IsLow(int size) => _freePages[size] < (SlabBytes >> (size + SmallestPageLog2)) / 2;
 
-    private SlabPages AddSlab(int pageLog2, byte[] data)
+    private SlabPages AddSlab(int pageLog2, byte[] data, bool isCommitted)
     {
         if (_slabCount == SlabsMost)
         {
@@ -287,7 +288,7 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
 
         byte* start = (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetArrayDataReference(data));
         int offset = (int)(-(nint)start & (CacheLineBytes - 1));
-        var pages = new SlabPages(number, pageLog2);
+        var pages = new SlabPages(number, pageLog2, isCommitted);
         _pages[number] = pages;
         _slabs[number] = new Slab
         {

@@ -59,9 +59,17 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
     /// <summary>
     /// Enables or disables huge pages for a pinned array. Disable them after releasing part of it, or the OS recommits that part.
     /// </summary>
-    public void Allow(byte[] pinned, bool allowed)
+    /// <param name="pinned">The array.</param>
+    /// <param name="allowed">Whether the OS may use huge pages.</param>
+    /// <param name="length">The length of the affected part at the start of the array. By default, it is the whole array.</param>
+    public void Allow(byte[] pinned, bool allowed, int length = int.MaxValue)
     {
-        (nint first, nint end) = WholePages(StartOf(pinned), pinned.Length);
+        nint start = StartOf(pinned);
+        (nint first, nint end) = WholePages(start, pinned.Length);
+
+        // A huge page must lie entirely within the advised range.
+        if (length < pinned.Length)
+            end = Math.Min(end, (start + length + PageBytes - 1) & -PageBytes);
         if (AreUsable || !allowed)
             Advise(first, end, allowed ? PageAdvice.HugePage : PageAdvice.NoHugePage);
     }

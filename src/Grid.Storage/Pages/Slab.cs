@@ -32,12 +32,17 @@ internal sealed class SlabPages
     private readonly ushort[] _free;
     private int _leastFree;
 
-    public SlabPages(int slab, int pageLog2)
+    /// <summary>Creates the state of an empty slab.</summary>
+    /// <param name="slab">The slab's number.</param>
+    /// <param name="pageLog2">The binary logarithm of the page size.</param>
+    /// <param name="isCommitted">Whether the slab may have physical memory already.</param>
+    public SlabPages(int slab, int pageLog2, bool isCommitted)
     {
         Slab = slab;
         PageLog2 = pageLog2;
         _free = new ushort[PagePool.SlabBytes >> pageLog2];
         Free = _free.Length;
+        UnusedPages = isCommitted ? 0 : Free;
         // Highest first, so that pages are handed out in the order of their addresses.
         for (int i = 0; i < _free.Length; i++)
             _free[i] = (ushort)(_free.Length - 1 - i);
@@ -54,14 +59,22 @@ internal sealed class SlabPages
     /// <summary>The index in the list of slabs of this page size that have free pages, or -1.</summary>
     public int ListIndex { get; set; } = -1;
 
-    /// <summary>The number of pages at the bottom of the free stack whose physical memory was released.</summary>
-    public int UnusedPages { get; set; }
+    /// <summary>The number of pages at the bottom of the free stack that have no physical memory.</summary>
+    public int UnusedPages { get; private set; }
 
-    /// <summary>Whether huge pages are disabled because part of the slab was released.</summary>
-    public bool IsThinned { get; set; }
-
-    /// <summary>The size of the part at the start of the slab that has ever been in use.</summary>
+    /// <summary>The size of the part at the start of the slab that has been in use since memory was last released.</summary>
     public int TouchedBytes { get; private set; }
+
+    /// <summary>Whether at most an eighth of the touched part was released, so that huge pages would commit little unused memory.</summary>
+    public bool IsDense
+    {
+        get
+        {
+            int touchedPages = TouchedBytes >> PageLog2;
+            int releasedPages = UnusedPages - (Pages - touchedPages);
+            return releasedPages * 8 <= touchedPages;
+        }
+    }
 
     /// <summary>The size of the part at the start of the slab for which huge pages have been requested.</summary>
     public int HugeBytes { get; set; }
@@ -77,11 +90,27 @@ internal sealed class SlabPages
 
     public void Put(int page) => _free[Free++] = (ushort)page;
 
-    /// <summary>Returns the pages that have stayed free since the previous call, which are those at the bottom of the stack.</summary>
-    public ReadOnlySpan<ushort> TakeIdle()
+    /// <summary>Returns the number of pages that have stayed free since the previous call. They are at the bottom of the stack.</summary>
+    public int TakeIdleCount()
     {
-        ReadOnlySpan<ushort> idle = _free.AsSpan(0, _leastFree);
+        int idle = _leastFree;
         _leastFree = Free;
         return idle;
+    }
+
+    /// <summary>Records that the pages at the bottom of the stack lose their physical memory.</summary>
+    /// <returns>The pages in descending order. They are reused lowest first, so that the slab becomes dense again.</returns>
+    public ReadOnlySpan<ushort> MarkUnused(int count)
+    {
+        Span<ushort> unused = _free.AsSpan(0, count);
+        unused.Sort();
+        unused.Reverse();
+        int tail = 0;
+        while (tail < count && unused[tail] == Pages - 1 - tail)
+            tail++;
+        UnusedPages = count;
+        TouchedBytes = (Pages - tail) << PageLog2;
+        HugeBytes = Math.Min(HugeBytes, unused[^1] << PageLog2);
+        return unused;
     }
 }
