@@ -36,11 +36,12 @@ public sealed partial class CopyJournal
     {
         if (flush)
             _unfinished.Clear();
-        if (_batch.Bytes == 0 && (!flush || (!_isBehind && (_file is null || _flushed == _file.Length))))
+        bool needsFlush = _isBehind || _isCompactionRequested || (_file is not null && _flushed != _file.Length);
+        if (_batch.Bytes == 0 && !(flush && needsFlush))
             return;
         try
         {
-            if (_file is null || (_file.Length >= _options.SegmentBytes && _flushed == _file.Length))
+            if (_file is null || ((_isCompactionRequested || _file.Length >= _options.SegmentBytes) && _flushed == _file.Length))
                 BeginSegment();
             long before = _file!.Length;
             if (_batch.Bytes > 0)
@@ -115,6 +116,8 @@ public sealed partial class CopyJournal
         _segments.Add(new JournalSegment(_sequence, _flushed));
         foreach (JournalPlace place in _places.Values)
             place.BeginSegment(_sequence, place.Safe.End);
+        if (_isCompactionRequested)
+            RequestCompactionBases();
 
         // Free space for the batch: the disk may have been full since the last checkpoint completed.
         if (IsSettled)

@@ -155,6 +155,7 @@ public sealed partial class CopyJournal : IDisposable
         if (at is not null)
             _bases.Add(at.Name);
         place.LogBytes = 0;
+        place.AwaitsCompaction = false;
         _wanting.Remove(copy.Shard);
         AddState(place);
     }
@@ -197,13 +198,19 @@ public sealed partial class CopyJournal : IDisposable
         return [.. unusable.Select(static place => place.Shard)];
     }
 
-    /// <summary>Returns the shards that need a checkpoint, because their log is too long, pins the oldest segments, or has a gap.</summary>
+    /// <summary>
+    /// Returns the shards that need a checkpoint, because their log is too long, pins the oldest segments, has a gap, or is being compacted.
+    /// </summary>
     public IReadOnlyList<int> WantBase()
     {
         long held = LastExcessive();
-        return [.. _places.Values
-            .Where(place => place.Lacking.Length == 0 && (place.FirstSegment <= held || place.LogBytes > Math.Max(_options.CopyLogBytes, place.Taken.Base?.Bytes ?? 0)))
-            .Select(static place => place.Shard).Union(_wanting).Order()];
+        return [.. _places.Values.Where(NeedsBase).Select(static place => place.Shard).Union(_wanting).Order()];
+
+        bool NeedsBase(JournalPlace place)
+        {
+            bool isLong = place.LogBytes > Math.Max(_options.CopyLogBytes, place.Taken.Base?.Bytes ?? 0);
+            return place.Lacking.Length == 0 && (isLong || place.FirstSegment <= held || place.AwaitsCompaction);
+        }
     }
 
     /// <summary>Returns whether a shard cannot be journaled until it has a new checkpoint.</summary>

@@ -34,6 +34,9 @@ internal sealed class JournalPlace(int shard, Guid copyId, Guid lineage, Journal
     /// <summary>The mutation bytes written since the checkpoint.</summary>
     public long LogBytes { get; set; }
 
+    /// <summary>Whether a compaction is waiting for the copy's next checkpoint.</summary>
+    public bool AwaitsCompaction { get; set; }
+
     /// <summary>The oldest segment with mutations after the checkpoint.</summary>
     public long FirstSegment => _starts[0].Segment;
 

@@ -31,6 +31,10 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
     /// <summary>The maximum number of times that the log retention limit is doubled.</summary>
     private const int DoublingsMax = 16;
 
+    /// <summary>The journal writer must not wait long for a copy that runs a script.</summary>
+    private static readonly TimeSpan MaxLockWait = TimeSpan.FromMilliseconds(20);
+
+    private readonly CompactionSchedule _compactions = new();
     private readonly ConcurrentQueue<(BaseFile Made, LogHold? Hold)> _complete = new();
     private readonly Dictionary<int, Attempts> _attempts = [];
     private readonly CancellationTokenSource _stopping = new();
@@ -92,6 +96,7 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
         if (_isProducing || _stopping.IsCancellationRequested)
             return;
         long nowMs = time.NowMs;
+        CompactIfWasteful(journal, copies, nowMs);
         int[] wanted = [.. journal.WantBase().Where(shard => !_attempts.TryGetValue(shard, out Attempts made) || nowMs - made.LastAtMs >= RetryMs)];
 
         // A copy whose log is held already has a checkpoint in progress.
@@ -111,6 +116,32 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
         // Do not throttle a retry, because the previous attempt could not keep up with the writes.
         _isProducing = true;
         _producing = MakeAsync(next.Shard, hold, isUrgent: hold is not null || before.Count > 0);
+    }
+
+    private void CompactIfWasteful(CopyJournal journal, List<HostedCopy> copies, long nowMs)
+    {
+        if (!_compactions.IsDue(nowMs))
+            return;
+        long dataBytes = 0;
+        foreach (HostedCopy hosted in copies)
+        {
+            if (hosted.TryUse(AddData, MaxLockWait) is null)
+                return;
+        }
+
+        long storedBytes = journal.StoredBytes;
+        if (!_compactions.ShouldCompact(nowMs, storedBytes, journal.Counts.Written, dataBytes))
+            return;
+        LogCompacting(storedBytes, dataBytes);
+        journal.Compact();
+
+        bool AddData(ShardCopy copy)
+        {
+            // A loader has exclusive access to its copy.
+            if (copy.State == CopyState.Complete)
+                dataBytes += copy.Store.DataBytes;
+            return true;
+        }
     }
 
     private void Take(CopyJournal journal, BaseFile made, LogHold? hold)
@@ -213,6 +244,10 @@ internal sealed partial class CopyBases(CopyHost host, GridSettings settings, IL
     [LoggerMessage(EventId = 1701, Level = LogLevel.Debug,
         Message = "Shard {Shard}: wrote a checkpoint at offset {Offset}: {Bytes} bytes in {Seconds} s")]
     private partial void LogMade(int shard, long offset, long bytes, double seconds);
+
+    [LoggerMessage(EventId = 1730, Level = LogLevel.Information,
+        Message = "Compacting the data directory, which holds {StoredBytes} bytes for {DataBytes} bytes of data")]
+    private partial void LogCompacting(long storedBytes, long dataBytes);
 
     [LoggerMessage(EventId = 1702, Level = LogLevel.Warning, Message = "Shard {Shard}: failed to write a checkpoint; retrying")]
     private partial void LogNotMade(Exception failure, int shard);

@@ -137,8 +137,9 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             _wake.Reset();
             disk.Poll();
 
-            // Copies that are not on disk, such as after delta syncs, get their checkpoints without a pause between them.
-            bool isDue = Stopwatch.GetElapsedTime(_wroteAllAt) >= period || (disk.CopiesMissing > 0 && bases.HasCompleted);
+            // Checkpoints follow each other without a pause during a compaction, and while copies are not on disk, as after delta syncs.
+            bool isNextBaseDue = bases.HasCompleted && (disk.CopiesMissing > 0 || _journal!.IsCompacting);
+            bool isDue = Stopwatch.GetElapsedTime(_wroteAllAt) >= period || isNextBaseDue;
             if (!TryWrite(all: isDue) && !_ends)
                 Thread.Sleep(FailureDelay);
         }

@@ -20,7 +20,11 @@ internal sealed class DiskFile(SafeFileHandle file, bool isLog) : IDiskFile
     /// <summary>Larger flushes are dominated by the data itself and do not benefit from preallocation.</summary>
     private const int LittleBytes = 128 << 10;
 
-    private static readonly byte[] Zeros = new byte[ReservedBytes];
+    private const int ZeroBlockBytes = 16 << 10;
+
+    /// <summary>The contents of preallocated space, as one small block that a single call writes repeatedly.</summary>
+    private static readonly ReadOnlyMemory<byte>[] Zeros =
+        [.. Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[ZeroBlockBytes], ReservedBytes / ZeroBlockBytes)];
 
     private long _flushed;
 

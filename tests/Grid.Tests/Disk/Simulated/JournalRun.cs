@@ -32,6 +32,7 @@ internal sealed class JournalRun
     private SimFolder _folder;
     private CopyJournal _journal;
     private bool _wasCorrupt;
+    private bool _compacts;
 
     private JournalRun(ulong seed, PagePool pages)
     {
@@ -42,11 +43,11 @@ internal sealed class JournalRun
         _journal = CopyJournal.Open(_folder, Options);
     }
 
-    /// <summary>Runs a seed.</summary>
+    /// <summary>Runs a seed, optionally with compactions at random times.</summary>
     /// <exception cref="SimulationException">Recovery returned data that never existed, or lost persisted data.</exception>
-    public static void Run(ulong seed, PagePool pages)
+    public static void Run(ulong seed, PagePool pages, bool compacts = false)
     {
-        JournalRun run = new(seed, pages);
+        JournalRun run = new(seed, pages) { _compacts = compacts };
         for (int life = 0; life < Lives; life++)
         {
             run.Live();
@@ -87,6 +88,8 @@ internal sealed class JournalRun
             return;
         }
 
+        if (_compacts && _random.Chance(0.1))
+            _journal.Compact();
         switch (_random.Below(20))
         {
             case < 7:
