@@ -3,33 +3,37 @@ using System.Numerics;
 
 namespace Grid.Formats.Buffers;
 
-/// <summary>Pools byte arrays of any size without letting idle arrays crowd the data out of a small heap.</summary>
+/// <summary>Pools byte arrays of any size without letting idle arrays crowd out the data or outlast a burst of traffic.</summary>
 /// <remarks>
-/// <see cref="ArrayPool{T}.Shared"/> retains up to 32 arrays of each size per CPU, regardless of the heap limit, and keeps them even when an
-/// allocation is about to fail. It is therefore used only for sizes at which that total is a small part of the heap. Larger arrays are
-/// held weakly, so that the garbage collector can reclaim them. Thread-safe.
+/// <see cref="ArrayPool{T}.Shared"/> retains up to 32 arrays of each size per CPU, regardless of the heap limit. It keeps them even when an
+/// allocation is about to fail, and in a process that no longer collects garbage. It is therefore used only for small arrays. Larger ones
+/// are kept until <see cref="Trim"/> finds them idle, at sizes at which the total is a small part of the heap. The largest are held weakly,
+/// so that the garbage collector can reclaim them. Thread-safe.
 /// </remarks>
 internal sealed class BytePool : ArrayPool<byte>
 {
-    private const int SharedArraysPerCpu = 32;
+    private const int StrongArraysPerCpu = 32;
 
-    /// <summary>Arrays in the shared pool use at most 1/N of the heap, unless that would exclude <see cref="MinSharedBytes"/>.</summary>
+    /// <summary>Arrays that are held strongly use at most 1/N of the heap.</summary>
     private const int HeapPart = 8;
 
-    /// <summary>Smaller arrays are not on the large object heap, and would not survive long enough if they were held weakly.</summary>
-    private const int MinSharedBytes = 64 << 10;
+    /// <summary>Arrays up to this size are not on the large object heap, and are rented too often for a lock.</summary>
+    private const int MaxSharedBytes = 64 << 10;
 
-    private const int MaxPooledBytes = 1 << 30;
+    private const int MaxPooledLog2 = 30;
+    private const int MaxPooledBytes = 1 << MaxPooledLog2;
     private const int MaxWeakArraysPerSize = 64;
 
-    private readonly int _maxSharedBytes;
-    private readonly Stack<WeakReference<byte[]>>[] _idle = [.. Enumerable.Range(0, 31).Select(static _ => new Stack<WeakReference<byte[]>>())];
+    private readonly int _maxStrongArraysPerSize;
+    private readonly long _maxStrongBytes;
+    private readonly Bucket[] _buckets = [.. Enumerable.Range(0, MaxPooledLog2 + 1).Select(static _ => new Bucket())];
 
     internal BytePool(long heapBytes, int cpus)
     {
+        _maxStrongArraysPerSize = StrongArraysPerCpu * cpus;
+
         // All smaller sizes together take as much as the largest one.
-        long largest = Math.Clamp(heapBytes / HeapPart / SharedArraysPerCpu / cpus / 2, MinSharedBytes, MaxPooledBytes);
-        _maxSharedBytes = 1 << BitOperations.Log2((ulong)largest);
+        _maxStrongBytes = heapBytes / HeapPart / _maxStrongArraysPerSize / 2;
     }
 
     /// <summary>The pool of this process.</summary>
@@ -37,12 +41,12 @@ internal sealed class BytePool : ArrayPool<byte>
 
     /// <inheritdoc/>
     public override byte[] Rent(int minimumLength) =>
-        minimumLength <= _maxSharedBytes || minimumLength > MaxPooledBytes ? Shared.Rent(minimumLength) : RentLarge(minimumLength);
+        minimumLength is <= MaxSharedBytes or > MaxPooledBytes ? Shared.Rent(minimumLength) : RentLarge(minimumLength);
 
     /// <inheritdoc/>
     public override void Return(byte[] array, bool clearArray = false)
     {
-        if (array.Length <= _maxSharedBytes || array.Length > MaxPooledBytes)
+        if (array.Length is <= MaxSharedBytes or > MaxPooledBytes)
         {
             Shared.Return(array, clearArray);
             return;
@@ -50,28 +54,83 @@ internal sealed class BytePool : ArrayPool<byte>
 
         if (clearArray)
             Array.Clear(array);
-        Stack<WeakReference<byte[]>> idle = _idle[BitOperations.Log2((uint)array.Length)];
-        lock (idle)
+        Bucket bucket = _buckets[BitOperations.Log2((uint)array.Length)];
+        lock (bucket.Lock)
         {
-            if (idle.Count < MaxWeakArraysPerSize)
-                idle.Push(new WeakReference<byte[]>(array));
+            if (array.Length > _maxStrongBytes)
+            {
+                if (bucket.Weak.Count < MaxWeakArraysPerSize)
+                    bucket.Weak.Push(new WeakReference<byte[]>(array));
+            }
+            else if (bucket.Strong.Count < _maxStrongArraysPerSize)
+            {
+                bucket.Strong.Add(array);
+            }
         }
+    }
+
+    /// <summary>Leaves the arrays that nobody has rented since the previous call to the garbage collector.</summary>
+    /// <returns>Their total size in bytes.</returns>
+    public long Trim()
+    {
+        long bytes = 0;
+        for (int log2 = 0; log2 < _buckets.Length; log2++)
+        {
+            Bucket bucket = _buckets[log2];
+            lock (bucket.Lock)
+            {
+                bytes += (long)bucket.IdleCount << log2;
+                bucket.Strong.RemoveRange(0, bucket.IdleCount);
+                bucket.IdleCount = bucket.Strong.Count;
+            }
+        }
+
+        return bytes;
     }
 
     private byte[] RentLarge(int minimumLength)
     {
         uint length = BitOperations.RoundUpToPowerOf2((uint)minimumLength);
-        Stack<WeakReference<byte[]>> idle = _idle[BitOperations.Log2(length)];
-        lock (idle)
+        if (_buckets[BitOperations.Log2(length)].TryTake() is { } array)
+            return array;
+        if (length > _maxStrongBytes)
+            CallMemory.Check(length);
+        return GC.AllocateUninitializedArray<byte>((int)length);
+    }
+
+    /// <summary>The returned arrays of one size.</summary>
+    private sealed class Bucket
+    {
+        public Lock Lock { get; } = new();
+
+        /// <summary>A stack, so that surplus arrays stay at the start.</summary>
+        public List<byte[]> Strong { get; } = [];
+
+        public Stack<WeakReference<byte[]>> Weak { get; } = new();
+
+        /// <summary>The number of arrays at the start of <see cref="Strong"/> that have not been rented since the last trim.</summary>
+        public int IdleCount { get; set; }
+
+        public byte[]? TryTake()
         {
-            while (idle.TryPop(out WeakReference<byte[]>? weak))
+            lock (Lock)
             {
-                if (weak.TryGetTarget(out byte[]? array))
-                    return array;
+                if (Strong.Count > 0)
+                {
+                    byte[] newest = Strong[^1];
+                    Strong.RemoveAt(Strong.Count - 1);
+                    IdleCount = Math.Min(IdleCount, Strong.Count);
+                    return newest;
+                }
+
+                while (Weak.TryPop(out WeakReference<byte[]>? weak))
+                {
+                    if (weak.TryGetTarget(out byte[]? array))
+                        return array;
+                }
+
+                return null;
             }
         }
-
-        CallMemory.Check(length);
-        return GC.AllocateUninitializedArray<byte>((int)length);
     }
 }

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Lz4;
 
@@ -28,7 +28,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
     private const int LongestPauseBytes = 8 << 20;
 
     private readonly Lz4BlockCompressor _compressor = new();
-    private byte[] _window = ArrayPool<byte>.Shared.Rent(WindowBytes);
+    private byte[] _window = BytePool.Instance.Rent(WindowBytes);
     private int _start;
     private int _end;
     private int _trialLeft = FirstTrialBytes;
@@ -45,6 +45,8 @@ internal sealed class Lz4BlockEncoder : IDisposable
     /// <returns>The number of bytes taken, at least 1 unless the block is full.</returns>
     public int Append(ReadOnlySpan<byte> content)
     {
+        if (_window.Length == 0)
+            _window = BytePool.Instance.Rent(WindowBytes);
         if (_end == WindowBytes)
             Slide();
         int taken = Math.Min(content.Length, Math.Min(Lz4FrameHeader.OwnBlockBytes - BytesReady, WindowBytes - _end));
@@ -96,13 +98,17 @@ internal sealed class Lz4BlockEncoder : IDisposable
         _pauseLeft = 0;
     }
 
-    /// <inheritdoc/>
-    public void Dispose()
+    /// <summary>Discards all content, and releases the window until more is appended.</summary>
+    public void ReleaseWindow()
     {
+        ForgetHistory();
         if (_window.Length > 0)
-            ArrayPool<byte>.Shared.Return(_window);
+            BytePool.Instance.Return(_window);
         _window = [];
     }
+
+    /// <inheritdoc/>
+    public void Dispose() => ReleaseWindow();
 
     private void NoteSaving(int raw, int length)
     {

@@ -78,6 +78,9 @@ internal sealed class Lz4FrameDecoder(bool verifyChecksums, long outputBytesMax,
     }
 
     /// <inheritdoc/>
+    public void Shrink() => _window?.Shrink();
+
+    /// <inheritdoc/>
     public void Dispose()
     {
         _assembler.Dispose();

@@ -46,6 +46,19 @@ internal sealed class Lz4Window(bool linked) : IDisposable
         return Commit(block.Length);
     }
 
+    /// <summary>Keeps only the history to which later blocks can refer.</summary>
+    public void Shrink()
+    {
+        if (_buffer.Length <= HistoryBytes)
+            return;
+        int history = Math.Min(_end, HistoryBytes);
+        byte[] smaller = BytePool.Instance.Rent(history);
+        _buffer.AsSpan(_end - history, history).CopyTo(smaller);
+        BytePool.Instance.Return(_buffer);
+        _buffer = smaller;
+        _end = history;
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {

@@ -20,4 +20,9 @@ internal interface IFrameDecoder : IDisposable
 
     /// <summary>Consumes input until a block is decoded, the frame ends or the input is exhausted.</summary>
     VcsReadStatus Read(ref ReadOnlySpan<byte> input, out ReadOnlySpan<byte> produced);
+
+    /// <summary>Releases the memory that later blocks do not need, if the codec can. It invalidates the last output.</summary>
+    void Shrink()
+    {
+    }
 }

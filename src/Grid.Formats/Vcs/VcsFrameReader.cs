@@ -94,6 +94,9 @@ public sealed class VcsFrameReader : IDisposable
             throw Fail(VcsError.Corrupt, $"{remaining.Length} bytes follow its end");
     }
 
+    /// <summary>Releases the memory that later blocks do not need. It invalidates the last output.</summary>
+    internal void Shrink() => _frame?.Shrink();
+
     /// <summary>Returns the buffers to the pool.</summary>
     public void Dispose()
     {

@@ -179,6 +179,13 @@ public sealed class VcsFrameWriter : IDisposable
         _state = State.NotStarted;
     }
 
+    /// <summary>Releases the history of a flushed LZ4 frame. The frame stays open, and later blocks do not refer to earlier ones.</summary>
+    internal void Shrink()
+    {
+        if (_encoder is { BytesReady: 0 })
+            _encoder.ReleaseWindow();
+    }
+
     /// <summary>Releases the encoder's buffers without finishing the frame.</summary>
     public void Dispose()
     {

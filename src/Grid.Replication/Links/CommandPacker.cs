@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using Grid.Formats.Buffers;
 using Grid.Formats.Vcs;
+using Grid.Replication.Time;
 
 namespace Grid.Replication.Links;
 
@@ -24,6 +25,7 @@ internal sealed class CommandPacker(bool checksums) : IDisposable
 
     private VcsFrameWriter? _writer;
     private long _checksumBytes;
+    private Idleness _idleness;
 
     /// <summary>The codec. Set it before the first item.</summary>
     public VcsCodec Codec { get; set; } = VcsCodec.Lz4;
@@ -51,6 +53,13 @@ internal sealed class CommandPacker(bool checksums) : IDisposable
         BinaryPrimitives.WriteUInt32LittleEndian(item.GetSpan(ChecksumBytes), ChecksumOf(mutations));
         item.Advance(ChecksumBytes);
         _checksumBytes += ChecksumBytes;
+    }
+
+    /// <summary>Releases the dictionary of an idle stream. Call this on every tick.</summary>
+    public void ShrinkIfIdle(long nowMs)
+    {
+        if (_idleness.IsIdle(RawBytes, nowMs))
+            _writer?.Shrink();
     }
 
     /// <summary>Returns the low 32 bits of the XxHash3 of an item's mutations.</summary>

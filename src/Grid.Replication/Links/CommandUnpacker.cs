@@ -3,6 +3,7 @@ using Grid.Formats;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Formats.Vcs;
+using Grid.Replication.Time;
 
 namespace Grid.Replication.Links;
 
@@ -18,6 +19,7 @@ internal sealed class CommandUnpacker(int itemBytesMax, VcsCodec codec = VcsCode
     private readonly VcsFrameReader _reader = new(VcsStreamKind.Commands, new VcsReaderOptions { AllowPlaintext = false });
     private PooledBuffer? _unpacked;
     private long _checksumBytes;
+    private Idleness _idleness;
 
     /// <summary>The number of compressed bytes consumed.</summary>
     public long WireBytes => _reader.BytesConsumed + _checksumBytes;
@@ -47,6 +49,16 @@ internal sealed class CommandUnpacker(int itemBytesMax, VcsCodec codec = VcsCode
         if (checksum is { } expected && expected != CommandPacker.ChecksumOf(unpacked.Span))
             throw new LinkFormatException(PayloadFault.Corrupt, "An item of the command stream is corrupt: checksum mismatch.", WireBytes);
         return unpacked.Span;
+    }
+
+    /// <summary>Releases the buffers of an idle stream, except for its dictionary. Call this on every tick.</summary>
+    public void ShrinkIfIdle(long nowMs)
+    {
+        if (!_idleness.IsIdle(RawBytes, nowMs))
+            return;
+        _reader.Shrink();
+        _unpacked?.Release();
+        _unpacked = null;
     }
 
     private uint TakeChecksum(ref ReadOnlySpan<byte> packed)

@@ -37,7 +37,7 @@ public sealed class MutationLog : IDisposable
 
     private readonly List<LogChunk> _chunks = [];
 
-    /// <summary>The last chunk, or null if there is none.</summary>
+    /// <summary>The last chunk, or null if there is none or it was ended.</summary>
     private LogChunk? _last;
     private int _head;
     private long _appended;
@@ -109,6 +109,9 @@ public sealed class MutationLog : IDisposable
         return last.Buffer.AsSpan(last.Used);
     }
 
+    /// <summary>Makes the next mutation start a chunk, so that all earlier mutations can be dropped.</summary>
+    internal void EndChunk() => _last = null;
+
     /// <summary>Prefetches the space for the next mutations, which is rarely in the cache. Callable from any thread.</summary>
     internal void PrefetchEnd(int bytes)
     {
@@ -174,6 +177,7 @@ public sealed class MutationLog : IDisposable
     {
         if (!Holds(offset))
             throw new ArgumentOutOfRangeException(nameof(offset), offset, $"The log holds {FirstOffset} to {EndOffset}.");
+        Readers.NoteRead(offset);
         LogChunk chunk = Find(offset);
         int start = chunk.Seek(offset);
         int end = start;
@@ -220,7 +224,7 @@ public sealed class MutationLog : IDisposable
 
     /// <summary>
     /// Drops the oldest chunks that end before <paramref name="offset"/> while the log exceeds <paramref name="bytesKept"/> bytes. Keeps
-    /// anything pinned by <see cref="Hold"/>.
+    /// the chunk that is being filled, and anything pinned by <see cref="Hold"/>.
     /// </summary>
     public void DropBefore(long offset, long bytesKept)
     {
@@ -236,13 +240,12 @@ public sealed class MutationLog : IDisposable
         {
             LogChunk oldest = _chunks[_head];
             long after = oldest.FirstOffset + oldest.Count;
-            if (after > offset || after > EndOffset)
+            if (after > offset || oldest == _last)
                 break;
             Bytes -= oldest.Used;
             FirstOffset = after;
             Free(oldest);
             _chunks[_head++] = null!;
-            _last = oldest == _last ? null : _last;
             Older = null;
         }
 

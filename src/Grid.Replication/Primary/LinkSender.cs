@@ -32,6 +32,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     {
         foreach (PrimaryLink link in links)
         {
+            link.Packer?.ShrinkIfIdle(now.MonotonicMs);
             if (!HasCapacityFor(link, 0))
                 continue;
             bool silent = now.MonotonicMs - link.SentAtMs >= term.Options.HeartbeatMs - term.Options.EarlyMs;

@@ -22,6 +22,7 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     private readonly Dictionary<string, long> _budgets = [];
     private readonly HashSet<string> _laggards = [];
     private readonly BacklogAge _age = new();
+    private readonly ObsoleteBacklog _obsolete = new();
 
     public required PrimaryOptions Options { get; set; }
 
@@ -68,6 +69,13 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
             log.Older = null;
         if (tooOld >= log.FirstOffset)
             log.DropBefore(Math.Min(OldestNeeded(committed), tooOld + 1), bytesKept: 0);
+    }
+
+    /// <summary>Drops the unneeded mutations that precede the removal of most data, unless the backlog has no age limit.</summary>
+    public void TrimObsolete(ShardStore store, long committed, long nowMs)
+    {
+        if (Options.BacklogMsMax > 0 && _obsolete.Note(nowMs, log, store, committed) is var last && last >= log.FirstOffset)
+            log.DropBefore(Math.Min(OldestNeeded(committed), last + 1), bytesKept: 0);
     }
 
     /// <summary>Returns the number of log bytes that a silo's link may pin.</summary>

@@ -167,6 +167,7 @@ public sealed partial class ShardPrimary
         _fullSyncs.AbortWhenTooLarge(now);
         AnswerHoles(now);
         _retention.TrimByAge(Committed, now.MonotonicMs);
+        _retention.TrimObsolete(_copy.Store, Committed, now.MonotonicMs);
         _hasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
         _sender.SendHeartbeats(now);
         AskForReplicas(now);

@@ -181,6 +181,7 @@ public sealed partial class ShardReplica
 
         // The new copy's offsets may belong to another lineage.
         _backlogAge = new BacklogAge();
+        _obsoleteBacklog = new ObsoleteBacklog();
         _output.InstallCopy(next, old);
     }
 

@@ -42,6 +42,7 @@ public enum ReplicaPhase
 public sealed partial class ShardReplica : IDisposable
 {
     private BacklogAge _backlogAge = new();
+    private ObsoleteBacklog _obsoleteBacklog = new();
     private ReplicaOptions _options;
     private readonly IEntropy _entropy;
     private readonly IReplicaOutput _output;
@@ -301,10 +302,14 @@ public sealed partial class ShardReplica : IDisposable
 
         _logEndAtTick = Copy.Log.EndOffset;
         long tooOld = _backlogAge.Note(now.MonotonicMs, Copy.Applied, _options.BacklogMsMax);
+        if (_options.BacklogMsMax > 0)
+            tooOld = Math.Max(tooOld, _obsoleteBacklog.Note(now.MonotonicMs, Copy.Log, Copy.Store, Copy.Applied));
         if (tooOld + 1 >= Copy.Log.FirstOffset)
             Copy.Log.Older = null;
         if (tooOld >= Copy.Log.FirstOffset)
             Copy.Log.DropBefore(tooOld + 1, bytesKept: 0);
+
+        _unpacker?.ShrinkIfIdle(now.MonotonicMs);
 
         // Writes also perform maintenance. This finishes it after the last write.
         _hasUpkeep = Copy.Store.Maintain(_options.UpkeepSteps);

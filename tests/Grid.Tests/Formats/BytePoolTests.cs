@@ -33,6 +33,23 @@ public sealed class BytePoolTests
         Assert.InRange(_pool.Rent(LargeBytes).Length, LargeBytes, 2 * LargeBytes);
     }
 
+    [Fact]
+    public void Trimming_drops_only_the_arrays_that_stayed_idle_since_the_previous_trim()
+    {
+        const int Bytes = 128 << 10;
+        byte[] idle = _pool.Rent(Bytes);
+        byte[] used = _pool.Rent(Bytes);
+        _pool.Return(idle);
+        _pool.Return(used);
+        Assert.Equal(0, _pool.Trim());
+        _pool.Return(_pool.Rent(Bytes));
+
+        Assert.Equal(Bytes, _pool.Trim());
+
+        Assert.Same(used, _pool.Rent(Bytes));
+        Assert.NotSame(idle, _pool.Rent(Bytes));
+    }
+
     [MethodImpl(MethodImplOptions.NoInlining)]
     private WeakReference RentAndReturn()
     {

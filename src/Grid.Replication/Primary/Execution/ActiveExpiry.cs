@@ -8,6 +8,8 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
 {
     private readonly List<(Keyspace Keyspace, byte[] Key, bool IsWhole)> _found = [];
     private readonly ExpiredFieldRemover _fields = new(term, entries);
+    private long _foundTotal;
+    private Idleness _idleness;
 
     /// <summary>Runs one bounded slice.</summary>
     /// <param name="now">The current time.</param>
@@ -15,7 +17,8 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
     /// <returns>Whether an expired entry was found.</returns>
     public bool ExpireSlice(Instant now, out bool isDone)
     {
-        _found.Clear();
+        ResetFound(now);
+        entries.ShrinkIfIdle(keyspaces, now.MonotonicMs);
         _fields.BeginSlice();
         isDone = term.Copy.Store.FindExpired(now.UnixMs, term.Options.ExpirySliceEntries, this);
         foreach (PrimaryKeyspace keyspace in keyspaces.Idling)
@@ -44,6 +47,15 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
     bool IExpiredSink.Skips(Keyspace keyspace) => term.IsFollowed(keyspace.Name);
 
     void IExpiredSink.OnFieldsExpired(Keyspace keyspace, ReadOnlySpan<byte> key) => Add(keyspace, key, isWhole: false);
+
+    /// <summary>Empties the list, and releases its capacity after a mass expiry has ended.</summary>
+    private void ResetFound(Instant now)
+    {
+        _foundTotal += _found.Count;
+        _found.Clear();
+        if (_idleness.IsIdle(_foundTotal / EntryWriter.RetainedDeletes, now.MonotonicMs) && _found.Capacity > EntryWriter.RetainedDeletes)
+            _found.TrimExcess();
+    }
 
     private void Add(Keyspace keyspace, ReadOnlySpan<byte> key, bool isWhole)
     {

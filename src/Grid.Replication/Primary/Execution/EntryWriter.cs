@@ -9,8 +9,13 @@ namespace Grid.Replication.Primary.Execution;
 /// <summary>Appends the mutations of entries to the log and applies them to the store. A mutation that fails to allocate leaves no trace.</summary>
 internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
 {
+    /// <summary>The number of deletes for which the tables keep their capacity in any case.</summary>
+    public const int RetainedDeletes = 256;
+
     /// <summary>The uncommitted deletes, in log order.</summary>
     private readonly Queue<(long Offset, PrimaryKeyspace Keyspace, ulong Hash)> _tombstones = new();
+    private long _deletes;
+    private Idleness _idleness;
 
     /// <summary>The events of a hash whose last field has expired.</summary>
     public static ReadOnlySpan<byte> LastFieldEvents => "hhexpired gdel "u8;
@@ -151,6 +156,17 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         keyspace.EmptiedAt = offset;
         keyspace.Tombstones[hash] = offset;
         _tombstones.Enqueue((offset, keyspace, hash));
+        _deletes++;
+    }
+
+    /// <summary>Releases the tables that a mass deletion has enlarged, once it has ended.</summary>
+    public void ShrinkIfIdle(KeyspaceTable keyspaces, long nowMs)
+    {
+        if (!_idleness.IsIdle(_deletes / RetainedDeletes, nowMs) || _tombstones.Capacity <= RetainedDeletes || _tombstones.Count > 0)
+            return;
+        _tombstones.TrimExcess();
+        foreach (PrimaryKeyspace keyspace in keyspaces.All)
+            keyspace.Tombstones.TrimExcess();
     }
 
     public void ForgetTombstones()
