@@ -23,6 +23,8 @@ namespace Grid.Server;
 /// <summary>The entry point of <c>grid</c>: defines all commands and maps their failures to exit codes.</summary>
 internal static class GridCommand
 {
+    private const string Description = "Run and manage Grid, a clustered in-memory data grid.";
+
     /// <summary>The <see cref="Stopwatch"/> timestamp at which the command started.</summary>
     public static long Began { get; private set; }
 
@@ -34,7 +36,10 @@ internal static class GridCommand
         if (HarnessCommands.TryRunChild(args) is { } child)
             return await child;
         Command serve = ServeCommand.Create();
-        if (!CommandLines.TryParse(Create(serve), args, Console.Error, out ParseResult? parsed))
+
+        // A silo would keep the code and the options of all other commands in memory.
+        RootCommand root = args is ["serve", ..] ? new RootCommand(Description) { serve } : Create(serve);
+        if (!CommandLines.TryParse(root, args, Console.Error, out ParseResult? parsed))
             return ExitCode.Usage;
         InvocationConfiguration invocation = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };
 
@@ -77,7 +82,7 @@ internal static class GridCommand
     }
 
     /// <summary>Creates the root command with all subcommands.</summary>
-    public static RootCommand Create(Command? serve = null) => new("Run and manage Grid, a clustered in-memory data grid.")
+    public static RootCommand Create(Command? serve = null) => new(Description)
     {
         serve ?? ServeCommand.Create(),
         InitCommand.Create(),

@@ -225,7 +225,7 @@ internal sealed class ServerSettings
     {
         not ClusteringProvider.Auto => named,
         _ when string.IsNullOrWhiteSpace(connection) => ClusteringProvider.Embedded,
-        _ => PostgreSqlStore.TryParse(connection) is null ? ClusteringProvider.Redis : ClusteringProvider.PostgreSql,
+        _ => PostgreSqlStore.CanParse(connection) ? ClusteringProvider.PostgreSql : ClusteringProvider.Redis,
     };
 
     /// <summary>Returns a warning if the silo may be killed before it has stopped.</summary>
@@ -347,11 +347,11 @@ internal sealed class ServerSettings
         {
             ClusteringProvider.Redis when string.IsNullOrWhiteSpace(store.Connection) =>
                 "is empty; the Redis provider requires a server, for example 127.0.0.1:6379",
-            ClusteringProvider.Redis when RedisStore.TryParse(store.Connection) is null =>
+            ClusteringProvider.Redis when !RedisStore.CanParse(store.Connection) =>
                 "cannot be parsed; expected HOST:PORT followed by comma-separated options, for example 127.0.0.1:6379,password=...",
             ClusteringProvider.PostgreSql when string.IsNullOrWhiteSpace(store.Connection) =>
                 "is empty; the PostgreSql provider requires a database, for example Host=127.0.0.1;Database=grid;Username=grid;Password=...",
-            ClusteringProvider.PostgreSql when PostgreSqlStore.TryParse(store.Connection) is null =>
+            ClusteringProvider.PostgreSql when !PostgreSqlStore.CanParse(store.Connection) =>
                 "cannot be parsed; expected semicolon-separated KEY=VALUE pairs including Host, for example " +
                 "Host=127.0.0.1;Database=grid;Username=grid;Password=...",
             _ => null,

@@ -1,8 +1,8 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Grid.Silo;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Grid.Server.Health;
 
@@ -16,17 +16,37 @@ internal static class HealthPages
     public const string Ready = "/healthz/ready";
     public const string Startup = "/healthz/startup";
 
-    public static void Map(IEndpointRouteBuilder routes, GridHealth health)
+    /// <summary>Adds the probes as middleware. Endpoint routing would cost every silo several megabytes.</summary>
+    public static void Use(IApplicationBuilder web, GridHealth health) => web.Use(next => context =>
     {
-        routes.MapGet(Live, () => Answer(health.Hang() is { } hang ? [hang] : []));
-        routes.MapGet(Ready, () => Answer(health.Obstacles(), health.Remarks()));
-        routes.MapGet(Startup, () => Answer(health.IsStarted ? [] : ["the silo has not joined the cluster yet"]));
-    }
+        PathString path = context.Request.Path;
+        if (Matches(path, Live))
+            return AnswerAsync(context, health.Hang() is { } hang ? [hang] : []);
+        if (Matches(path, Ready))
+            return AnswerAsync(context, health.Obstacles(), health.Remarks());
+        if (Matches(path, Startup))
+            return AnswerAsync(context, health.IsStarted ? [] : ["the silo has not joined the cluster yet"]);
+        return next(context);
+    });
 
-    private static IResult Answer(IReadOnlyList<string> problems, IReadOnlyList<string>? remarks = null) => Results.Json(
-        new HealthAnswer(problems.Count == 0, problems, remarks is { Count: > 0 } ? remarks : null),
-        HealthJson.Default.HealthAnswer,
-        statusCode: problems.Count == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+    private static bool Matches(PathString path, PathString probe) =>
+        path.StartsWithSegments(probe, out PathString rest) && rest.Value is null or "" or "/";
+
+    private static Task AnswerAsync(HttpContext context, IReadOnlyList<string> problems, IReadOnlyList<string>? remarks = null)
+    {
+        HttpResponse response = context.Response;
+        if (!HttpMethods.IsGet(context.Request.Method))
+        {
+            response.StatusCode = StatusCodes.Status405MethodNotAllowed;
+            response.Headers.Allow = HttpMethods.Get;
+            return Task.CompletedTask;
+        }
+
+        HealthAnswer answer = new(problems.Count == 0, problems, remarks is { Count: > 0 } ? remarks : null);
+        response.StatusCode = answer.Ok ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
+        response.ContentType = "application/json; charset=utf-8";
+        return response.Body.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(answer, HealthJson.Default.HealthAnswer)).AsTask();
+    }
 }
 
 /// <summary>The response body of a health probe.</summary>

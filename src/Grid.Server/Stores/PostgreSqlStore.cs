@@ -62,6 +62,9 @@ internal static class PostgreSqlStore
     /// <summary>Returns the connection string with the defaults applied.</summary>
     public static string Connection(string connection) => TryParse(connection)!.ConnectionString;
 
+    /// <summary>Validates a connection string. Compiling a call of <see cref="TryParse"/> would load the driver in every silo.</summary>
+    public static bool CanParse(string connection) => TryParse(connection) is not null;
+
     /// <summary>Returns the server and database of a connection string, without secrets.</summary>
     public static string Server(string connection)
     {

@@ -27,6 +27,9 @@ internal static class RedisStore
         }
     }
 
+    /// <summary>Validates a connection string. Compiling a call of <see cref="TryParse"/> would load the driver in every silo.</summary>
+    public static bool CanParse(string connection) => TryParse(connection) is not null;
+
     /// <summary>Returns the servers of a connection string, without secrets.</summary>
     public static string Servers(string connection) => string.Join(", ", ConfigurationOptions.Parse(connection).EndPoints.Select(static server => server is DnsEndPoint named ? $"{named.Host}:{named.Port}" : server.ToString()));
 

@@ -1,6 +1,5 @@
 using Grid.Server.Configuration;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry.Metrics;
 
@@ -15,12 +14,14 @@ internal static class MetricsEndpoint
     public static bool IsServed(TelemetrySettings settings, OtelVariables variables) => settings.Prometheus || variables.AsksForPrometheus;
 
     /// <summary>Adds the endpoint to the silo's HTTP listener if it is enabled.</summary>
-    /// <param name="endpoints">The listener's routes.</param>
+    /// <param name="web">The listener's pipeline.</param>
     /// <param name="settings">The <c>Telemetry</c> section.</param>
     /// <param name="silo">The services of the silo's host.</param>
-    public static void Map(IEndpointRouteBuilder endpoints, TelemetrySettings settings, IServiceProvider silo)
+    public static void Use(IApplicationBuilder web, TelemetrySettings settings, IServiceProvider silo)
     {
-        if (IsServed(settings, silo.GetRequiredService<OtelVariables>()))
-            endpoints.MapPrometheusScrapingEndpoint(Path, silo.GetRequiredService<MeterProvider>(), configureBranchedPipeline: null, optionsName: null);
+        if (!IsServed(settings, silo.GetRequiredService<OtelVariables>()))
+            return;
+        MeterProvider meters = silo.GetRequiredService<MeterProvider>();
+        web.UseOpenTelemetryPrometheusScrapingEndpoint(meters, predicate: null, Path, configureBranchedPipeline: null, optionsName: null);
     }
 }

@@ -30,7 +30,7 @@ internal static class SiloTelemetry
             builder.Services.AddGridQueueMetrics();
             telemetry.WithMetrics(metrics =>
             {
-                metrics.AddGridInstrumentation().AddMeter(Meters);
+                metrics.AddGridInstrumentation().AddMeter(Meters).AddView(SeriesLimits.ViewOf);
                 if (scraped)
                     metrics.AddPrometheusExporter();
                 if (variables.Exports(OtelVariables.Signal.Metrics))

@@ -70,10 +70,9 @@ internal sealed partial class WebHost(ServerSettings settings, IServiceProvider 
         builder.Services.AddSingleton(services.GetRequiredService<PortGuards>());
         builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory, GuardedSockets>());
         WebApplication web = builder.Build();
-        web.UseRouting();
-        HealthPages.Map(web, services.GetRequiredService<GridHealth>());
-        MetricsEndpoint.Map(web, settings.Telemetry, services);
-        AdminPages.Map(web, services);
+        HealthPages.Use(web, services.GetRequiredService<GridHealth>());
+        MetricsEndpoint.Use(web, settings.Telemetry, services);
+        AdminPages.Use(web, services);
         return web;
     }
 

@@ -26,7 +26,7 @@ internal sealed class AdminLogin(AdminToken token, Callers callers, PasswordChec
     private static readonly string[] Asking = ["/api", "/shards", "/keyspaces"];
 
     /// <summary>Adds the authentication middleware.</summary>
-    public static void Use(WebApplication web, AdminToken token, IServiceProvider silo)
+    public static void Use(IApplicationBuilder web, AdminToken token, IServiceProvider silo)
     {
         AdminLogin login = new(token, silo.GetRequiredService<Callers>(), silo.GetRequiredService<PasswordChecks>(), silo.GetRequiredService<IOptions<GridSecurityOptions>>().Value, silo.GetRequiredService<AuditLog>(), silo.GetRequiredService<GridHealth>());
         web.Use(login.RunAsync);

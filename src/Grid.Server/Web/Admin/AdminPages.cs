@@ -5,6 +5,7 @@ using Grid.Server.Configuration;
 using Grid.Silo;
 using Grid.Silo.Security;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -16,7 +17,17 @@ internal static class AdminPages
     /// <summary>The log category of actions, by which operators filter.</summary>
     private const string ActionCategory = "Grid.Server.Web.Admin.AdminActions";
 
-    public static void Map(WebApplication web, IServiceProvider silo)
+    /// <summary>
+    /// Ends the pipeline with the admin page. The first request builds it, because its compiled endpoints take several megabytes and most
+    /// silos never serve it.
+    /// </summary>
+    public static void Use(IApplicationBuilder web, IServiceProvider silo)
+    {
+        Lazy<RequestDelegate> pages = new(() => Build(web.New(), silo));
+        web.Run(context => pages.Value(context));
+    }
+
+    private static RequestDelegate Build(IApplicationBuilder web, IServiceProvider silo)
     {
         ServerSettings settings = silo.GetRequiredService<ServerSettings>();
         GridHealth health = silo.GetRequiredService<GridHealth>();
@@ -25,15 +36,17 @@ internal static class AdminPages
 
         // The API is unavailable until the users are loaded, because they determine who may access it.
         Task usersKnown = silo.GetRequiredService<Callers>().Known;
+        web.UseRouting();
         AdminLogin.Use(web, token, silo);
-        AdminEndpoints.Map(
-            web,
+        web.UseEndpoints(routes => AdminEndpoints.Map(
+            routes,
             new AdminSite(settings.Silo.ClusterId, settings.Name, token.IsSet ? ActionAccess.Token : ActionAccess.None, settings.Admin.DataAccess),
             () => health.IsStarted && usersKnown.IsCompleted ? silo.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0) : null,
             () => silo.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0),
             silo.GetRequiredService<IGrid>,
             silo.GetRequiredService<GridRecovery>(),
             new AdminTokenFilter(token, logger),
-            logger);
+            logger));
+        return web.Build();
     }
 }
