@@ -20,10 +20,17 @@ public sealed class GridProcessOptions
     public bool RaiseThreadPoolMinimum { get; set; } = true;
 
     /// <summary>
-    /// Whether the silo starts garbage collections to return the memory of removed data to the operating system.
-    /// The default is true.
+    /// Whether the silo starts background garbage collections to return the memory of removed data and idle buffers to the operating
+    /// system. It starts none if concurrent garbage collection is disabled. The default is true.
     /// </summary>
     public bool StartGarbageCollections { get; set; } = true;
+
+    /// <summary>
+    /// Whether the silo returns the runtime's free memory to the operating system while the process uses less than 15% of a CPU. It then
+    /// collects the young generations early, and compacts the heap if that holds at most 64 MiB besides the pages of the data. A compaction
+    /// pauses the process for some tens of milliseconds. The default is false, and <c>grid serve</c> sets it.
+    /// </summary>
+    public bool CompactHeapWhenIdle { get; set; }
 
     /// <summary>Whether the silo asks Linux for transparent huge pages for the memory of its data. The default is true.</summary>
     public bool UseHugePages { get; set; } = true;

@@ -11,6 +11,7 @@ Silo:HttpPort: restart
 Silo:HttpAddress: restart
 Silo:StopGraceSeconds: restart
 Silo:Reminders: restart
+Silo:CompactHeapWhenIdle: restart
 Security:Certificate: restart
 Security:Key: restart
 Security:Password: secret

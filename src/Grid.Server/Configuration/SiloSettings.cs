@@ -66,4 +66,11 @@ internal sealed class SiloSettings
     /// </summary>
     [Setting]
     public bool Reminders { get; set; }
+
+    /// <summary>
+    /// Whether an idle silo compacts its heap to return free memory to the operating system. A compaction pauses the process for some tens
+    /// of milliseconds, after the start and after a load or a removal of data.
+    /// </summary>
+    [Setting]
+    public bool CompactHeapWhenIdle { get; set; } = true;
 }

@@ -19,6 +19,12 @@ namespace Grid.Server.Serving;
 /// <summary>Builds a silo host from its settings.</summary>
 internal static class SiloHost
 {
+    /// <summary>
+    /// The number of grain locations that the silo caches. Orleans allocates 18 MB for its default of a million, but this silo calls only
+    /// Grid's grains, of which there are a few per shard.
+    /// </summary>
+    private const int DirectoryCacheSize = 16_384;
+
     public static IHost Build(ServerSettings settings, Action<ISiloBuilder>? extend = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "grid" });
@@ -57,7 +63,12 @@ internal static class SiloHost
         Use(silo, settings.Clustering.Stores[0], GridConstants.RecordStorage, settings);
         silo.Configure<GridZoneOptions>(place => place.Zone = settings.Silo.Zone);
         silo.Configure<GridGraceOptions>(grace => grace.StopGraceSeconds = settings.Silo.StopGraceSeconds);
-        silo.Configure<GridProcessOptions>(static process => process.PauseTieredCompilation = true);
+        silo.Configure<GridProcessOptions>(process =>
+        {
+            process.PauseTieredCompilation = true;
+            process.CompactHeapWhenIdle = settings.Silo.CompactHeapWhenIdle;
+        });
+        silo.Configure<GrainDirectoryOptions>(static directory => directory.CacheSize = DirectoryCacheSize);
         silo.Services.AddSingleton(Options.Create(settings.Security));
         silo.AddGrid(settings.ApplyTo);
         if (settings.Silo.Reminders)
@@ -70,12 +81,7 @@ internal static class SiloHost
         switch (store.Provider)
         {
             case ClusteringProvider.Redis:
-                ConfigurationOptions redis = ConfigurationOptions.Parse(store.Connection);
-                silo.UseRedisClustering(options => options.ConfigurationOptions = redis);
-
-                // The Orleans provider writes with compare-and-set on the ETag, which shard records require.
-                silo.AddRedisGrainStorage(storage, options => options.ConfigurationOptions = redis);
-                silo.Services.AddSingleton<IRecordStorageWarnings>(new RedisWarnings(store.Connection));
+                UseRedis(silo, store.Connection, storage);
                 break;
             case ClusteringProvider.PostgreSql:
                 UsePostgreSql(silo, store.Connection, storage);
@@ -94,6 +100,16 @@ internal static class SiloHost
                 silo.AddGridDevelopmentStorage(settings.FirstSilo, storage);
                 break;
         }
+    }
+
+    private static void UseRedis(ISiloBuilder silo, string connection, string storage)
+    {
+        ConfigurationOptions redis = ConfigurationOptions.Parse(connection);
+        silo.UseRedisClustering(options => options.ConfigurationOptions = redis);
+
+        // The Orleans provider writes with compare-and-set on the ETag, which shard records require.
+        silo.AddRedisGrainStorage(storage, options => options.ConfigurationOptions = redis);
+        silo.Services.AddSingleton<IRecordStorageWarnings>(new RedisWarnings(connection));
     }
 
     private static void UsePostgreSql(ISiloBuilder silo, string connection, string storage)

@@ -1,3 +1,4 @@
+using Grid.Formats.Buffers;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
@@ -6,11 +7,14 @@ using Microsoft.Extensions.Options;
 namespace Grid.Silo.Copies;
 
 /// <summary>
-/// Returns memory freed by deletes, expiry, clears and dropped copies to the operating system within 30 seconds. The memory is kept briefly
+/// Returns memory freed by deletes, expiry, clears and dropped copies to the operating system within a minute. The memory is kept briefly
 /// for reuse, because a dropped replica is usually reloaded, and touching new memory takes a large share of a load's time.
 /// </summary>
-internal sealed class FreedMemory(PagePool pages, IOptions<GridProcessOptions> process, TimeProvider time, ILogger<FreedMemory> logger)
-    : SiloLoop
+internal sealed partial class FreedMemory(
+    PagePool pages,
+    IOptions<GridProcessOptions> options,
+    TimeProvider time,
+    ILogger<FreedMemory> logger) : SiloLoop
 {
     /// <summary>How long freed memory is kept: longer than a replica takes to attach again and start its sync.</summary>
     public static readonly TimeSpan Kept = TimeSpan.FromSeconds(10);
@@ -22,10 +26,17 @@ internal sealed class FreedMemory(PagePool pages, IOptions<GridProcessOptions> p
     private const long CollectWhenQuietFromBytes = 16 << 20;
     private const int QuietSeconds = 20;
 
-    /// <summary>The GC keeps free large-object memory for five more collections.</summary>
-    private const int CollectionsInARow = 6;
+    /// <summary>
+    /// The GC keeps free memory of large objects for 5 more collections, and of small objects for 20. Collections continue until it has
+    /// returned that memory.
+    /// </summary>
+    private const int MinCollectionsInARow = 6;
+    private const int MaxCollectionsInARow = 24;
 
-    /// <summary>How long pages in partly used slabs must be idle before they are released.</summary>
+    /// <summary>The GC keeps about this much free memory for new objects in any case.</summary>
+    private const long RetainedBytes = 32 << 20;
+
+    /// <summary>How long buffers, and pages in partly used slabs, must be idle before they are released.</summary>
     private const int IdleSeconds = 10;
 
     /// <summary>Growth at this rate indicates that data is being loaded.</summary>
@@ -33,33 +44,79 @@ internal sealed class FreedMemory(PagePool pages, IOptions<GridProcessOptions> p
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
+    private IdleCompaction? _compaction;
+    private long _seconds;
     private long _rentedBytes;
     private long _garbageBytes;
     private int _collectionsSeen;
-    private int _collectionsToCome;
+    private int _collectionsInARow;
+    private bool _isCollecting;
     private int _quietSeconds;
+
+    /// <summary>The process whose garbage is collected.</summary>
+    public IProcessMemory Process { get; init; } = new ProcessMemory();
+
+    /// <summary>The pool of the large buffers.</summary>
+    public BytePool Buffers { get; init; } = BytePool.Instance;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
+    /// <summary>Does the work of one second.</summary>
+    public void Tick()
+    {
+        long bufferBytes = 0;
+        if (++_seconds % IdleSeconds == 0)
+        {
+            pages.GiveBackIdle();
+            bufferBytes = Buffers.Trim();
+        }
+
+        UseHugePagesUnlessLoading();
+        long slabBytes = pages.GiveBack();
+        long garbageBytes = slabBytes + bufferBytes + pages.Memory.TakeDropped();
+        if (options.Value.StartGarbageCollections)
+            CollectInBackground(slabBytes, garbageBytes);
+        if (options.Value.CompactHeapWhenIdle)
+            CompactIfIdle(garbageBytes);
+    }
+
     protected override async Task RunAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
-        for (int second = 1; await timer.WaitForNextTickAsync(stopping); second++)
+        while (await timer.WaitForNextTickAsync(stopping))
+            Tick();
+    }
+
+    private void CollectInBackground(long slabBytes, long garbageBytes)
+    {
+        NoteCollections();
+        _garbageBytes += garbageBytes;
+        if (slabBytes >= CollectFromBytes || (_garbageBytes >= CollectWhenQuietFromBytes && _quietSeconds >= QuietSeconds))
         {
-            if (second % IdleSeconds == 0)
-                pages.GiveBackIdle();
-            UseHugePagesUnlessLoading();
-            NoteCollections();
-            long slabBytes = pages.GiveBack();
-            _garbageBytes += slabBytes + pages.Memory.TakeDropped();
-            if (slabBytes >= CollectFromBytes || (_garbageBytes >= CollectWhenQuietFromBytes && _quietSeconds >= QuietSeconds))
-                (_collectionsToCome, _garbageBytes) = (CollectionsInARow, 0);
-            if (_collectionsToCome == 0 || !process.Value.StartGarbageCollections)
-                continue;
-            _collectionsToCome--;
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+            _isCollecting = true;
+            _garbageBytes = 0;
+            _collectionsInARow = 0;
         }
+
+        bool isReturned = _collectionsInARow >= MinCollectionsInARow && Process.FreeHeapBytes < RetainedBytes;
+        if (isReturned || _collectionsInARow == MaxCollectionsInARow)
+            _isCollecting = false;
+        if (!_isCollecting)
+            return;
+        _collectionsInARow++;
+        Process.CollectInBackground();
+    }
+
+    private void CompactIfIdle(long garbageBytes)
+    {
+        _compaction ??= new IdleCompaction(pages, Process);
+        if (_compaction.Tick(garbageBytes) is not { } pause)
+            return;
+        _garbageBytes = 0;
+        _isCollecting = false;
+        long residentBytes = Process.ResidentBytes;
+        LogCompacted(pause.TotalMilliseconds, residentBytes);
     }
 
     /// <summary>Moving pages would compete with a load for CPU time, and be repeated as their slabs fill.</summary>
@@ -72,8 +129,12 @@ internal sealed class FreedMemory(PagePool pages, IOptions<GridProcessOptions> p
 
     private void NoteCollections()
     {
-        int collections = GC.CollectionCount(GC.MaxGeneration);
+        int collections = Process.FullCollections;
         _quietSeconds = collections == _collectionsSeen ? _quietSeconds + 1 : 0;
         _collectionsSeen = collections;
     }
+
+    [LoggerMessage(EventId = 1660, Level = LogLevel.Debug,
+        Message = "Compacted the heap of the idle process in {PauseMs} ms; {ResidentBytes} bytes are resident")]
+    private partial void LogCompacted(double pauseMs, long residentBytes);
 }

@@ -1,0 +1,175 @@
+using Grid.Formats.Buffers;
+using Grid.Silo;
+using Grid.Silo.Copies;
+using Grid.Storage;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Grid.Tests.Silo;
+
+/// <summary>Tests when a silo collects garbage, and that it never pauses an application that has not asked for it.</summary>
+public sealed class FreedMemoryTests : IDisposable
+{
+    private const int MiB = 1 << 20;
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly FakeProcess _process = new();
+    private readonly GridProcessOptions _options = new();
+    private readonly BytePool _buffers = new(heapBytes: 16L << 30, cpus: 2);
+    private readonly PagePool _pages = new();
+    private readonly FreedMemory _memory;
+
+    public FreedMemoryTests() =>
+        _memory = new FreedMemory(_pages, Options.Create(_options), _time, NullLogger<FreedMemory>.Instance)
+        {
+            Process = _process,
+            Buffers = _buffers,
+        };
+
+    public void Dispose() => _memory.Dispose();
+
+    [Theory]
+    [InlineData(0, 6)]
+    [InlineData(300, 24)]
+    public void By_default_only_background_collections_run_and_they_end(int freeHeapMiB, int collections)
+    {
+        Run(seconds: 60);
+        Assert.Equal(0, _process.FullCollections);
+
+        _process.FreeHeapBytes = freeHeapMiB * MiB;
+        RemoveData(300 * MiB);
+        Run(seconds: 600);
+
+        Assert.Equal(collections, _process.FullCollections);
+        Assert.Equal(0, _process.YoungCollections + _process.Compactions);
+    }
+
+    [Fact]
+    public void Idle_buffers_are_collected()
+    {
+        _buffers.Return(_buffers.Rent(16 * MiB));
+        Run(seconds: 30);
+        Assert.Equal(6, _process.FullCollections);
+    }
+
+    [Fact]
+    public void No_collection_runs_if_the_application_forbids_it()
+    {
+        _options.StartGarbageCollections = false;
+        RemoveData(300 * MiB);
+        Run(seconds: 90);
+        Assert.Equal(0, _process.FullCollections);
+    }
+
+    [Fact]
+    public void An_idle_process_is_compacted_once_after_its_start_a_removal_and_growth()
+    {
+        _options.CompactHeapWhenIdle = true;
+        Run(seconds: 600);
+        Assert.Equal(1, _process.Compactions);
+
+        RemoveData(300 * MiB);
+        Run(seconds: 10);
+        Assert.Equal(2, _process.Compactions);
+
+        _process.ResidentBytes += IdleCompaction.MinGrowthBytes;
+        Run(seconds: 600);
+        Assert.Equal(3, _process.Compactions);
+    }
+
+    [Fact]
+    public void A_busy_process_is_not_paused()
+    {
+        _options.CompactHeapWhenIdle = true;
+        Run(seconds: 600, cpuPercent: 20);
+        Assert.Equal(0, _process.YoungCollections + _process.Compactions);
+    }
+
+    [Fact]
+    public void A_process_that_is_short_of_CPU_time_is_not_compacted()
+    {
+        _options.CompactHeapWhenIdle = true;
+        _process.YoungPause = TimeSpan.FromMilliseconds(20);
+        Run(seconds: 600);
+        Assert.Equal(0, _process.Compactions);
+        Assert.InRange(_process.YoungCollections, 1, 600 / IdleCompaction.IdleSeconds);
+
+        _process.YoungPause = TimeSpan.FromMilliseconds(1);
+        Run(seconds: 10);
+        Assert.Equal(1, _process.Compactions);
+    }
+
+    [Fact]
+    public void A_heap_with_many_movable_objects_is_not_compacted()
+    {
+        _options.CompactHeapWhenIdle = true;
+        _process.HeapBytes = 2 * IdleCompaction.MaxMovableBytes;
+        Run(seconds: 600);
+        Assert.Equal(0, _process.Compactions);
+        Assert.Equal(1, _process.FullCollections);
+    }
+
+    [Fact]
+    public void Repeated_removals_cause_about_one_compaction_per_minute()
+    {
+        _options.CompactHeapWhenIdle = true;
+        for (int i = 0; i < 360; i++)
+        {
+            RemoveData(10 * MiB);
+            Run(seconds: 10);
+        }
+
+        Assert.InRange(_process.Compactions, 60, 60 + IdleCompaction.MaxBurst);
+    }
+
+    private void RemoveData(long bytes)
+    {
+        _pages.Memory.Take(bytes);
+        _pages.Memory.Drop(bytes);
+    }
+
+    private void Run(int seconds, int cpuPercent = 2)
+    {
+        for (int i = 0; i < seconds; i++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            _process.CpuTime += TimeSpan.FromMilliseconds(10 * cpuPercent);
+            _memory.Tick();
+        }
+    }
+
+    private sealed class FakeProcess : IProcessMemory
+    {
+        public long ResidentBytes { get; set; } = 200 * MiB;
+
+        public long HeapBytes { get; set; } = 20 * MiB;
+
+        public long FreeHeapBytes { get; set; }
+
+        public TimeSpan CpuTime { get; set; }
+
+        public TimeSpan YoungPause { get; set; }
+
+        public int FullCollections { get; private set; }
+
+        public int YoungCollections { get; private set; }
+
+        public int Compactions { get; private set; }
+
+        public void CollectInBackground() => FullCollections++;
+
+        public TimeSpan CollectYoung()
+        {
+            YoungCollections++;
+            return YoungPause;
+        }
+
+        public TimeSpan Compact()
+        {
+            Compactions++;
+            return TimeSpan.Zero;
+        }
+    }
+}
