@@ -27,7 +27,8 @@ internal sealed class BlobTable(PagePool pool)
 
     /// <summary>Returns the key of a cell, wherever it is stored.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public ReadOnlySpan<byte> KeyOf(Node node, int index) => node.BlobAt(index) is not 0 and int blob ? this[blob].Key : node.Keys.IndexedAt(index);
+    public ReadOnlySpan<byte> KeyOf(Node node, int index) =>
+        node.BlobAt(index) is not 0 and int blob ? this[blob].Key : node.Keys.IndexedAt(index);
 
     public int BytesOf(int number) => number == 0 ? 0 : _blobs[number].Array!.Length + RecordHeap.ArrayHeaderBytes;
 

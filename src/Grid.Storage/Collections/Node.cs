@@ -4,7 +4,7 @@ using System.Runtime.Intrinsics;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>A B+ tree node: a header, and one <see cref="Column"/> each for the keys, the values and the blob numbers of its cells.</summary>
+/// <summary>A B+ tree node: a header, and a <see cref="Column"/> each for the keys, values and blob numbers of its cells.</summary>
 /// <remarks>
 /// An inner node's value is a link: the number of items under the child (36 bits), and the child's ID (28 bits). This struct is a
 /// pointer, which is valid until the node is resized or the heap is compacted.
@@ -83,7 +83,7 @@ internal readonly unsafe struct Node(byte* start)
         return items;
     }
 
-    /// <summary>Returns the child that holds the item at a rank, searching from the nearer end. The last child also holds the end.</summary>
+    /// <summary>Returns the child that holds a rank, searching from the nearer end. The last child also holds the end.</summary>
     /// <param name="rank">The rank in this node, which is changed to the rank in the child.</param>
     /// <param name="items">The number of items under this node.</param>
     public int ChildAtRank(ref long rank, long items)
@@ -100,7 +100,8 @@ internal readonly unsafe struct Node(byte* start)
             return index;
         }
 
-        for (index = Count; index > BlockLinks && ItemsInBlock(index - BlockLinks) is var block && items - block > rest; index -= BlockLinks)
+        index = Count;
+        for (; index > BlockLinks && ItemsInBlock(index - BlockLinks) is var block && items - block > rest; index -= BlockLinks)
             items -= block;
         do
             items -= ItemsAt(--index);

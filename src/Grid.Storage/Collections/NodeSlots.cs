@@ -253,7 +253,7 @@ internal sealed unsafe class NodeSlots(PagePool pool)
         pool.Return(page);
     }
 
-    /// <summary>The pool charges whole pages to the budget. As with records, free slots are subtracted, because new data can use them.</summary>
+    /// <summary>The pool charges whole pages to the budget. Free slots are subtracted, because new data can use them.</summary>
     private void ReportFreeBytes(int tolerance)
     {
         long change = (_pages << PageLog2) - Bytes - _reportedFreeBytes;

@@ -17,7 +17,7 @@ namespace Grid.Storage.Collections;
 /// </remarks>
 internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) : IHashFields
 {
-    /// <summary>A tree this small is packed again. The limits are well below those for packing, so that conversions do not alternate.</summary>
+    /// <summary>A tree this small is packed again. The limits are well below those for packing, so the forms do not alternate.</summary>
     private const int SmallTreeBytes = 1536;
     private const int SmallTreeItems = 512;
     private const int SmallSortedSetBytes = 14 << 10;
@@ -223,7 +223,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         CreateTree(piece.Items);
     }
 
-    /// <summary>Returns serialized items in the form that <see cref="Append"/> takes. It can change <see cref="TreeValueLength"/>.</summary>
+    /// <summary>Returns items in the form that <see cref="Append"/> takes. It can change <see cref="TreeValueLength"/>.</summary>
     public ReadOnlySpan<byte> PrepareAppend(ReadOnlySpan<byte> items) => IsStream ? EncodeStreamItems(items) : items;
 
     /// <summary>Appends prepared items to a tree. If it runs out of memory, the tree is valid but incomplete.</summary>

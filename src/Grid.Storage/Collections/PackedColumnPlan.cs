@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>Examines the strings of a packed collection's column, and chooses the smaller of plain text and <see cref="Numerals"/>.</summary>
+/// <summary>Chooses the smaller of plain text and <see cref="Numerals"/> for the strings of a packed collection's column.</summary>
 /// <param name="allowsNumerals">Whether the column may be numeric.</param>
 /// <param name="isIndexed">See <see cref="Column.FormatOf"/>.</param>
 internal struct PackedColumnPlan(bool allowsNumerals, bool isIndexed)

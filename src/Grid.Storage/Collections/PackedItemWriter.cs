@@ -7,7 +7,7 @@ using Grid.Formats.Collections;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>Serializes a packed <see cref="StoredCollection"/>. Every snapshot does this for every item, so it checks bounds only once.</summary>
+/// <summary>Serializes a packed <see cref="StoredCollection"/>. Snapshots do this for every item, so it checks bounds only once.</summary>
 internal static class PackedItemWriter
 {
     /// <summary>An upper bound on the bytes that an item has in addition to its strings: two lengths, a tag and a score.</summary>
@@ -81,12 +81,13 @@ internal static class PackedItemWriter
     private static ref byte WriteField(ref byte output, ref byte source, int length, bool isNumeric, ref byte sourceEnd)
     {
         ref byte text = ref Unsafe.Add(ref output, 1);
+        Span<byte> stored = MemoryMarshal.CreateSpan(ref source, length);
         if (isNumeric)
-            length = Numerals.Decode(MemoryMarshal.CreateSpan(ref source, length), MemoryMarshal.CreateSpan(ref text, Numerals.MaxLength)).Length;
+            length = Numerals.Decode(stored, MemoryMarshal.CreateSpan(ref text, Numerals.MaxLength)).Length;
         else if (length <= VectorBytes && Unsafe.ByteOffset(ref source, ref sourceEnd) >= VectorBytes)
             Vector128.LoadUnsafe(ref source).StoreUnsafe(ref text);
         else
-            return ref Write(ref WriteLength(ref output, length), MemoryMarshal.CreateSpan(ref source, length));
+            return ref Write(ref WriteLength(ref output, length), stored);
         output = (byte)length;
         return ref Unsafe.Add(ref text, length);
     }

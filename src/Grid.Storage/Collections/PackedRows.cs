@@ -106,7 +106,7 @@ internal sealed unsafe class PackedRows
         TailLength = _type == EntryType.SortedSet ? _length - _valuesStart - Values.Bytes : 0;
     }
 
-    /// <summary>Replaces the contents with serialized rows. Returns false if they are too large, and then needs to be opened again.</summary>
+    /// <summary>Replaces the contents with serialized rows. Returns false if they are too large; open it again after that.</summary>
     public bool TryLoad(EntryType type, ReadOnlySpan<byte> rows)
     {
         _type = type;

@@ -3,7 +3,7 @@ using System.Runtime.Intrinsics;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>Copies up to a few KiB between ranges that can overlap. For those, the runtime would call native code, which costs more.</summary>
+/// <summary>Copies up to a few KiB between ranges that can overlap. The runtime would call native code for those, at a cost.</summary>
 internal static class ShortCopy
 {
     private const int Step = 32;

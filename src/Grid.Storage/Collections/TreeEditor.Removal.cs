@@ -4,7 +4,7 @@ namespace Grid.Storage.Collections;
 internal sealed partial class TreeEditor
 {
     /// <summary>Removes one subtree or some items of one leaf, up to <paramref name="count"/> items, and returns their number.</summary>
-    /// <remarks>Removing a range therefore copies only the shared nodes above its two ends, and leaves no empty node but the root.</remarks>
+    /// <remarks>Removing a range copies only the shared nodes above its two ends, and leaves no empty node but the root.</remarks>
     private long RemoveSome(ref Tree tree, long rank, long count)
     {
         int level = Descend(ref tree, rank, removed: count);

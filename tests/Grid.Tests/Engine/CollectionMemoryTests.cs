@@ -12,7 +12,7 @@ public sealed class CollectionMemoryTests : IDisposable
 
     public void Dispose() => _rig.Dispose();
 
-    /// <summary>The elements are added in random order. A text has 12 bytes, a number up to 6 digits, and a hash's value is a number.</summary>
+    /// <summary>The order is random. A text has 12 bytes, a number up to 6 digits, and a hash's value is a number.</summary>
     [Theory]
     [InlineData("RPUSH", false, 130, 13)]
     [InlineData("RPUSH", false, 1000, 13)]

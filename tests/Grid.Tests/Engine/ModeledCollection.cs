@@ -19,7 +19,7 @@ internal sealed class ModeledCollection(string key, EntryType type, Random rando
     private static readonly int[] Targets = [0, 1, 8, 16, 40, 112, 130, 260, 520, 1100, 2500];
     private static readonly int[] ExceptionalLengths = [0, 1, 21, 253, 254, 255, 256, 749, 1003, 1004, 1005, 3000];
     private static readonly double[] ExceptionalScores =
-        [0, -1, 127, 128, -129, 1L << 31, 1L << 55, -(1L << 55), 9223372036854775808d, 0.5, double.PositiveInfinity, double.NegativeInfinity];
+        [0, -1, 127, 128, -129, 1L << 31, 1L << 55, -(1L << 55), long.MaxValue, 0.5, double.PositiveInfinity, double.NegativeInfinity];
 
     private static readonly Comparer<(string Key, string Value)> KeyOrder =
         Comparer<(string Key, string Value)>.Create(static (left, right) => string.CompareOrdinal(left.Key, right.Key));

@@ -90,7 +90,8 @@ internal static class StoredItems
     {
         void ISnapshotSink.OnKeyspace(int id, string name) => Writer.BeginKeyspace(id, name);
 
-        void ISnapshotSink.OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs, ulong version) => Assert.Fail("A string was read.");
+        void ISnapshotSink.OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs, ulong version) =>
+            Assert.Fail("A string was read.");
 
         void ISnapshotSink.OnCollection(in CollectionPiece piece) => Writer.WriteCollection(piece);
 
@@ -98,7 +99,8 @@ internal static class StoredItems
 
         void ISnapshotHandler.OnCollection(in CollectionPiece piece) => Target.Find("default")!.LoadPiece(piece);
 
-        void ISnapshotHandler.OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) => Assert.Fail("A string was loaded.");
+        void ISnapshotHandler.OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) =>
+            Assert.Fail("A string was loaded.");
 
         void ISnapshotHandler.OnMetadata(SnapshotMetadata metadata)
         {
