@@ -89,8 +89,8 @@ public sealed class MapGridAdminTests
     }
 
     [Theory]
-    [InlineData(AdminDataAccess.None, "add change consumers create expire indexes largest plan read search transactions")]
-    [InlineData(AdminDataAccess.Read, "add change create expire")]
+    [InlineData(AdminDataAccess.None, "add change consumers create dead-letters discard expire indexes largest plan read replay search transactions")]
+    [InlineData(AdminDataAccess.Read, "add change create discard expire replay")]
     [InlineData(AdminDataAccess.Write, "")]
     public async Task The_data_access_limits_the_data_browser(AdminDataAccess access, string expected)
     {
