@@ -20,8 +20,8 @@ namespace Grid.Server.Serving;
 internal static class SiloHost
 {
     /// <summary>
-    /// The number of grain locations that the silo caches. Orleans allocates 18 MB for its default of a million, but this silo calls only
-    /// Grid's grains, of which there are a few per shard.
+    /// The number of grain locations that the silo caches. Orleans allocates 18 MB for its default of a million, but this silo hosts no
+    /// grains of an application, and Grid has a few per shard.
     /// </summary>
     private const int DirectoryCacheSize = 16_384;
 

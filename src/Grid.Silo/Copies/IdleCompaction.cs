@@ -27,8 +27,11 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
 
     private const int SecondsPerCompaction = 60;
 
+    /// <summary>Trimming the native heap does not pause the process, and the JIT compiler uses that heap for minutes after the start.</summary>
+    private const int SecondsPerNativeTrim = 10;
+
     /// <summary>Heartbeats allocate slowly, and would fill a budget that the garbage collector has sized for a busy process.</summary>
-    private const long CollectYoungFromBytes = 2 << 20;
+    private const long CollectYoungFromBytes = 1 << 20;
 
     /// <summary>This many short collections in a row must precede a compaction.</summary>
     private const int ShortCollections = 2;
@@ -49,6 +52,7 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     private long _leastOverheadBytes;
     private long _leastHeapBytes;
     private int _shortCollections;
+    private long _idleSeconds;
     private bool _hasCollected;
 
     /// <summary>The resident memory that does not hold data.</summary>
@@ -68,6 +72,8 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
             return null;
         }
 
+        if (_idleSeconds++ % SecondsPerNativeTrim == 0)
+            process.TrimNativeHeap();
         long overheadBytes = OverheadBytes;
         long heapBytes = process.HeapBytes;
         _leastOverheadBytes = Math.Min(_leastOverheadBytes, overheadBytes);

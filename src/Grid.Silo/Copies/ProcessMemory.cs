@@ -29,9 +29,12 @@ internal interface IProcessMemory
     /// <returns>The length of the pause.</returns>
     TimeSpan CollectYoung();
 
-    /// <summary>Pauses the process to compact the managed heap, and returns all free managed and native memory to the OS.</summary>
+    /// <summary>Pauses the process to compact the managed heap, and returns all its free memory to the OS.</summary>
     /// <returns>The length of the pause.</returns>
     TimeSpan Compact();
+
+    /// <summary>Returns the memory that the JIT compiler and TLS have freed, and that the C library keeps, to the OS.</summary>
+    void TrimNativeHeap();
 }
 
 /// <summary>The memory of this process.</summary>
@@ -65,22 +68,9 @@ internal sealed partial class ProcessMemory : IProcessMemory
 
     public TimeSpan CollectYoung() => Collect(generation: 1, GCCollectionMode.Forced, compacting: false);
 
-    public TimeSpan Compact()
-    {
-        TimeSpan pause = Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, compacting: true);
-        TrimNativeHeap();
-        return pause;
-    }
+    public TimeSpan Compact() => Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, compacting: true);
 
-    private static TimeSpan Collect(int generation, GCCollectionMode mode, bool compacting)
-    {
-        long began = Stopwatch.GetTimestamp();
-        GC.Collect(generation, mode, blocking: true, compacting);
-        return Stopwatch.GetElapsedTime(began);
-    }
-
-    /// <summary>The C library keeps the memory that the JIT compiler and TLS have freed.</summary>
-    private void TrimNativeHeap()
+    public void TrimNativeHeap()
     {
         try
         {
@@ -92,6 +82,13 @@ internal sealed partial class ProcessMemory : IProcessMemory
             // Only glibc has the function.
             _canTrimNativeHeap = false;
         }
+    }
+
+    private static TimeSpan Collect(int generation, GCCollectionMode mode, bool compacting)
+    {
+        long began = Stopwatch.GetTimestamp();
+        GC.Collect(generation, mode, blocking: true, compacting);
+        return Stopwatch.GetElapsedTime(began);
     }
 
     // https://man7.org/linux/man-pages/man3/malloc_trim.3.html

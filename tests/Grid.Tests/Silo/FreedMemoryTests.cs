@@ -43,7 +43,7 @@ public sealed class FreedMemoryTests : IDisposable
         Run(seconds: 600);
 
         Assert.Equal(collections, _process.FullCollections);
-        Assert.Equal(0, _process.YoungCollections + _process.Compactions);
+        Assert.Equal(0, _process.YoungCollections + _process.Compactions + _process.NativeTrims);
     }
 
     [Fact]
@@ -69,6 +69,7 @@ public sealed class FreedMemoryTests : IDisposable
         _options.CompactHeapWhenIdle = true;
         Run(seconds: 600);
         Assert.Equal(1, _process.Compactions);
+        Assert.Equal(60, _process.NativeTrims);
 
         RemoveData(300 * MiB);
         Run(seconds: 10);
@@ -84,7 +85,7 @@ public sealed class FreedMemoryTests : IDisposable
     {
         _options.CompactHeapWhenIdle = true;
         Run(seconds: 600, cpuPercent: 20);
-        Assert.Equal(0, _process.YoungCollections + _process.Compactions);
+        Assert.Equal(0, _process.YoungCollections + _process.Compactions + _process.NativeTrims);
     }
 
     [Fact]
@@ -157,6 +158,10 @@ public sealed class FreedMemoryTests : IDisposable
         public int YoungCollections { get; private set; }
 
         public int Compactions { get; private set; }
+
+        public int NativeTrims { get; private set; }
+
+        public void TrimNativeHeap() => NativeTrims++;
 
         public void CollectInBackground() => FullCollections++;
 
