@@ -94,11 +94,9 @@ public sealed class HealthTests
     private static async Task<WebApplication> ProbesAsync(int port, GridHealth health)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddRoutingCore();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.ListenLocalhost(port));
         WebApplication probes = builder.Build();
-        probes.UseRouting();
-        HealthPages.Map(probes, health);
+        HealthPages.Use(probes, health);
         await probes.StartAsync(TestContext.Current.CancellationToken);
         return probes;
     }
