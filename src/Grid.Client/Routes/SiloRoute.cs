@@ -17,6 +17,7 @@ namespace Grid.Client.Routes;
 internal sealed class SiloRoute(Func<RequestConnection?> findConnection, BundleChannel bundles) : IRequestChannel
 {
     private RequestConnection? _connection;
+    private bool _isUsed;
 
     /// <summary>Gets whether the silo has failed to respond on this route.</summary>
     public bool IsBroken => bundles.IsBroken || _connection is { IsClosed: true };
@@ -24,8 +25,18 @@ internal sealed class SiloRoute(Func<RequestConnection?> findConnection, BundleC
     public bool CanSendInline => _connection is { IsOpen: true };
 
     /// <summary>Returns the direct connection if it accepts requests.</summary>
-    public RequestConnection? FindOpenConnection() =>
-        _connection is { IsOpen: true } current ? current : findConnection() is { IsOpen: true } opened ? _connection = opened : null;
+    public RequestConnection? FindOpenConnection()
+    {
+        // Many threads send on one route, so avoid writing to its cache line.
+        if (!_isUsed)
+            _isUsed = true;
+        if (_connection is { IsOpen: true } current)
+            return current;
+        return findConnection() is { IsOpen: true } opened ? _connection = opened : null;
+    }
+
+    /// <summary>Returns whether a request has used the route since the previous call.</summary>
+    public bool TakeUsed() => Interlocked.Exchange(ref _isUsed, false);
 
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
         FindOpenConnection()?.TrySend(shard, request, receiver, inline) is true || (!IsBroken && bundles.TrySend(shard, request, receiver, inline));

@@ -34,6 +34,26 @@ internal sealed partial class InSyncSet
             _cutOffAtMs = now.MonotonicMs;
     }
 
+    /// <summary>
+    /// Returns whether contact with a majority matters now or soon: the primary is alone, or a live member may have to leave the set.
+    /// A wrong answer only delays the lease or the removal.
+    /// </summary>
+    public bool NeedsMajority(Instant now)
+    {
+        if (IsAlone || Required.Length > Options.Replicas)
+            return true;
+        int prompt = 0;
+        foreach (PrimaryLink link in _links)
+        {
+            bool isLate = now.MonotonicMs - link.AcknowledgedAtMs >= Options.ReplicaTimeoutMs / 4;
+            if (isLate || link.Phase != LinkPhase.Online || !IsRequired(link.Copy) || _targets.IsAvoided(link.Silo))
+                return true;
+            prompt++;
+        }
+
+        return prompt < Required.Length;
+    }
+
     /// <summary>Returns the time of a copy's last acknowledgement on a closed link, or the current time if none is recorded.</summary>
     public long LastAcknowledgedMs(CopyName copy, long nowMs) => _lostSinceMs.GetValueOrDefault(copy, nowMs);
 

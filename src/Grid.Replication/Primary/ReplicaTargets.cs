@@ -35,6 +35,9 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     /// <summary>Sets the silos that are not used to fill vacancies.</summary>
     public void Avoid(IEnumerable<string> silos) => _avoided = [.. silos];
 
+    /// <summary>Returns whether a silo is draining.</summary>
+    public bool IsAvoided(string silo) => _avoided.Contains(silo);
+
     /// <summary>Returns whether a silo is in the desired placement.</summary>
     public bool IsNamed(string silo) => _named is not null && _named.Contains(silo);
 

@@ -57,6 +57,9 @@ public sealed partial class ShardPrimary
     /// <param name="now">The current time.</param>
     public void OnMajorityAnswered(long atMs, Instant now) => _inSync.OnMajorityAnswered(atMs, now);
 
+    /// <inheritdoc cref="InSyncSet.NeedsMajority"/>
+    internal bool NeedsMajority(Instant now) => _inSync.NeedsMajority(now);
+
     /// <summary>Handles the outcome of <see cref="IPrimaryOutput.WriteRecord"/>.</summary>
     /// <param name="outcome">The outcome of the write.</param>
     /// <param name="current">The record that is now stored.</param>

@@ -43,6 +43,23 @@ internal sealed class SilenceClock
             _silentSinceMs.Remove(silo);
     }
 
+    /// <summary>Adds silence that another silo observed before this one sent its first heartbeat.</summary>
+    public void Extend(string silo, long earlierMs)
+    {
+        lock (_lock)
+        {
+            if (_silentSinceMs.TryGetValue(silo, out long sinceMs))
+                _silentSinceMs[silo] = sinceMs - earlierMs;
+        }
+    }
+
+    /// <summary>Returns whether a silo has not responded since the last round.</summary>
+    public bool IsUnanswered(string silo)
+    {
+        lock (_lock)
+            return _silentSinceMs.ContainsKey(silo);
+    }
+
     /// <summary>Returns the time since the first heartbeat after the silo's last response, or 0 if none was sent.</summary>
     public long SilenceMs(string silo, long nowMs)
     {

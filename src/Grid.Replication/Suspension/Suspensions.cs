@@ -37,6 +37,20 @@ internal sealed record Suspensions(long Version, ImmutableArray<string> Silos)
         return working.Contains(silo) && votes >= Quorum(working.Length) ? Next(Silos.Add(silo), members) : null;
     }
 
+    /// <summary>
+    /// Returns one value that suspends every silo whose witnesses are a quorum, or null if there is no such silo. The result is that of
+    /// consecutive changes, so the loss of a zone needs a single write.
+    /// </summary>
+    /// <param name="witnesses">The witnesses of each unresponsive silo, as for <see cref="Suspend"/>.</param>
+    /// <param name="members">The active members of the cluster, including the suspended ones.</param>
+    public Suspensions? SuspendAll(IReadOnlyDictionary<string, List<string>> witnesses, IReadOnlyCollection<string> members)
+    {
+        Suspensions next = this;
+        foreach ((string silo, List<string> confirming) in witnesses)
+            next = next.Suspend(silo, confirming, members) ?? next;
+        return next.Version == Version ? null : next with { Version = Version + 1 };
+    }
+
     /// <summary>Returns the value that ends a silo's suspension, or null if the silo does not reach every working silo yet.</summary>
     /// <param name="silo">The suspended silo. Only that silo may write the result, after its primaries have stepped down.</param>
     /// <param name="responsive">The silos that currently respond to it.</param>

@@ -7,6 +7,9 @@ namespace Grid.Silo.Contracts;
 /// <summary>Resolves the service of a given silo.</summary>
 internal interface IGridSiloServiceClient : IGrainServiceClient<IGridSiloService>
 {
+    /// <summary>The clock for the timeouts of calls. Only a simulated network has another one than the system's.</summary>
+    TimeProvider Time => TimeProvider.System;
+
     /// <summary>Returns the service on <paramref name="silo"/>.</summary>
     IGridSiloService At(SiloAddress silo);
 

@@ -25,7 +25,7 @@ internal interface IGridSiloService : IGrainService
     [Alias("GetReigns")]
     ValueTask<int[]> GetReignsAsync();
 
-    /// <summary>Returns the primaries that another silo reported in this silo's last poll, or none if it did not respond. Since 0.4.0.</summary>
+    /// <summary>Polls another silo for the caller. Returns its primaries, or none if it does not respond. Since 0.4.0.</summary>
     [Alias("GetReignsOf")]
     ValueTask<int[]> GetReignsOfAsync(string silo);
 
@@ -58,6 +58,11 @@ internal interface IGridSiloService : IGrainService
     /// <param name="version">The version of the suspensions that the decision would replace.</param>
     [Alias("IsSilent")]
     ValueTask<bool> IsSilentAsync(string silo, long version);
+
+    /// <summary>Like <see cref="IsSilentAsync"/>, for several silos. Only silos that report a <see cref="SiloFacts.Revision"/> have it.</summary>
+    /// <returns>The silos that this silo agrees to suspend.</returns>
+    [Alias("FindSilent")]
+    ValueTask<string[]> FindSilentAsync(string[] silos, long version);
 
     /// <summary>Returns the status of all copies on the silo.</summary>
     [Alias("GetCopies")]

@@ -1,8 +1,14 @@
 namespace Grid.Silo.Contracts;
 
-/// <summary>Reports which calls the other silos understand during a rolling upgrade.</summary>
+/// <summary>Provides what the other silos have reported about themselves.</summary>
 internal interface ISiloVersions
 {
+    /// <summary>A number that increases whenever a silo reports a change.</summary>
+    long Changes { get; }
+
     /// <summary>Returns whether a silo is known to run a version that supports a format level.</summary>
     bool Supports(string silo, int formatLevel);
+
+    /// <summary>Returns the shards whose primaries are on a silo, or null if the silo has not reported them and must be polled.</summary>
+    int[]? FindPrimaries(string silo);
 }

@@ -39,6 +39,31 @@ internal readonly record struct SiloFacts(
     /// <summary>The size of the pages that hold the entries of the silo's copies; 0 in a broadcast and from version 0.2.0.</summary>
     [Id(13)] public long PageBytes { get; init; }
 
+    /// <summary>
+    /// Orders the silo's reports. A silo that sets it sends every change to all silos, and need not be polled. It is 0 from version 0.3.0.
+    /// </summary>
+    [Id(14)] public long Revision { get; init; }
+
+    /// <summary>The shards whose primaries are on the silo; null without a <see cref="Revision"/>.</summary>
+    [Id(15)] public int[]? Shards { get; init; }
+
+    /// <summary>The silos that the others should watch because they are silent; null without a <see cref="Revision"/>.</summary>
+    [Id(16)] public string[]? Suspects { get; init; }
+
+    /// <summary>
+    /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
+    /// may have missed the outcome if it ended its own.
+    /// </summary>
+    public bool IsSameAs(in SiloFacts other) =>
+        ToLayout() == other.ToLayout()
+        && Primaries == other.Primaries
+        && StallMs == other.StallMs
+        && Offered == other.Offered
+        && IsDebugged == other.IsDebugged
+        && Suspensions?.Silos.Contains(Silo) == other.Suspensions?.Silos.Contains(Silo)
+        && Shards.AsSpan().SequenceEqual(other.Shards)
+        && (Suspects ?? []).SequenceEqual(other.Suspects ?? []);
+
     public LayoutSilo ToLayout() => new(Silo, Zone, Weight, Draining) { Leaving = Leaving, Returns = Returns };
 }
 

@@ -23,15 +23,18 @@ internal static class SiloServiceExtensions
 
     /// <summary>Notifies a silo.</summary>
     /// <inheritdoc cref="AskAsync{T}(IGridSiloServiceClient, string, Func{IGridSiloService, ValueTask{T}}, TimeSpan, Action{string, string})"/>
-    public static Task AnnounceAsync(this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask> notify, TimeSpan timeout, Action<string, string> onSilence) => silos.AskAsync(
-        silo,
-        async there =>
+    /// <returns>Whether the silo confirmed the notification in time.</returns>
+    public static Task<bool> AnnounceAsync(
+        this IGridSiloServiceClient silos, string silo, Func<IGridSiloService, ValueTask> notify, TimeSpan timeout, Action<string, string> onSilence)
+    {
+        return silos.AskAsync(silo, NotifyAsync, timeout, onSilence);
+
+        async ValueTask<bool> NotifyAsync(IGridSiloService there)
         {
             await notify(there).ConfigureAwait(false);
             return true;
-        },
-        timeout,
-        onSilence);
+        }
+    }
 
     /// <summary>Notifies several silos concurrently.</summary>
     /// <param name="silos">The service client.</param>
@@ -65,7 +68,7 @@ internal static class SiloServiceExtensions
     {
         try
         {
-            return await ask(silos.At(silo)).AsTask().WaitAsync(timeout).ConfigureAwait(false);
+            return await ask(silos.At(silo)).AsTask().WaitAsync(timeout, silos.Time).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException)
         {

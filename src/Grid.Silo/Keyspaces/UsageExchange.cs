@@ -60,10 +60,17 @@ internal sealed partial class UsageExchange(
 
     private async Task FollowMembershipAsync(CancellationToken stopping)
     {
+        SiloMembership.View? known = null;
         await foreach (ClusterMembershipSnapshot _ in membership.Updates.WithCancellation(stopping))
         {
+            // A round calls all silos, and most versions of the membership only add a vote or a joining silo.
+            SiloMembership.View view = membership.Current;
+            bool isSame = known is not null && view.Joined.SequenceEqual(known.Joined) && view.Active.SequenceEqual(known.Active);
+            known = view;
             if (FindPeers().Any(silo => siloFacts.Find(silo) is null))
-                await siloFacts.RefreshAsync();
+                await siloFacts.CompleteAsync();
+            else if (isSame)
+                continue;
             Request();
         }
     }

@@ -5,14 +5,17 @@ using Grid.Replication.Suspension;
 namespace Grid.Silo.Membership;
 
 /// <summary>Combines Orleans' membership and the cluster's suspensions into the view that the replication layer uses.</summary>
-/// <remarks>Thread-safe.</remarks>
+/// <remarks>Thread-safe. Subscribers to updates continue on the thread pool, except in the single-threaded simulation.</remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle, and callers may still hold its token.")]
-internal sealed class SiloMembership(IClusterMembershipService membership, ILocalSiloDetails local)
+internal sealed class SiloMembership(
+    IClusterMembershipService membership,
+    ILocalSiloDetails local,
+    TaskCreationOptions subscribers = TaskCreationOptions.RunContinuationsAsynchronously)
 {
     private readonly Lock _lock = new();
     private View _view = new(default, Suspensions.None, [], [], [], []);
     private Suspensions _suspensions = Suspensions.None;
-    private TaskCompletionSource _suspensionsChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _suspensionsChanged = new(subscribers);
     private CancellationTokenSource _nextSuspension = new();
 
     /// <summary>Raised for each silo that becomes suspended, before <see cref="NextSuspension"/> is canceled. Must not block.</summary>
@@ -89,7 +92,7 @@ internal sealed class SiloMembership(IClusterMembershipService membership, ILoca
 
             if (interrupted is not null)
                 Volatile.Write(ref _nextSuspension, new CancellationTokenSource());
-            Interlocked.Exchange(ref _suspensionsChanged, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+            Interlocked.Exchange(ref _suspensionsChanged, new(subscribers)).SetResult();
         }
 
         _ = interrupted?.CancelAsync();

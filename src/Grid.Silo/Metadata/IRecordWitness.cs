@@ -10,4 +10,7 @@ internal interface IRecordWitness
     /// silos. Its record is then the newest, because only the primary may change it.
     /// </summary>
     bool Confirms(ShardRecord record);
+
+    /// <summary>Collects the evidence for <see cref="Confirms"/>.</summary>
+    Task PrepareAsync() => Task.CompletedTask;
 }

@@ -29,6 +29,9 @@ internal sealed class LocalPrimaries(IServiceProvider services, TimeProvider tim
         return hosted.Use(copy => hosted.Primary == primary && primary.Epoch == record.Epoch && copy.Name == record.Primary && copy.EpochSeen <= record.Epoch);
     }
 
+    /// <summary>An idle silo of a large cluster is not in contact with a majority.</summary>
+    public Task PrepareAsync() => services.GetService<PeerHeartbeat>()?.ContactUnwatchedAsync() ?? Task.CompletedTask;
+
     private bool IsInTouch()
     {
         long nowMs = time.NowMs;

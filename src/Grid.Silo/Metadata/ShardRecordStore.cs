@@ -111,6 +111,7 @@ internal sealed partial class ShardRecordStore(
         StoredRecord? found = await ReadAsync(known.Shard);
         if (!IsLost(found?.Record, known))
             return new KeptRecord(null, found!.Record.Epoch >= known.Epoch && found.Record.Primary != known.Primary ? found.Record : null);
+        await _witness.PrepareAsync();
         if (!_witness.Confirms(known))
             return default;
         NoteLost(known, found?.Record);
@@ -201,6 +202,7 @@ internal sealed partial class ShardRecordStore(
         // A write in epoch 0 creates the record, so a missing record or one created by another silo is not a loss.
         if (next.Epoch > 0 && (current is null || current.ETag != etag) && IsLost(current?.Record, next))
         {
+            await _witness.PrepareAsync();
             if (_witness.Confirms(next))
             {
                 NoteLost(next, current?.Record);

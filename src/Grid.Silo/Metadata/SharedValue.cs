@@ -7,7 +7,8 @@ namespace Grid.Silo.Metadata;
 /// <param name="services">The silo's services.</param>
 /// <param name="storage">The name of the grain storage.</param>
 /// <param name="name">The value's storage key, which must never change.</param>
-internal sealed class SharedValue<T>(IServiceProvider services, string storage, string name)
+/// <param name="time">The clock for timeouts, or null for the system's.</param>
+internal sealed class SharedValue<T>(IServiceProvider services, string storage, string name, TimeProvider? time = null)
     where T : class, IMovable, new()
 {
     private readonly GrainId _id = GrainId.Create($"grid-{name}", "0");
@@ -17,7 +18,7 @@ internal sealed class SharedValue<T>(IServiceProvider services, string storage, 
     public async Task<StoredValue<T>> ReadAsync()
     {
         StoredValue<T> read = new();
-        await StoreAttempt.RunAsync(cancellation => _storage.ReadStateAsync(name, _id, read, cancellation), StoreAttempt.TimeMax);
+        await StoreAttempt.RunAsync(cancellation => _storage.ReadStateAsync(name, _id, read, cancellation), StoreAttempt.TimeMax, time);
         return read;
     }
 
@@ -26,7 +27,7 @@ internal sealed class SharedValue<T>(IServiceProvider services, string storage, 
     public async Task WriteAsync(StoredValue<T> read, T next)
     {
         StoredValue<T> state = new() { State = next, ETag = read.ETag, RecordExists = read.RecordExists };
-        await StoreAttempt.RunAsync(cancellation => _storage.WriteStateAsync(name, _id, state, cancellation), StoreAttempt.TimeMax);
+        await StoreAttempt.RunAsync(cancellation => _storage.WriteStateAsync(name, _id, state, cancellation), StoreAttempt.TimeMax, time);
     }
 
     /// <summary>Migrates the value to the next store.</summary>
@@ -36,6 +37,6 @@ internal sealed class SharedValue<T>(IServiceProvider services, string storage, 
         StoredValue<T> read = await ReadAsync();
         if (!read.State.IsThere)
             await WriteAsync(read, first);
-        await StoreAttempt.RunAsync(cancellation => _storage.MoveAsync<T>(name, _id, cancellation), StoreAttempt.TimeMax);
+        await StoreAttempt.RunAsync(cancellation => _storage.MoveAsync<T>(name, _id, cancellation), StoreAttempt.TimeMax, time);
     }
 }

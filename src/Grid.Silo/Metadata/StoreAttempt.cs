@@ -10,9 +10,9 @@ internal static class StoreAttempt
 
     /// <summary>Runs an operation. On timeout, cancels it and returns even if the provider ignores the cancellation.</summary>
     /// <exception cref="TimeoutException">The operation timed out. Its outcome is unknown, and a write may still be applied.</exception>
-    public static async Task RunAsync(Func<CancellationToken, Task> attempt, TimeSpan timeMax)
+    public static async Task RunAsync(Func<CancellationToken, Task> attempt, TimeSpan timeMax, TimeProvider? time = null)
     {
-        using CancellationTokenSource limit = new(timeMax);
+        using CancellationTokenSource limit = new(timeMax, time ?? TimeProvider.System);
         Task running = attempt(limit.Token);
         try
         {

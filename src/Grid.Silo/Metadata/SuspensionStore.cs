@@ -1,5 +1,7 @@
 using Grid.Replication.Suspension;
+using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Storage;
 
@@ -11,7 +13,8 @@ namespace Grid.Silo.Metadata;
 /// </remarks>
 internal sealed class SuspensionStore(IServiceProvider services, SiloMembership membership, IOptions<GridOptions> options)
 {
-    private readonly SharedValue<SuspensionsState> _value = new(services, options.Value.RecordStorage, "suspensions");
+    private readonly SharedValue<SuspensionsState> _value =
+        new(services, options.Value.RecordStorage, "suspensions", services.GetService<IGridSiloServiceClient>()?.Time);
 
     /// <summary>Brings the membership view up to date with the store.</summary>
     public Task RefreshAsync() => ReadAsync();

@@ -86,7 +86,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<int[]> GetReignsAsync() => new(shards.Shards());
 
-    public ValueTask<int[]> GetReignsOfAsync(string silo) => new(primaries.ReportedBy(silo));
+    public ValueTask<int[]> GetReignsOfAsync(string silo) => new(primaries.PollForRelayAsync(silo));
 
     /// <summary>Forwards misdirected batches by plain grain calls, which prevents routing loops.</summary>
     public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle) => front.ExecuteAsync(bundle, transport.Plain);
@@ -112,6 +112,8 @@ internal sealed class GridSiloService(
     public ValueTask<bool> IsGoneAsync(SiloAddress silo) => new(CrashDetector.IsGoneAsync(silo, SiloAddress.FromParsableString(host.Silo)));
 
     public ValueTask<bool> IsSilentAsync(string silo, long version) => new(suspicions.IsWitness(silo, version));
+
+    public ValueTask<string[]> FindSilentAsync(string[] silos, long version) => new(suspicions.FindSilent(silos, version));
 
     public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(LeaseRenewals.Grant(host, requests, time));
 
@@ -142,7 +144,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<SiloExamination> ExamineAsync() => OffTurn(examiner.Examine);
 
-    public ValueTask<SiloFacts> GetFactsAsync() => new(siloFacts.Own with { PageBytes = host.PageBytes });
+    public ValueTask<SiloFacts> GetFactsAsync() => new(siloFacts.Report() with { PageBytes = host.PageBytes });
 
     public ValueTask<IReadOnlyList<ClusterEvent>> GetEventsAsync(EventQuery query) => new(events.Get(query));
 
@@ -168,12 +170,11 @@ internal sealed class GridSiloService(
 
     public ValueTask NoteFactsAsync(SiloFacts facts)
     {
-        siloFacts.Note(facts);
-        rebalancer.Wake();
+        rebalancer.OnReport(affectsLayout: siloFacts.Note(facts));
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask<SiloPlaces> GetPlacesAsync() => OffTurn(() => CopyReports.Places(host));
+    public ValueTask<SiloPlaces> GetPlacesAsync() => OffTurn(siloFacts.Placement.Read);
 
     public async ValueTask<SiloStores> GetStoresAsync() => await mover.InspectAsync();
 

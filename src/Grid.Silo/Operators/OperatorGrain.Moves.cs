@@ -44,7 +44,7 @@ internal sealed partial class OperatorGrain
                 events.Add(EventKind.Move, EventSeverity.Info, shard, status.Epoch, "an operator is moving the primary; creating a copy on the target silo first", silo);
             if (refused is not null || !status.InSync.Contains(silo))
                 return new MoveProgress(false, null, refused ?? PhaseOf(status, silo));
-            if (await handOvers.MoveAsync(shard, silo) is { } problem)
+            if (await handOvers.MoveAsync(shard, status.Primary, silo) is { } problem)
                 return new MoveProgress(false, null, problem);
 
             // The former primary keeps its copy only if it is needed as a replica.

@@ -204,9 +204,11 @@ internal sealed partial class Drainer(
 
         await Task.WhenAll(moves.Select(async move =>
         {
-            if (await handOvers.MoveAsync(move.Shard, move.To, () => enough.IsCancellationRequested ? "the silo has stopped waiting" : null) is { } problem)
+            if (await handOvers.MoveAsync(move.Shard, host.Silo, move.To, WhyNotNow) is { } problem)
                 LogNotHandedOver(move.Shard, move.To, problem);
         }));
+
+        string? WhyNotNow() => enough.IsCancellationRequested ? "the silo has stopped waiting" : null;
     }
 
     /// <summary>Counts the in-sync copies on remaining silos for each shard with a copy on this silo.</summary>

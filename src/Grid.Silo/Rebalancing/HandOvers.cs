@@ -7,31 +7,33 @@ namespace Grid.Silo.Rebalancing;
 /// simultaneous handovers would delay each other at the receiver.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class HandOvers(IGrainFactory grains, TimeProvider time) : IDisposable
+internal sealed class HandOvers(IGrainFactory grains, TimeProvider time)
 {
-    private const int AtOnce = 2;
+    private const int MaxPerSilo = 2;
     private static readonly TimeSpan SurrenderTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan TakeoverTime = TimeSpan.FromSeconds(2);
 
-    private readonly SemaphoreSlim _places = new(AtOnce);
+    private readonly HandOverSlots _slots = new(MaxPerSilo);
 
     /// <summary>The backoff after failed handovers.</summary>
     public HandOverBackoff Pauses { get; } = new(time);
 
     /// <summary>Hands a shard over to the in-sync replica on a silo and waits for the new primary.</summary>
     /// <param name="shard">The shard.</param>
+    /// <param name="source">The silo of the current primary.</param>
     /// <param name="receiver">The receiving silo.</param>
     /// <param name="obstacle">Called just before the handover starts. Returns a reason to skip it, or null.</param>
     /// <returns>Null on success; otherwise, the reason for the failure.</returns>
-    public async Task<string?> MoveAsync(int shard, string receiver, Func<string?>? obstacle = null)
+    public async Task<string?> MoveAsync(int shard, string source, string receiver, Func<string?>? obstacle = null)
     {
         IShardReplicationGrain grain = grains.GetGrain<IShardReplicationGrain>(shard);
-        await _places.WaitAsync();
+        await _slots.TakeAsync(source, receiver);
         try
         {
             if (obstacle?.Invoke() is { } putOff)
                 return putOff;
-            string? problem = await grain.HandOverAsync(receiver).AsTask().WaitAsync(SurrenderTime) ?? await grain.EnsureAsync().AsTask().WaitAsync(TakeoverTime);
+            string? problem = await grain.HandOverAsync(receiver).AsTask().WaitAsync(SurrenderTime, time)
+                ?? await grain.EnsureAsync().AsTask().WaitAsync(TakeoverTime, time);
             if (problem is null)
                 Pauses.OnSuccess(shard, receiver);
             else if (problem != HandOverAnswers.Busy(shard))
@@ -45,9 +47,7 @@ internal sealed class HandOvers(IGrainFactory grains, TimeProvider time) : IDisp
         }
         finally
         {
-            _places.Release();
+            _slots.Release(source, receiver);
         }
     }
-
-    public void Dispose() => _places.Dispose();
 }

@@ -15,6 +15,7 @@ namespace Grid.Silo.Rebalancing;
 /// Moves the cluster toward its target layout, a few shards at a time. One silo leads. Two leaders at once are harmless, because they only
 /// set the desired placement, and the primary never reduces the number of copies to reach it.
 /// </summary>
+/// <remarks>Once the layout has settled, the leader neither polls nor plans. The other silos notify it when their placement changes.</remarks>
 internal sealed partial class Rebalancer(
     SiloMembership membership,
     SiloFactsCache siloFacts,
@@ -44,12 +45,14 @@ internal sealed partial class Rebalancer(
     private const long StaysMs = 3000;
 
     private readonly Dictionary<int, (long Epoch, long SinceMs)> _since = [];
-    private readonly SemaphoreSlim _wake = new(0, 1);
+    private readonly WakeTimer _wake = new(time);
     private readonly RebalancePlan _plan = new();
     private (MembershipVersion Members, long Suspensions) _seen;
     private long _changedAtMs;
     private long _handingOverSinceMs;
     private RebalanceStatus? _status;
+    private Inputs? _settledOn;
+    private (string Leader, long Revision) _notified = ("", 0);
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -64,20 +67,13 @@ internal sealed partial class Rebalancer(
     }
 
     /// <summary>Triggers an immediate check.</summary>
-    public void Wake()
+    public void Wake() => _wake.Wake();
+
+    /// <summary>Handles another silo's report. A busy leader keeps its pace, because its own moves cause reports.</summary>
+    public void OnReport(bool affectsLayout)
     {
-        if (_wake.CurrentCount == 0)
-        {
-            try
-            {
-                _wake.Release();
-            }
-            catch (SemaphoreFullException)
-            {
-                // Another thread has already signaled.
-                return;
-            }
-        }
+        if (affectsLayout || Volatile.Read(ref _settledOn) is not null)
+            Wake();
     }
 
     protected override async Task RunAsync(CancellationToken stopping)
@@ -100,12 +96,26 @@ internal sealed partial class Rebalancer(
         }
     }
 
-    /// <summary>Returns whether this silo leads. The leader is the first of the staying silos by address.</summary>
-    private bool Leads(SiloMembership.View view)
+    /// <summary>Returns the leader, which is the first of the staying silos by address, or null if no silo is active.</summary>
+    private string? FindLeader(SiloMembership.View view)
     {
         string[] staying = siloFacts.Staying;
         IReadOnlyList<string> candidates = staying.Length > 0 ? staying : view.Active;
-        return candidates.Count > 0 && candidates[0] == membership.Local;
+        return candidates.Count > 0 ? candidates[0] : null;
+    }
+
+    /// <summary>Notifies the leader if this silo's placement has changed. A leader of version 0.3.0 polls instead.</summary>
+    private async Task FollowAsync(string? leader)
+    {
+        _plan.Forget();
+        _since.Clear();
+        Volatile.Write(ref _status, null);
+        Volatile.Write(ref _settledOn, null);
+        if (leader is null || !siloFacts.SendsChanges(leader))
+            return;
+        (string, long) placement = (leader, siloFacts.Placement.ReadRevision());
+        if (placement != _notified && await siloFacts.NotifyAsync(leader))
+            _notified = placement;
     }
 
     /// <summary>Reads the cluster layout and takes the next steps.</summary>
@@ -116,19 +126,23 @@ internal sealed partial class Rebalancer(
         long nowMs = time.NowMs;
         if ((view.Version, view.Suspensions.Version) != _seen)
             (_seen, _changedAtMs) = ((view.Version, view.Suspensions.Version), nowMs);
-        if (!Leads(view))
+        string? leader = FindLeader(view);
+        if (leader != membership.Local)
         {
-            _plan.Forget();
-            _since.Clear();
-            Volatile.Write(ref _status, null);
+            await FollowAsync(leader);
             return false;
         }
 
-        await siloFacts.RefreshAsync();
+        // Read these first, so that a change during this inspection causes another one.
+        GridOptions options = settings.Current;
+        Inputs inputs = new(view, options, siloFacts.Changes, siloFacts.Report().Revision, siloFacts.Placement.ReadRevision());
+        if (inputs == _settledOn)
+            return false;
+        Volatile.Write(ref _settledOn, null);
+        await siloFacts.CompleteAsync();
         (ShardPresent[] present, bool isComplete, Dictionary<string, int[]> spares) = await PresentAsync(view);
         if (HandsOver(present, nowMs))
             return true;
-        GridOptions options = settings.Current;
 
         // Make only mandatory moves while a silo is leaving, because the machines and the grain directory are busy and other moves would
         // delay writes further. Fair shares also cannot be computed while a silo is unresponsive or expected to return with its copies.
@@ -140,7 +154,12 @@ internal sealed partial class Rebalancer(
         Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs));
         await Task.WhenAll(steps.Select(step => TakeAsync(step.Shard, step.Step)));
         await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && _plan.Left == 0)).SelectMany(ReleaseSpares));
-        return _plan.Left > 0 || !isQuiet;
+        bool isBusy = _plan.Left > 0 || !isQuiet;
+        bool needsPolls = spares.Values.Any(static shards => shards.Length > 0)
+            || view.Active.Any(silo => silo != membership.Local && !siloFacts.SendsChanges(silo));
+        if (!isBusy && !needsPolls)
+            Volatile.Write(ref _settledOn, inputs);
+        return isBusy;
     }
 
     private IEnumerable<Task> ReleaseSpares(LayoutSilo silo) =>
@@ -153,7 +172,7 @@ internal sealed partial class Rebalancer(
     private bool HandsOver(ShardPresent[] present, long nowMs)
     {
         string[] draining = siloFacts.Draining;
-        string[] staying = siloFacts.Staying;
+        HashSet<string> staying = [.. siloFacts.Staying];
         if (present.Any(shard => MoveSchedule.IsAtRisk(shard, staying)) || !present.Any(shard => draining.Contains(shard.Primary) && !shard.InSync.All(draining.Contains)))
         {
             _handingOverSinceMs = 0;
@@ -210,7 +229,7 @@ internal sealed partial class Rebalancer(
         IShardReplicationGrain grain = grains.GetGrain<IShardReplicationGrain>(shard.Shard);
         try
         {
-            if (step.Want is { } want && await grain.WantAsync([.. want], byOperator: false).AsTask().WaitAsync(StepTime) is { } refused)
+            if (step.Want is { } want && await grain.WantAsync([.. want], byOperator: false).AsTask().WaitAsync(StepTime, time) is { } refused)
             {
                 LogNotMoved(shard.Shard, refused);
                 return;
@@ -221,7 +240,7 @@ internal sealed partial class Rebalancer(
                 LogHandsOver(shard.Shard, shard.Primary, receiver);
                 if (!failureReporter.IsFailing(Moving(shard.Shard)))
                     events.Add(EventKind.Move, EventSeverity.Info, shard.Shard, 0, "the rebalancer is moving the primary", receiver);
-                if (await handOvers.MoveAsync(shard.Shard, receiver, WhyNotNow) is { } problem)
+                if (await handOvers.MoveAsync(shard.Shard, shard.Primary, receiver, WhyNotNow) is { } problem)
                     NotMoved(shard.Shard, problem, receiver, isPutOff: WhyNotNow() is not null);
                 else
                     failureReporter.Works(Moving(shard.Shard), shard.Shard, "the rebalancer moved the primary");
@@ -245,6 +264,9 @@ internal sealed partial class Rebalancer(
     }
 
     private static string Moving(int shard) => string.Create(CultureInfo.InvariantCulture, $"rebalance, shard {shard}");
+
+    /// <summary>Identifies everything that a plan depends on.</summary>
+    private sealed record Inputs(SiloMembership.View View, GridOptions Options, long Reports, long OwnFacts, long OwnPlacement);
 
     [LoggerMessage(EventId = 2517, Level = LogLevel.Warning, Message = "The rebalancer failed to read the cluster layout; retrying")]
     private partial void LogFailed(Exception failure);

@@ -32,6 +32,9 @@ internal sealed partial class SiloSuspender(
     TimeProvider time,
     ILogger<SiloSuspender> logger) : SiloLoop
 {
+    /// <summary>The number of silos that propose a suspension at first, and that join them after each heartbeat period.</summary>
+    private const int ProposersPerPeriod = 3;
+
     private static readonly TimeSpan WitnessTimeout = TimeSpan.FromMilliseconds(250);
 
     /// <inheritdoc/>
@@ -42,7 +45,6 @@ internal sealed partial class SiloSuspender(
         using PeriodicTimer timer = new(heartbeat.Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            siloFacts.AnnounceDebuggerChange();
             await CheckAsync();
 
             // Shards wait for the suspension, so a silence that reaches its limit before the next tick is checked at that moment.
@@ -73,8 +75,7 @@ internal sealed partial class SiloSuspender(
                 return;
             }
 
-            foreach (string silo in silent)
-                await TrySuspendAsync(silo);
+            await TrySuspendAsync(silent);
         }
         catch (Exception failure) when (!Stopping.IsCancellationRequested)
         {
@@ -83,33 +84,63 @@ internal sealed partial class SiloSuspender(
         }
     }
 
-    private async Task TrySuspendAsync(string silo)
+    private async Task TrySuspendAsync(string[] silent)
     {
         SiloMembership.View view = membership.Current;
-        long version = view.Suspensions.Version;
-        if (siloFacts.IsClusterMixed || !view.Active.Contains(silo) || !suspicions.IsWitness(silo, version))
+        string[] candidates = suspicions.FindSilent(silent.Intersect(view.Active), view.Suspensions.Version);
+        string[] responsive = [.. view.Active.Except(candidates)];
+        if (candidates.Length == 0 || siloFacts.IsClusterMixed || !IsProposer(responsive, candidates))
             return;
-        List<string> witnesses = [membership.Local];
-        List<Task<string?>> asked = [.. view.Active.Except([silo, membership.Local]).Select(other => AskAsync(other, silo, version))];
-        Suspensions? next;
-        while ((next = view.Suspensions.Suspend(silo, witnesses, view.Joined)) is null && asked.Count > 0)
-        {
-            Task<string?> answer = await Task.WhenAny(asked);
-            asked.Remove(answer);
-            if (await answer is { } witness)
-                witnesses.Add(witness);
-        }
-
-        if (next is null || !await store.TryWriteAsync(next))
+        Dictionary<string, List<string>> witnesses = await FindWitnessesAsync(view, responsive, candidates);
+        if (view.Suspensions.SuspendAll(witnesses, view.Joined) is not { } next || !await store.TryWriteAsync(next))
             return;
         _ = siloFacts.AnnounceAsync();
-        LogSuspended(silo, heartbeat.SilenceMs(silo));
-        Report(EventKind.SiloSuspended, EventSeverity.Warning, silo, "is not responding and was suspended");
+        foreach (string silo in candidates.Where(next.Contains))
+        {
+            LogSuspended(silo, heartbeat.SilenceMs(silo));
+            Report(EventKind.SiloSuspended, EventSeverity.Warning, silo, "is not responding and was suspended");
+        }
     }
 
-    /// <returns>The witness if it confirms the silence; otherwise null.</returns>
-    private async Task<string?> AskAsync(string witness, string silo, long version) =>
-        await silos.AskAsync(witness, there => there.IsSilentAsync(silo, version), WitnessTimeout, static _ => false) ? witness : null;
+    /// <summary>Staggers the proposals. Each one asks all silos, and concurrent writes delay each other.</summary>
+    private bool IsProposer(string[] responsive, string[] candidates)
+    {
+        long periods = Array.IndexOf(responsive, membership.Local) / ProposersPerPeriod;
+        long delayMs = Math.Min(periods * (long)heartbeat.Period.TotalMilliseconds, limits.SuspendMs);
+        return candidates.Max(heartbeat.SilenceMs) >= limits.SuspendMs + delayMs;
+    }
+
+    /// <summary>Asks the other silos until every candidate has a quorum or all have answered.</summary>
+    private async Task<Dictionary<string, List<string>>> FindWitnessesAsync(
+        SiloMembership.View view, string[] responsive, string[] candidates)
+    {
+        Dictionary<string, List<string>> witnesses = candidates.ToDictionary(static silo => silo, _ => new List<string> { membership.Local });
+        Dictionary<Task<string[]>, string> asked = responsive
+            .Where(silo => silo != membership.Local)
+            .ToDictionary(silo => AskAsync(silo, candidates, view.Suspensions.Version));
+        int quorum = Suspensions.Quorum(view.Active.Count);
+        while (asked.Count > 0 && witnesses.Values.Any(confirming => confirming.Count < quorum))
+        {
+            Task<string[]> answer = await Task.WhenAny(asked.Keys);
+            asked.Remove(answer, out string? witness);
+            foreach (string silo in await answer)
+                witnesses[silo].Add(witness!);
+        }
+
+        return witnesses;
+    }
+
+    /// <returns>The candidates whose silence the witness confirms.</returns>
+    private async Task<string[]> AskAsync(string witness, string[] candidates, long version)
+    {
+        if (siloFacts.SendsChanges(witness))
+            return await silos.AskAsync(witness, there => there.FindSilentAsync(candidates, version), WitnessTimeout, static _ => []);
+
+        // A silo of version 0.3.0 is asked about each candidate separately.
+        bool[] answers = await Task.WhenAll(candidates.Select(silo =>
+            silos.AskAsync(witness, there => there.IsSilentAsync(silo, version), WitnessTimeout, static _ => false)));
+        return [.. candidates.Where((_, index) => answers[index])];
+    }
 
     private async Task TryResumeAsync()
     {

@@ -12,11 +12,25 @@ internal sealed class PrimaryLocations
 
     private readonly Dictionary<string, Report> _reports = [];
 
-    /// <summary>The silos that answered their last poll.</summary>
+    /// <summary>The silos that have not missed their last poll.</summary>
     public string[] Responsive => [.. _reports.Where(static report => report.Value.Misses == 0).Select(static report => report.Key)];
 
     /// <summary>Records a silo's own answer.</summary>
     public void OnAnswer(string silo, int[] primaries) => _reports[silo] = new Report(primaries, Misses: 0, Via: null);
+
+    /// <summary>Records the primaries that a silo has sent. They do not show that it responds to this silo.</summary>
+    public void OnReport(string silo, int[] primaries)
+    {
+        Report? last = _reports.GetValueOrDefault(silo);
+        if (last is null || (last.Misses == 0 && last.Primaries != primaries))
+            OnAnswer(silo, primaries);
+    }
+
+    /// <summary>Returns whether a silo has missed its last poll.</summary>
+    public bool IsMissed(string silo) => _reports.GetValueOrDefault(silo)?.Misses > 0;
+
+    /// <summary>Returns the silo through which another one is reached, or null.</summary>
+    public string? FindRelay(string silo) => _reports.GetValueOrDefault(silo)?.Via;
 
     /// <summary>Records a missed poll. An existing detour stays until <see cref="OnDetour"/> replaces it.</summary>
     /// <returns>True if the caller should ask the responsive silos for this silo's primaries.</returns>

@@ -10,24 +10,36 @@ using Microsoft.Extensions.Options;
 namespace Grid.Silo.Requests;
 
 /// <summary>
-/// Caches the locations of the primaries by polling the silos twice a second and tracking membership changes. The map is only a hint that
-/// saves a hop: a silo forwards misdirected batches.
+/// Caches the locations of the primaries, which the silos report when they change. The map is only a hint that saves a hop: a silo
+/// forwards misdirected batches.
 /// </summary>
+/// <remarks>Silos to which this one sends requests are also polled twice a second, to find those that need a detour.</remarks>
 internal sealed partial class PrimaryMap(
     LocalShards shards,
     SiloTransport transport,
     IGridSiloServiceClient silos,
     SiloMembership membership,
-    ISiloVersions versions,
+    ISiloVersions reports,
     IOptions<GridOptions> options,
     TimeProvider time,
     ILogger<PrimaryMap> logger) : SiloLoop
 {
+    /// <summary>The number of silos that are asked for a detour after each missed poll.</summary>
+    private const int RelaysPerPoll = 4;
+
+    /// <summary>All silos are polled if a shard has had no location for this many polls, because a partition may hide its report.</summary>
+    private const int PollsBeforeSearch = 4;
+
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReportPeriod = TimeSpan.FromMilliseconds(AlignedTime.BeatMs);
 
     private readonly PrimaryLocations _locations = new();
+    private readonly bool[] _isUsed = new bool[options.Value.ShardCount];
+    private readonly int[] _pollsWithoutLocation = new int[options.Value.ShardCount];
     private string?[] _siloOfShard = [];
     private string?[] _nextHops = [];
+    private long _appliedChanges;
+    private int _nextRelay;
 
     /// <summary>Occurs after each update, even if nothing has changed. Handlers must not block.</summary>
     public event Action? Updated;
@@ -48,12 +60,19 @@ internal sealed partial class PrimaryMap(
     public string? NextHopOf(int shard)
     {
         string?[] nextHops = Volatile.Read(ref _nextHops);
-        return (uint)shard < (uint)nextHops.Length ? nextHops[shard] : null;
+        if ((uint)shard >= (uint)nextHops.Length)
+            return null;
+        if (!_isUsed[shard])
+            _isUsed[shard] = true;
+        return nextHops[shard];
     }
 
-    /// <inheritdoc cref="PrimaryLocations.ReportedBy"/>
-    public int[] ReportedBy(string silo)
+    /// <summary>Polls a silo on behalf of one that cannot reach it.</summary>
+    /// <returns>Its primaries, or none if it does not respond to this silo either.</returns>
+    public async Task<int[]> PollForRelayAsync(string silo)
     {
+        if (!membership.Current.Active.Contains(silo) || !await TryPollAsync(silo))
+            return [];
         lock (_locations)
             return _locations.ReportedBy(silo);
     }
@@ -62,27 +81,35 @@ internal sealed partial class PrimaryMap(
     public FrontInfo Describe()
     {
         string[] active = [.. membership.Current.Active];
+        Dictionary<string, int> indexes = active.Index().ToDictionary(static silo => silo.Item, static silo => silo.Index);
         int[] map = new int[options.Value.ShardCount];
         for (int shard = 0; shard < map.Length; shard++)
-            map[shard] = Array.IndexOf(active, SiloOf(shard));
+            map[shard] = SiloOf(shard) is { } silo ? indexes.GetValueOrDefault(silo, -1) : -1;
         return new FrontInfo(membership.Local, active, map);
     }
 
     /// <summary>Polls the other silos now.</summary>
-    public async Task RefreshAsync()
-    {
-        await Task.WhenAll(membership.Current.Active.Where(silo => silo != membership.Local).Select(AskAsync));
-        Update();
-    }
+    public Task RefreshAsync() => PollAsync(membership.Current.Active);
 
-    protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync);
+    protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepAsync, ApplyReportsAsync, WatchAsync);
 
     private async Task KeepAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
         do
-            await RefreshAsync();
+            await PollAsync(TakeDueSilos());
         while (await timer.WaitForNextTickAsync(stopping));
+    }
+
+    /// <summary>Applies reports together, because every silo sends some during a rebalance and an update visits every shard.</summary>
+    private async Task ApplyReportsAsync(CancellationToken stopping)
+    {
+        using PeriodicTimer timer = new(ReportPeriod, AlignedTime.Of(time));
+        while (await timer.WaitForNextTickAsync(stopping))
+        {
+            if (reports.Changes != Volatile.Read(ref _appliedChanges))
+                Update();
+        }
     }
 
     /// <summary>Removes dead silos from the map. Their shards are reached by plain grain calls until the new locations are known.</summary>
@@ -92,27 +119,71 @@ internal sealed partial class PrimaryMap(
             Update();
     }
 
+    private IReadOnlyList<string> TakeDueSilos()
+    {
+        IReadOnlyList<string> active = membership.Current.Active;
+        lock (_locations)
+        {
+            HashSet<string> used = transport.TakeUsedSilos();
+            bool isSearching = false;
+            for (int shard = 0; shard < _nextHops.Length; shard++)
+            {
+                if (_isUsed[shard] && _nextHops[shard] is { } nextHop)
+                    used.Add(nextHop);
+                _isUsed[shard] = false;
+                _pollsWithoutLocation[shard] = SiloOf(shard) is null ? Math.Min(_pollsWithoutLocation[shard] + 1, PollsBeforeSearch) : 0;
+                isSearching |= _pollsWithoutLocation[shard] == PollsBeforeSearch;
+            }
+
+            return isSearching
+                ? active
+                : [.. active.Where(silo => used.Contains(silo) || _locations.IsMissed(silo) || reports.FindPrimaries(silo) is null)];
+        }
+    }
+
+    private async Task PollAsync(IReadOnlyList<string> due)
+    {
+        await Task.WhenAll(due.Where(silo => silo != membership.Local).Select(AskAsync));
+        Update();
+    }
+
+    private async Task<bool> TryPollAsync(string silo)
+    {
+        if (await silos.AskAsync(silo, static there => there.GetReignsAsync(), PollPeriod, LogSilent) is not { } polled)
+            return false;
+
+        // Reports are ordered and responses are not, so a response must not replace a report.
+        lock (_locations)
+            _locations.OnAnswer(silo, reports.FindPrimaries(silo) ?? polled);
+        return true;
+    }
+
     private async Task AskAsync(string silo)
     {
-        int[]? primaries = await silos.AskAsync(silo, static there => there.GetReignsAsync(), PollPeriod, LogSilent);
+        if (await TryPollAsync(silo))
+            return;
         string[] relays;
         lock (_locations)
         {
-            if (primaries is not null)
-            {
-                _locations.OnAnswer(silo, primaries);
-                return;
-            }
-
             if (!_locations.OnMiss(silo))
                 return;
-            relays = [.. _locations.Responsive.Where(relay => versions.Supports(relay, FormatLevels.Fourth))];
+            relays = ChooseRelays(silo);
         }
 
         int[][] seen = await Task.WhenAll(relays.Select(relay => AskRelayAsync(relay, silo)));
         int found = Array.FindIndex(seen, static shards => shards.Length > 0);
         lock (_locations)
             _locations.OnDetour(silo, found < 0 ? null : relays[found], found < 0 ? [] : seen[found]);
+    }
+
+    /// <summary>Returns the current relay, if any, and a few other silos in turn. Called under the lock.</summary>
+    private string[] ChooseRelays(string silo)
+    {
+        string[] able = [.. _locations.Responsive.Where(relay => reports.Supports(relay, FormatLevels.Fourth))];
+        string? current = _locations.FindRelay(silo);
+        _nextRelay = (_nextRelay + RelaysPerPoll) % Math.Max(able.Length, 1);
+        IEnumerable<string> inTurn = able.Skip(_nextRelay).Concat(able).Take(RelaysPerPoll);
+        return [.. able.Where(relay => relay == current).Union(inTurn)];
     }
 
     private async Task<int[]> AskRelayAsync(string relay, string silo) =>
@@ -122,7 +193,15 @@ internal sealed partial class PrimaryMap(
     {
         lock (_locations)
         {
-            (string?[] map, string?[] nextHops) = _locations.Map(membership.Current.Active, options.Value.ShardCount);
+            Volatile.Write(ref _appliedChanges, reports.Changes);
+            IReadOnlyList<string> active = membership.Current.Active;
+            foreach (string silo in active)
+            {
+                if (reports.FindPrimaries(silo) is { } reported)
+                    _locations.OnReport(silo, reported);
+            }
+
+            (string?[] map, string?[] nextHops) = _locations.Map(active, _isUsed.Length);
             Volatile.Write(ref _siloOfShard, map);
             Volatile.Write(ref _nextHops, nextHops);
             transport.SetSilos(nextHops);

@@ -73,27 +73,50 @@ internal sealed class SiloTransport : IGridTransport
         _relayed.Set(siloOfShard);
     }
 
+    /// <summary>Returns the silos to which requests were sent since the previous call. Not thread-safe.</summary>
+    public HashSet<string> TakeUsedSilos() => [.. _own.TakeUsed(), .. _relayed.TakeUsed()];
+
     public void Dispose() => SetSilos([]);
 
     /// <summary>The routes to the other silos. Without a way to create one, the table stays empty.</summary>
     private sealed class SiloRoutes(Func<string, SiloRoute>? create)
     {
         private readonly Dictionary<string, SiloRoute> _routes = [];
+        private HashSet<string> _used = [];
 
         public RouteTable Table { get; } = new();
+
+        public HashSet<string> TakeUsed()
+        {
+            NoteUsed();
+            HashSet<string> used = _used;
+            _used = [];
+            return used;
+        }
 
         public void Set(IReadOnlyList<string?> siloOfShard)
         {
             if (create is null)
                 return;
+            NoteUsed();
+            HashSet<string?> needed = [.. siloOfShard];
             foreach ((string silo, SiloRoute route) in _routes)
             {
-                if (route.IsBroken || !siloOfShard.Contains(silo))
+                if (route.IsBroken || !needed.Contains(silo))
                     _routes.Remove(silo);
             }
 
             SiloRoute?[] routes = [.. siloOfShard.Select(silo => silo is null ? null : _routes.GetValueOrDefault(silo) ?? (_routes[silo] = create(silo)))];
             (Table.Routes, Table.PrimaryRoutes) = (routes, routes);
+        }
+
+        private void NoteUsed()
+        {
+            foreach ((string silo, SiloRoute route) in _routes)
+            {
+                if (route.TakeUsed() || route.IsBroken)
+                    _used.Add(silo);
+            }
         }
     }
 

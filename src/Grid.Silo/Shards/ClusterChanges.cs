@@ -35,8 +35,14 @@ internal sealed class ClusterChanges(
         _ => "the silo is leaving the cluster",
     };
 
-    /// <summary>The time since which a majority of silos has responded.</summary>
-    public long MajorityAtMs => heartbeat.MajorityAtMs(time.NowMs);
+    /// <summary>Returns the time since which a majority of silos has responded, for a primary that a long call keeps from ticking.</summary>
+    public long MajorityForBlocked(ShardPrimary primary)
+    {
+        long nowMs = time.NowMs;
+        if (primary.Record.InSync.Length == 1)
+            heartbeat.KeepMajority(nowMs);
+        return heartbeat.MajorityAtMs(nowMs);
+    }
 
     /// <summary>Starts a primary's term.</summary>
     public void Start(ShardPrimary primary, IPrimaryTurns turns)
@@ -85,6 +91,8 @@ internal sealed class ClusterChanges(
 
     private static void TickNow(ShardPrimary primary, PeerHeartbeat heartbeat, Instant now)
     {
+        if (primary.NeedsMajority(now))
+            heartbeat.KeepMajority(now.MonotonicMs);
         primary.OnMajorityAnswered(heartbeat.MajorityAtMs(now.MonotonicMs), now);
         primary.Tick(now);
     }

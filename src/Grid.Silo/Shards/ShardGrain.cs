@@ -181,7 +181,7 @@ internal sealed partial class ShardGrain(
         if (_host!.IsBlocked)
         {
             if (cluster.WhyInactive is null)
-                _host.KeepAlive(cluster.MajorityAtMs);
+                _host.KeepAlive(cluster.MajorityForBlocked(_primary));
             _host.ParkTick(OnTick);
             return;
         }

@@ -35,6 +35,9 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
         GC.SuppressFinalize(this);
     }
 
+    /// <summary>Starts the loop on the calling thread and without restarts, for the simulation.</summary>
+    internal Task RunInlineAsync() => RunAsync(Stopping);
+
     /// <summary>Runs during silo startup. An exception fails the startup.</summary>
     protected virtual Task PrepareAsync(CancellationToken cancellation) => Task.CompletedTask;
 

@@ -7,6 +7,7 @@ using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
+using Grid.Silo.Primaries;
 using Grid.Silo.Shards;
 using Grid.Silo.Time;
 using Grid.Storage;
@@ -42,8 +43,10 @@ public sealed class ClusterChangesTests : IDisposable
         AwaitedSilos awaited = new(membership, settings, NullLogger<AwaitedSilos>.Instance);
         CopyDisk disk = new(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
-        _siloFacts = new SiloFactsCache(null!, membership, _host, _role, settings, stalls, awaited, disk, Options.Create(new GridZoneOptions()), NullLogger<SiloFactsCache>.Instance, TimeProvider.System);
         _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, null!, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
+        _siloFacts = new SiloFactsCache(
+            null!, membership, _host, new LocalShards(), _heartbeat, _role, settings, stalls, awaited, disk,
+            Options.Create(new GridZoneOptions()), NullLogger<SiloFactsCache>.Instance, TimeProvider.System);
         _changes = new ClusterChanges(membership, _heartbeat, _siloFacts, awaited, _role, settings, TimeProvider.System);
         _primary = new PrimaryRig(copy: PrimaryRig.NewCopy(_host.Silo)).Core;
     }

@@ -24,6 +24,12 @@ internal sealed partial class DeathVotes(
     TimeProvider time,
     ILogger<DeathVotes> logger) : SiloLoop
 {
+    /// <summary>
+    /// The number of silos against which a silo votes at a time. Every vote is a write to the table, and votes that are spread over a whole
+    /// zone would expire before any silo has a quorum.
+    /// </summary>
+    private const int MaxOpenCases = 4;
+
     private static readonly TimeSpan TableTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PortWait = TimeSpan.FromMilliseconds(100);
 
@@ -38,12 +44,13 @@ internal sealed partial class DeathVotes(
     /// <param name="silo">The silo.</param>
     /// <param name="checkPort">Whether to check first if its process has exited. Each check of a paused silo fills its backlog.</param>
     /// <param name="cancellation">Cancels the vote.</param>
-    public async Task ConsiderAsync(string silo, bool checkPort, CancellationToken cancellation)
+    /// <returns>Whether this silo has voted or tried to, and the other silo is not known to be dead yet.</returns>
+    public async Task<bool> ConsiderAsync(string silo, bool checkPort, CancellationToken cancellation)
     {
         if (!orleans.Value.LivenessEnabled || services.GetService<IMembershipTable>() is not { } table)
-            return;
+            return false;
         if (_votedAtMs.TryGetValue(silo, out long atMs) && time.NowMs - atMs < grid.Value.ProbeTimeoutMs)
-            return;
+            return true;
         try
         {
             SiloAddress address = SiloAddress.FromParsableString(silo);
@@ -51,12 +58,13 @@ internal sealed partial class DeathVotes(
                 await Task.WhenAny(CheckPortAsync(silo, address), Task.Delay(PortWait, time, cancellation)).ConfigureAwait(false);
             else
                 suspicions.NotePort(silo, refuses: false);
-            if (suspicions.WhyNotDead(silo) is null)
-                await VoteAsync(table, address, cancellation).WaitAsync(TableTimeout, time, cancellation).ConfigureAwait(false);
+            return suspicions.WhyNotDead(silo) is null
+                && await VoteAsync(table, address, cancellation).WaitAsync(TableTimeout, time, cancellation).ConfigureAwait(false);
         }
         catch (Exception failure) when (!cancellation.IsCancellationRequested)
         {
             LogNotVoted(silo, failure.Message);
+            return true;
         }
     }
 
@@ -84,8 +92,12 @@ internal sealed partial class DeathVotes(
                 _votedAtMs.TryRemove(left, out _);
             foreach (string left in _portChecks.Keys.Except(joined))
                 _portChecks.TryRemove(left, out _);
+            int openCases = 0;
             foreach (string silo in joined.Where(silo => heartbeat.SilenceMs(silo) >= limits.QuickDeathMs))
-                await ConsiderAsync(silo, checkPort: heartbeat.LastOf(silo).WasRefused, stopping);
+            {
+                if (await ConsiderAsync(silo, checkPort: heartbeat.LastOf(silo).WasRefused, stopping) && ++openCases == MaxOpenCases)
+                    break;
+            }
         }
     }
 
@@ -98,27 +110,29 @@ internal sealed partial class DeathVotes(
     }
 
     /// <summary>The table version makes the decision atomic: the write fails if any row has changed since the votes were counted.</summary>
-    private async Task VoteAsync(IMembershipTable table, SiloAddress silo, CancellationToken cancellation)
+    /// <returns>Whether the case is still open.</returns>
+    private async Task<bool> VoteAsync(IMembershipTable table, SiloAddress silo, CancellationToken cancellation)
     {
         string name = silo.ToParsableString();
         MembershipTableData read = await table.ReadAllAsync(cancellation).ConfigureAwait(false);
         SiloStatus? own = read.TryGet(_own)?.Item1.Status;
         if (read.TryGet(silo) is not { Item1.Status: SiloStatus.Active } row || own is not (SiloStatus.Active or SiloStatus.Joining))
-            return;
+            return false;
         MembershipEntry voted = WithVote(read, row.Item1, _own, orleans.Value, time.GetUtcNow().UtcDateTime);
 
         // The read may have shown a new heartbeat. The vote of a joining silo counts only if it decides.
         if (suspicions.WhyNotDead(name) is not null || (own == SiloStatus.Joining && voted.Status != SiloStatus.Dead))
-            return;
+            return false;
         if (!await table.UpdateRowAsync(voted, row.Item2, read.Version.Next(), cancellation).ConfigureAwait(false))
-            return;
+            return true;
         _votedAtMs[name] = time.NowMs;
         if (voted.Status != SiloStatus.Dead)
-            return;
+            return true;
         LogDeclaredDead(name, voted.SuspectTimes!.Count);
 
         // The other silos learn the new version from this silo's responses to their heartbeats.
         await cluster.Refresh(new MembershipVersion(read.Version.Version + 1), cancellation).ConfigureAwait(false);
+        return false;
     }
 
     [LoggerMessage(EventId = 2110, Level = LogLevel.Warning,

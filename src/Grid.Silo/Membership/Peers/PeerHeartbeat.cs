@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Silo.Membership.Peers;
 
 /// <summary>
-/// Sends heartbeats to every other silo over the replication path. They show which silos are unresponsive, and whether this silo can reach
-/// a majority of the cluster. A response counts toward the majority only after this silo has caught up with the responder's membership
-/// version, which is how a partitioned silo learns that it was declared dead.
+/// Sends heartbeats to the silos that <see cref="HeartbeatPlan"/> selects. They show which silos are unresponsive, and whether this silo can
+/// reach a majority of the cluster. A response counts toward the majority only after this silo has caught up with the responder's
+/// membership version, which is how a partitioned silo learns that it was declared dead.
 /// </summary>
 /// <remarks>Thread-safe. Orleans' response timeout limits the number of heartbeats in flight.</remarks>
 internal sealed partial class PeerHeartbeat(
@@ -23,9 +23,20 @@ internal sealed partial class PeerHeartbeat(
     TimeProvider time,
     ILogger<PeerHeartbeat> logger) : SiloLoop
 {
+    /// <summary>How long all silos receive heartbeats after a majority was last needed. The moves of one rebalance share this time.</summary>
+    private const int MajorityLingerMs = 5000;
+
     private readonly SiloContacts _contacts = new();
     private readonly SilenceClock _silence = new();
+    private readonly WakeTimer _majorityNeeded = new(time);
     private readonly ConcurrentDictionary<string, Contact> _last = new(StringComparer.Ordinal);
+    private HeartbeatPlan? _plan;
+
+    /// <summary>Occurs when <see cref="HeartbeatPlan.Suspects"/> has changed. Handlers must not block.</summary>
+    public event Action? SuspectsChanged;
+
+    /// <summary>Selects the receivers.</summary>
+    public HeartbeatPlan Plan => _plan ?? LazyInitializer.EnsureInitialized(ref _plan, CreatePlan);
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -34,7 +45,23 @@ internal sealed partial class PeerHeartbeat(
     public TimeSpan Period => TimeSpan.FromMilliseconds(Math.Min(settings.Current.ReplicaTimeoutMs / 12, settings.Current.ProbeTimeoutMs));
 
     /// <summary>Returns the latest time since which a majority of the silos, including this one, have responded.</summary>
+    /// <remarks>In a large cluster, this time advances only after <see cref="KeepMajority"/>.</remarks>
     public long MajorityAtMs(long nowMs) => _contacts.MajorityAtMs(membership.Current.Active, membership.Local, nowMs);
+
+    /// <summary>Keeps <see cref="MajorityAtMs"/> current for a few seconds. Sends nothing on the calling thread.</summary>
+    public void KeepMajority(long nowMs)
+    {
+        if (Plan.IncludeAll(nowMs + MajorityLingerMs, nowMs))
+            _majorityNeeded.Wake();
+    }
+
+    /// <summary>Contacts the silos that are not watched, and waits briefly for them. Updates <see cref="MajorityAtMs"/> once.</summary>
+    public async Task ContactUnwatchedAsync()
+    {
+        IEnumerable<string> unwatched = membership.Current.Active.Where(silo => silo != membership.Local && !Plan.IsWatched(silo));
+        Task answers = Task.WhenAll(unwatched.Select(silo => AskAsync(silo, Stopping)));
+        await answers.WaitAsync(Period, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     /// <summary>Returns the outcome of the latest heartbeats to a silo.</summary>
     public Contact LastOf(string silo) => _last.GetValueOrDefault(silo, Contact.None);
@@ -46,7 +73,26 @@ internal sealed partial class PeerHeartbeat(
     public bool IsResponsive(string silo) =>
         time.NowMs - LastOf(silo).AnsweredAtMs < Period.TotalMilliseconds + settings.Current.ProbeTimeoutMs;
 
-    protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, SendRoundsAsync, ContactNewSilosAsync);
+    protected override Task RunAsync(CancellationToken stopping) =>
+        RunConcurrentlyAsync(stopping, SendRoundsAsync, ContactNewSilosAsync, ContactMajorityAsync);
+
+    protected override void Dispose(bool disposing)
+    {
+        base.Dispose(disposing);
+        _majorityNeeded.Dispose();
+    }
+
+    private HeartbeatPlan CreatePlan() => new(membership.Local, _silence);
+
+    /// <summary>A primary that has just lost its last replica has no lease until a majority responds, so it cannot wait for a round.</summary>
+    private async Task ContactMajorityAsync(CancellationToken stopping)
+    {
+        while (true)
+        {
+            await _majorityNeeded.WaitAsync(Timeout.InfiniteTimeSpan, stopping);
+            await ContactUnwatchedAsync();
+        }
+    }
 
     /// <summary>
     /// Contacts a silo as soon as it joins. It counts toward the size of the cluster from then on, so waiting for the next round could
@@ -81,10 +127,7 @@ internal sealed partial class PeerHeartbeat(
         {
             do
             {
-                string[] others = [.. membership.Current.Joined.Where(silo => silo != membership.Local)];
-                _silence.OnRound(others, (long)timer.Period.TotalMilliseconds, time.NowMs);
-                foreach (string silo in others)
-                    _ = AskAsync(silo, stopping);
+                SendRound(timer.Period, stopping);
                 foreach (string gone in _last.Keys.Except(membership.Current.Alive))
                     _last.TryRemove(gone, out _);
                 if (timer.Period != Period)
@@ -98,6 +141,17 @@ internal sealed partial class PeerHeartbeat(
         }
     }
 
+    private void SendRound(TimeSpan period, CancellationToken stopping)
+    {
+        SiloMembership.View view = membership.Current;
+        long suspendMs = (long)settings.Current.ProbeTimeoutMs * settings.Current.ProbesMissedMax;
+        string[] suspects = Plan.Suspects;
+        foreach (string silo in Plan.BeginRound(view.Joined, view.Active, suspendMs, (long)period.TotalMilliseconds, time.NowMs))
+            _ = AskAsync(silo, stopping);
+        if (Plan.Suspects != suspects)
+            SuspectsChanged?.Invoke();
+    }
+
     private async Task AskAsync(string silo, CancellationToken stopping)
     {
         long askedAtMs = time.NowMs;
@@ -109,7 +163,7 @@ internal sealed partial class PeerHeartbeat(
             Note(silo, new Contact(askedAtMs, WasRefused: false));
             TimeSpan timeout = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs / 4);
             if (membership.Current.Version < version)
-                await cluster.Refresh(version, stopping).AsTask().WaitAsync(timeout, stopping).ConfigureAwait(false);
+                await cluster.Refresh(version, stopping).AsTask().WaitAsync(timeout, silos.Time, stopping).ConfigureAwait(false);
             _contacts.OnAnswer(silo, askedAtMs);
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException or OperationCanceledException)

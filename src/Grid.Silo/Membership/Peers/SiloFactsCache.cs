@@ -7,6 +7,7 @@ using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Disks;
+using Grid.Silo.Primaries;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -14,13 +15,16 @@ using Microsoft.Extensions.Options;
 namespace Grid.Silo.Membership.Peers;
 
 /// <summary>
-/// Caches facts about the silos, such as zone, weight and draining state. Silos broadcast their changes and are also polled periodically.
+/// Caches facts about the silos, such as zone, weight, draining state and primaries, and sends this silo's facts to them. A change is sent
+/// until each silo has confirmed it, so an idle cluster needs no polls. Silos of version 0.3.0 poll, and are polled.
 /// </summary>
 /// <remarks>Thread-safe. Bounded by the number of live silos.</remarks>
 internal sealed partial class SiloFactsCache(
     IGridSiloServiceClient silos,
     SiloMembership membership,
     CopyHost host,
+    LocalShards shards,
+    PeerHeartbeat heartbeat,
     SiloRole role,
     GridSettings settings,
     SiloStalls stalls,
@@ -31,12 +35,19 @@ internal sealed partial class SiloFactsCache(
     TimeProvider time) : SiloLoop, ISiloVersions
 {
     private static readonly TimeSpan AskPeriod = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SendPeriod = TimeSpan.FromMilliseconds(AlignedTime.BeatMs);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PlacesTime = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, SiloFacts> _known = new(StringComparer.Ordinal);
+
+    /// <summary>The newest revision that each silo has confirmed or is being sent.</summary>
+    private readonly ConcurrentDictionary<string, long> _sent = new(StringComparer.Ordinal);
+    private readonly Lock _recording = new();
+    private readonly Lock _reporting = new();
+    private SiloFacts _reported;
     private string[] _draining = [];
-    private bool _announcedDebugger;
+    private long _changes;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -59,6 +70,12 @@ internal sealed partial class SiloFactsCache(
         SupportedFormatLevel = FormatLevels.Supported,
     };
 
+    /// <summary>The placement of this silo's shards.</summary>
+    public LocalPlacement Placement { get; } = new(host);
+
+    /// <inheritdoc/>
+    public long Changes => Volatile.Read(ref _changes);
+
     /// <summary>Whether a joined silo runs a version without suspensions. Such a silo would wait for the suspended silo's death.</summary>
     public bool IsClusterMixed => membership.Current.Joined.Any(silo => _known.TryGetValue(silo, out SiloFacts facts) && facts.Suspensions is null);
 
@@ -74,6 +91,12 @@ internal sealed partial class SiloFactsCache(
     /// <inheritdoc/>
     public bool Supports(string silo, int formatLevel) => Of(silo).SupportedFormatLevel >= formatLevel;
 
+    /// <inheritdoc/>
+    public int[]? FindPrimaries(string silo) => Find(silo)?.Shards;
+
+    /// <summary>Returns whether another silo is known to send its changes.</summary>
+    public bool SendsChanges(string silo) => Find(silo)?.Revision > 0;
+
     /// <summary>Returns the facts that another silo has reported, or null if it has not responded yet.</summary>
     public SiloFacts? Find(string silo) => _known.TryGetValue(silo, out SiloFacts facts) ? facts : null;
 
@@ -83,42 +106,124 @@ internal sealed partial class SiloFactsCache(
     /// <summary>The silos that can receive copies.</summary>
     public string[] Staying => [.. LayoutSilo.Staying(Active.Select(static facts => facts.ToLayout())).Select(static silo => silo.Silo)];
 
-    /// <summary>Records the facts that another silo reported.</summary>
-    public void Note(SiloFacts facts)
+    /// <summary>Returns this silo's facts for other silos. Every state that one of them sees has a revision of its own.</summary>
+    /// <param name="isChanged">True to begin a new revision in any case.</param>
+    public SiloFacts Report(bool isChanged = false)
     {
-        Record(facts);
-        UpdateDraining();
+        lock (_reporting)
+        {
+            SiloFacts current = Own with { Shards = shards.Shards(), Suspects = heartbeat.Plan.Suspects };
+            bool isSame = !isChanged && current.IsSameAs(_reported);
+            _reported = current with { Revision = _reported.Revision + (isSame ? 0 : 1) };
+            return _reported;
+        }
+    }
+
+    /// <summary>Records the facts that another silo has sent. That counts as a change, because it also stands for one of placement.</summary>
+    /// <returns>Whether the layout is affected.</returns>
+    public bool Note(SiloFacts facts)
+    {
+        // A new silo's report can precede the membership change. It is polled once it is known.
+        if (!membership.Current.Alive.Contains(facts.Silo))
+            return false;
+        bool affectsLayout = Record(facts);
+        Interlocked.Increment(ref _changes);
+        return affectsLayout;
     }
 
     /// <summary>Polls all silos.</summary>
-    public async Task RefreshAsync()
-    {
-        IReadOnlyList<string> alive = membership.Current.Alive;
-        foreach (string gone in _known.Keys.Except(alive))
-            _known.TryRemove(gone, out _);
-        await Task.WhenAll(alive.Where(silo => silo != host.Silo).Select(AskAsync));
-        UpdateDraining();
-    }
+    public Task RefreshAsync() => PollAsync(static _ => true);
 
-    /// <summary>Sends this silo's facts to all other silos.</summary>
+    /// <summary>Polls the silos that are not known to send their changes.</summary>
+    public Task CompleteAsync() => PollAsync(silo => !SendsChanges(silo));
+
+    /// <summary>Sends this silo's facts to all other silos now.</summary>
     public async Task AnnounceAsync()
     {
         UpdateDraining();
-        await Task.WhenAll(membership.Current.Alive.Where(silo => silo != host.Silo).Select(AnnounceAsync));
+        SiloFacts facts = Report(isChanged: true);
+        await Task.WhenAll(membership.Current.Alive.Where(silo => silo != host.Silo).Select(silo => SendAsync(silo, facts)));
     }
 
-    /// <summary>Announces a debugger before it stops the process, which the periodic poll might miss. One caller at a time.</summary>
-    public void AnnounceDebuggerChange()
-    {
-        if (_announcedDebugger == Debugger.IsAttached)
-            return;
-        _announcedDebugger = !_announcedDebugger;
-        _ = AnnounceAsync();
-    }
+    /// <summary>Sends this silo's facts to one silo, even if it has them.</summary>
+    /// <returns>Whether the silo confirmed them.</returns>
+    public Task<bool> NotifyAsync(string silo) => SendAsync(silo, Report());
 
     /// <summary>Returns the shards whose primaries are on a silo and the locations of their copies, or null on timeout.</summary>
     public async Task<SiloPlaces?> PlacesOfAsync(string silo) =>
-        silo == host.Silo ? CopyReports.Places(host) : await silos.AskAsync(silo, static there => there.GetPlacesAsync(), PlacesTime, LogNoAnswer);
+        silo == host.Silo ? Placement.Read() : await silos.AskAsync(silo, static there => there.GetPlacesAsync(), PlacesTime, LogNoAnswer);
+
+    protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepPollingAsync, KeepSendingAsync);
+
+    /// <summary>One more silo is polled in turn. It knows the suspensions even if the silo that changed them could not send them.</summary>
+    private async Task KeepPollingAsync(CancellationToken stopping)
+    {
+        using PeriodicTimer timer = new(AskPeriod, AlignedTime.Of(time));
+        long turn = membership.Current.Alive.TakeWhile(silo => silo != host.Silo).Count();
+        do
+        {
+            string[] others = [.. membership.Current.Reachable.Where(silo => silo != host.Silo)];
+            string? next = others.Length > 0 ? others[turn++ % others.Length] : null;
+            await PollAsync(silo => silo == next || !SendsChanges(silo));
+        }
+        while (await timer.WaitForNextTickAsync(stopping));
+    }
+
+    private async Task KeepSendingAsync(CancellationToken stopping)
+    {
+        using PeriodicTimer timer = new(SendPeriod, AlignedTime.Of(time));
+        heartbeat.SuspectsChanged += SendChanges;
+        try
+        {
+            do
+                SendChanges();
+            while (await timer.WaitForNextTickAsync(stopping));
+        }
+        finally
+        {
+            heartbeat.SuspectsChanged -= SendChanges;
+        }
+    }
+
+    /// <summary>Sends the facts to each silo that lacks their revision. A suspended silo receives them when it has resumed.</summary>
+    private void SendChanges()
+    {
+        SiloFacts facts = Report();
+        foreach (string silo in membership.Current.Reachable)
+        {
+            if (silo != host.Silo && _sent.GetValueOrDefault(silo) < facts.Revision && Find(silo) is not { Revision: 0 })
+                SendAsync(silo, facts).Ignore();
+        }
+    }
+
+    private async Task<bool> SendAsync(string silo, SiloFacts facts)
+    {
+        bool isConfirmed = false;
+        _sent[silo] = facts.Revision;
+        try
+        {
+            isConfirmed = await silos.AnnounceAsync(silo, there => there.NoteFactsAsync(facts), AnswerTime, LogNoAnswer);
+            return isConfirmed;
+        }
+        finally
+        {
+            if (!isConfirmed)
+                _sent.TryRemove(KeyValuePair.Create(silo, facts.Revision));
+        }
+    }
+
+    private async Task PollAsync(Func<string, bool> isDue)
+    {
+        IReadOnlyList<string> alive = membership.Current.Alive;
+        foreach (string gone in _known.Keys.Union(_sent.Keys).Except(alive))
+        {
+            _known.TryRemove(gone, out _);
+            _sent.TryRemove(gone, out _);
+        }
+
+        await Task.WhenAll(alive.Where(silo => silo != host.Silo && isDue(silo)).Select(AskAsync));
+        UpdateDraining();
+    }
 
     /// <summary>Records late responses too, because the facts about a slow silo are the ones that matter most.</summary>
     private Task AskAsync(string silo) => silos.AskAsync(silo, async there => NoteAnswer(await there.GetFactsAsync()), AnswerTime, LogNoAnswer);
@@ -131,29 +236,38 @@ internal sealed partial class SiloFactsCache(
         return isAlive;
     }
 
-    private void Record(in SiloFacts facts)
+    /// <returns>Whether the layout is affected.</returns>
+    private bool Record(in SiloFacts facts)
     {
-        _known[facts.Silo] = facts;
-        awaited.Note(facts);
+        SiloFacts? before;
+        lock (_recording)
+        {
+            // Calls and responses can overtake each other.
+            before = Find(facts.Silo);
+            if (facts.Revision < before?.Revision)
+                return false;
+            _known[facts.Silo] = facts;
+            awaited.Note(facts);
+            heartbeat.Plan.OnReport(facts.Silo, facts.Suspects, time.NowMs);
+        }
+
         if (facts.Suspensions is { } reported)
             membership.Learn(new Suspensions(reported.Version, [.. reported.Silos]), isStored: false);
+        if (facts.Draining || before?.Draining is true)
+            UpdateDraining();
+        if (facts.Revision != before?.Revision)
+            Interlocked.Increment(ref _changes);
+        return facts.ToLayout() != before?.ToLayout();
     }
-
-    private Task AnnounceAsync(string silo) => silos.AnnounceAsync(silo, there => there.NoteFactsAsync(Own), AnswerTime, LogNoAnswer);
 
     private void UpdateDraining()
     {
-        string[] draining = [.. membership.Current.Alive.Where(silo => Of(silo).Draining)];
-        if (!draining.SequenceEqual(Draining))
-            Volatile.Write(ref _draining, draining);
-    }
-
-    protected override async Task RunAsync(CancellationToken stopping)
-    {
-        using PeriodicTimer timer = new(AskPeriod, AlignedTime.Of(time));
-        do
-            await RefreshAsync();
-        while (await timer.WaitForNextTickAsync(stopping));
+        lock (_recording)
+        {
+            string[] draining = [.. membership.Current.Alive.Where(silo => Of(silo).Draining)];
+            if (!draining.SequenceEqual(Draining))
+                Volatile.Write(ref _draining, draining);
+        }
     }
 
     [LoggerMessage(EventId = 2114, Level = LogLevel.Debug, Message = "Failed to poll silo {Silo}: {Reason}; keeping its last known state")]

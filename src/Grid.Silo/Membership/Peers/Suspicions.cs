@@ -52,6 +52,9 @@ internal sealed partial class Suspicions(
     public bool IsWitness(string silo, long version) =>
         membership.Current.Suspensions.Version == version && heartbeat.SilenceMs(silo) >= limits.SuspendMs && WhyExempt(silo) is null;
 
+    /// <summary>Returns the silos for which this silo is a witness.</summary>
+    public string[] FindSilent(IEnumerable<string> silos, long version) => [.. silos.Where(silo => IsWitness(silo, version))];
+
     /// <summary>Returns whether this silo may write a vote against another silo, and logs the reason if not.</summary>
     public bool MayDeclareDead(string silo)
     {
@@ -134,11 +137,14 @@ internal sealed partial class Suspicions(
         if (contact.WasRefused)
             return null;
         long nowMs = time.NowMs;
+
+        // A witness may not have contacted the silo for a long time before it became a suspect.
+        long watchedMs = heartbeat.SilenceMs(silo) + (long)heartbeat.Period.TotalMilliseconds;
         Silence silence = new(
             OwnStallMs: (long)stalls.Longest(TimeSpan.FromMilliseconds(limits.SuspendMs)).TotalMilliseconds,
             ActiveForMs: nowMs - _joinedSinceMs.GetValueOrDefault(silo, nowMs),
             StallMs: siloFacts.Of(silo).StallMs,
-            SilentForMs: nowMs - contact.AnsweredAtMs);
+            SilentForMs: Math.Min(nowMs - contact.AnsweredAtMs, watchedMs));
         return WhyExempt(silence, options.Value);
     }
 

@@ -1,0 +1,47 @@
+using Grid.Silo.Contracts;
+
+namespace Grid.Silo.Copies;
+
+/// <summary>Reads the placement of this silo's shards and detects changes, so that the rebalance leader does not have to poll.</summary>
+/// <remarks>Thread-safe. Every read takes part, so a state that the leader has seen counts as a change even if it was brief.</remarks>
+internal sealed class LocalPlacement(CopyHost host)
+{
+    private readonly Lock _lock = new();
+    private SiloPlaces _last = new([]);
+    private long _revision;
+
+    /// <summary>Returns the placement. Takes the lock of each primary.</summary>
+    public SiloPlaces Read()
+    {
+        SiloPlaces current = CopyReports.Places(host);
+        lock (_lock)
+        {
+            if (!AreSame(current, _last))
+                _revision++;
+            _last = current;
+        }
+
+        return current;
+    }
+
+    /// <summary>Reads the placement and returns a number that increases with every change, except in the size of the data.</summary>
+    public long ReadRevision()
+    {
+        Read();
+        lock (_lock)
+            return _revision;
+    }
+
+    private static bool AreSame(SiloPlaces left, SiloPlaces right) =>
+        left.Spares.AsSpan().SequenceEqual(right.Spares)
+        && left.Primaries.Count == right.Primaries.Count
+        && left.Primaries.Zip(right.Primaries).All(static pair => AreSame(pair.First, pair.Second));
+
+    private static bool AreSame(PrimaryPlace left, PrimaryPlace right) =>
+        left.Shard == right.Shard
+        && left.Epoch == right.Epoch
+        && left.Pinned == right.Pinned
+        && left.InSync.SequenceEqual(right.InSync)
+        && left.Linked.SequenceEqual(right.Linked)
+        && (left.Wanted ?? []).SequenceEqual(right.Wanted ?? []);
+}
