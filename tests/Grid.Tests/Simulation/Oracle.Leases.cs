@@ -30,7 +30,7 @@ internal sealed partial class Oracle
     /// <summary>Checks that no primary of a lower epoch holds a usable lease when an epoch commits or replies.</summary>
     private void CheckLeases(long epoch, string what)
     {
-        foreach (SimSilo silo in world.Running)
+        foreach (SimSilo silo in world.HostsOf(shard))
         {
             Slot slot = silo.Slot(shard);
             if (slot.Primary is { } primary)

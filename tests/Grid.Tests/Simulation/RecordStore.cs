@@ -18,6 +18,9 @@ internal sealed class RecordStore
         _records = [.. Enumerable.Range(0, world.Plan.Shards).Select(shard => ShardRecord.Fresh(shard, world.Random.NextGuid(), world.Random.NextGuid()))];
     }
 
+    /// <summary>The number of reads and write attempts so far.</summary>
+    public long Operations { get; private set; }
+
     public ShardRecord Current(int shard) => _records[shard];
 
     /// <summary>Returns the writes that may still take effect. Called after every step, so the usual empty case is kept cheap.</summary>
@@ -35,6 +38,7 @@ internal sealed class RecordStore
 
     public void Read(SimSilo? from, int shard, Action<ShardRecord> done)
     {
+        Operations++;
         _world.After(Delay(), null, () =>
         {
             ShardRecord read = _records[shard];
@@ -55,6 +59,7 @@ internal sealed class RecordStore
         {
             if (known || !stillWanted())
                 return;
+            Operations++;
             Write write = new(record, expected);
             _inFlight.Add(write);
             long delay = _world.Chaos && _world.Random.Chance(_world.Plan.RecordSlow) ? _world.Random.Between(100, 1500) * 1000L : Delay();

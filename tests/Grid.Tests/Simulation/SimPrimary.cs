@@ -82,7 +82,10 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         {
             Core.ServeOnlyOwnKeys(_world.Plan.Shards, ShardHash.Shard, static () => KeyspaceRouting.Initial);
             Core.ConnectShards(new ShardMessages(this));
-            Core.Start(Silo.Working, Now);
+            if (Silo.Control is { } control)
+                control.Start(this);
+            else
+                Core.Start(Silo.Working, Now);
         });
         if (!Core.IsDown)
             Silo.Front.Shards.Add(Host);
@@ -93,7 +96,8 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     /// <summary>Ticks the primary, on a turn or, if it is steady, on the timer's thread. Only a turn has completed its effects.</summary>
     public void Tick()
     {
-        if (!_gone && !(_world.Random.Chance(0.3) && Host.TryInline(static (primary, owner, _) => primary.IsSteady && owner.RunTick(), this)))
+        bool triesInline = !_gone && Silo.Control is null && _world.Random.Chance(0.3);
+        if (!_gone && !(triesInline && Host.TryInline(static (primary, owner, _) => primary.IsSteady && owner.RunTick(), this)))
             AsTurn(TickOnTurn);
     }
 
@@ -140,7 +144,13 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     public void OnPersisted() => Host.Persisted();
 
     /// <summary>Requests a handover, as an operator or the balancer does.</summary>
-    public void HandOver(string silo) => Turn(() => Core.HandOver(silo, Now));
+    /// <returns>The reason for an immediate refusal, or null.</returns>
+    public string? HandOver(string silo)
+    {
+        string? obstacle = null;
+        Turn(() => obstacle = Core.HandOver(silo, Now));
+        return obstacle;
+    }
 
     /// <summary>Sets the desired placement of the replicas.</summary>
     public void Want(string[] silos) => Turn(() => Core.Want(silos, Now));
@@ -257,6 +267,12 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
 
     private bool RunTick()
     {
+        if (Silo.Control is { } control)
+        {
+            control.Tick(this);
+            return true;
+        }
+
         Core.OnMajorityAnswered(MajorityAtMs, Now);
         Core.Tick(Now);
         return true;

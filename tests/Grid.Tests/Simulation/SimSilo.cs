@@ -2,15 +2,14 @@ using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
-using Grid.Replication.Takeover;
-using Grid.Replication.Time;
 
 namespace Grid.Tests.Simulation;
 
 /// <summary>One incarnation of a silo, with its copies and the grains that own them.</summary>
 internal sealed class SimSilo
 {
-    private readonly Slot[] _slots;
+    private readonly Slot?[] _slotOfShard;
+    private readonly List<Slot> _slots = [];
     private readonly long _monotonicAheadMs;
     private readonly long _driftPpm;
     private readonly List<(long FromMs, int Ms)> _stalls = [];
@@ -20,8 +19,11 @@ internal sealed class SimSilo
         World = world;
         Index = index;
         Generation = generation;
-        Name = world.Plan.Broken.HasFlag(RuntimeBug.KeepsNameOfEmptiedCopy) ? $"s{index}" : $"s{index}#{generation}";
-        _slots = [.. Enumerable.Range(0, world.Plan.Shards).Select(shard => new Slot(this, shard))];
+        Name = world.ControlPlane?.NameOf(index, generation)
+            ?? (world.Plan.Broken.HasFlag(RuntimeBug.KeepsNameOfEmptiedCopy) ? $"s{index}" : $"s{index}#{generation}");
+        _slotOfShard = new Slot?[world.Plan.Shards];
+        for (int shard = 0; shard < world.Plan.Shards && world.ControlPlane is null; shard++)
+            AddSlot(shard);
         Scheduler = new SimScheduler(world, this);
         Front = new SimFront(this);
         Known = new SimSilo?[world.Plan.Shards];
@@ -43,7 +45,16 @@ internal sealed class SimSilo
         }
 
         world.After(world.Random.Below(50_000), this, Tick);
-        world.After(world.Random.Below(50_000), this, OnHandshake);
+        if (world.ControlPlane is null)
+        {
+            world.After(world.Random.Below(50_000), this, OnHandshake);
+            return;
+        }
+
+        // The control plane reads the scheduler's clock, and the primaries compare its times with theirs.
+        _monotonicAheadMs = (long)Scheduler.GetElapsedTime(0).TotalMilliseconds - world.NowMs;
+        _driftPpm = 0;
+        Control = world.ControlPlane.Create(this);
     }
 
     public World World { get; }
@@ -73,14 +84,17 @@ internal sealed class SimSilo
 
     public Places Places { get; }
 
-    /// <summary>Null in runs without suspensions.</summary>
+    /// <summary>The silo's part of the product's control plane, or null if the run models it.</summary>
+    public ISiloControl? Control { get; }
+
+    /// <summary>Null in runs without suspensions, and in those with the product's control plane.</summary>
     public SimSuspender? Suspender { get; }
 
     /// <summary>The silos that are suspended, as far as this silo knows.</summary>
-    public IReadOnlyCollection<string> Suspended => Suspender?.Known.Silos ?? [];
+    public IReadOnlyCollection<string> Suspended => Control?.Suspended ?? Suspender?.Known.Silos ?? [];
 
     /// <summary>The silos that primaries work with: alive and not suspended.</summary>
-    public HashSet<string> Working => Suspender is null ? Alive : [.. Alive.Except(Suspended)];
+    public HashSet<string> Working => Control is not null ? Active : Suspender is null ? Alive : [.. Alive.Except(Suspended)];
 
     /// <summary>The writer that persists the copies, or null if the silo has no disk.</summary>
     public DiskWriter? Disk { get; private set; }
@@ -141,9 +155,16 @@ internal sealed class SimSilo
     /// <summary>The location of each shard's primary, in this silo's view.</summary>
     public SimSilo?[] Known { get; }
 
-    public Slot Slot(int shard) => _slots[shard];
+    public Slot Slot(int shard) => _slotOfShard[shard] ?? AddSlot(shard);
 
     public IEnumerable<Slot> Slots => _slots;
+
+    /// <summary>Adopts the view of the product's control plane.</summary>
+    public void SetView(IEnumerable<string> alive, IEnumerable<string> active)
+    {
+        Alive = [.. alive];
+        Active = [.. active];
+    }
 
     public void LearnMembership()
     {
@@ -167,6 +188,15 @@ internal sealed class SimSilo
 
     /// <summary>Creates an empty copy, which is persistent if the silo has a disk.</summary>
     public ShardCopy MakeCopy(int shard, Guid id) => new(shard, new CopyName(Name, id), World.Pages) { Persisted = Disk is null ? -1 : 0 };
+
+    private Slot AddSlot(int shard)
+    {
+        Slot slot = new(this, shard);
+        _slots.Add(slot);
+        if (World.ControlPlane is not null && Up)
+            World.HostsOf(shard).Add(this);
+        return _slotOfShard[shard] = slot;
+    }
 
     /// <summary>Restores the copies from disk with their previous IDs, before the silo takes part in the cluster.</summary>
     private void BringBack(SimDisk disk)
@@ -223,147 +253,5 @@ internal sealed class SimSilo
         }
 
         World.After((45 + World.Random.Below(10)) * 1000L, this, Tick);
-    }
-}
-
-/// <summary>A silo's slot for one shard: the copy and its current owner.</summary>
-internal sealed class Slot(SimSilo silo, int shard)
-{
-    private bool _activating;
-    private int _ticks;
-
-    public SimSilo Silo { get; } = silo;
-
-    public int Shard { get; } = shard;
-
-    public ShardCopy? Copy { get; set; }
-
-    /// <summary>A copy that is being loaded, or that was created for a term that is not recorded yet.</summary>
-    public ShardCopy? Coming { get; set; }
-
-    public long LastAttach { get; set; }
-
-    public SimPrimary? Primary { get; set; }
-
-    public SimReplica? Replica { get; set; }
-
-    /// <summary>The last term on this copy that was handed over.</summary>
-    public SurrenderedReign? Surrendered { get; set; }
-
-    /// <summary>Activations that were lost from the directory and have not detected it yet.</summary>
-    public List<SimPrimary> Ghosts { get; } = [];
-
-    /// <summary>Replica grains that still receive items although their copy has another owner.</summary>
-    public List<SimReplica> GhostReplicas { get; } = [];
-
-    public void Activate()
-    {
-        if (_activating || Primary is not null)
-            return;
-        _activating = true;
-        new Takeover(this, () => _activating = false).Begin();
-    }
-
-    /// <summary>Handles the primary's request for a replica on this silo.</summary>
-    public void Follow(long epoch, long endedAttach)
-    {
-        Silo.World.Touch(Shard);
-        if (Primary is not null && !Silo.World.Plan.Broken.HasFlag(RuntimeBug.HidesHigherEpoch))
-            Copy?.Observe(epoch, 0);
-        if (Primary is not null || _activating)
-            return;
-        if (Replica is null)
-        {
-            Guid id = Silo.World.Plan.Broken.HasFlag(RuntimeBug.KeepsNameOfEmptiedCopy) ? new Guid(Shard, 0, 0, new byte[8]) : Silo.World.Random.NextGuid();
-            Copy ??= Silo.MakeCopy(Shard, id);
-            StartReplica();
-        }
-
-        Replica!.Follow(epoch, endedAttach);
-    }
-
-    /// <summary>
-    /// Removes the primary's activation from the directory. Calls go to a new activation while the old one keeps running.
-    /// </summary>
-    public void Orphan()
-    {
-        if (Primary is not { } lost)
-            return;
-        Primary = null;
-        Ghosts.Add(lost);
-        Silo.World.NoteCause(Silo, "an activation is lost");
-        Silo.World.After(Silo.World.Random.Between(50, 1500) * 1000L, Silo, () =>
-        {
-            if (Ghosts.Remove(lost))
-                lost.Dispose();
-        });
-    }
-
-    /// <summary>Detaches the replica from a copy that has a new owner. Its grain may keep receiving items for a while.</summary>
-    public void Retire()
-    {
-        if (Replica is not { } old)
-            return;
-        Replica = null;
-        GhostReplicas.Add(old);
-        Silo.World.After(Silo.World.Random.Below(300) * 1000L, Silo, () =>
-        {
-            if (GhostReplicas.Remove(old))
-                old.Vanish();
-        });
-    }
-
-    /// <summary>Signals that more of the copy is on disk, or that its disk has failed.</summary>
-    public void OnPersisted()
-    {
-        Primary?.OnPersisted();
-        foreach (SimPrimary ghost in Ghosts.ToArray())
-            ghost.OnPersisted();
-        Replica?.OnPersisted();
-    }
-
-    public void Tick()
-    {
-        bool isForResting = !Silo.World.Plan.CopiesRest || ++_ticks % (Ticks.RestMs / Ticks.EveryMs) == 0;
-        if (isForResting || Primary is not { Core.Rests: true })
-            Primary?.Tick();
-        else
-            Silo.World.Count("Rested");
-        if (isForResting || Replica is not { Core.Rests: true })
-            Replica?.Tick();
-        foreach (SimPrimary ghost in Ghosts.ToArray())
-            ghost.Tick();
-        foreach (SimReplica ghost in GhostReplicas)
-            ghost.Tick();
-    }
-
-    /// <summary>Delivers a stream item to the replicas in this slot.</summary>
-    public void OnItem(ReadOnlySpan<byte> item, bool isSnapshot)
-    {
-        Replica?.OnItem(item, isSnapshot);
-        foreach (SimReplica ghost in GhostReplicas)
-            ghost.OnItem(item, isSnapshot);
-    }
-
-    public void StartReplica()
-    {
-        if (Copy is not null)
-            Replica = new SimReplica(this, Copy, Copy.TakeOwnership());
-    }
-
-    /// <summary>Discards all state when the process ends.</summary>
-    public void Drop()
-    {
-        Primary?.Dispose();
-        Replica?.Vanish();
-        Ghosts.ForEach(ghost => ghost.Dispose());
-        GhostReplicas.ForEach(ghost => ghost.Vanish());
-        Ghosts.Clear();
-        GhostReplicas.Clear();
-        Primary = null;
-        Replica = null;
-        Copy?.Dispose();
-        Copy = null;
-        Coming = null;
     }
 }

@@ -19,7 +19,9 @@ internal sealed class Takeover(Slot slot, Action over)
 
     private void Poll(ShardRecord record)
     {
-        string[] alive = [.. slot.Silo.Working];
+        // A real silo polls only the in-sync set. The other runs poll every silo, which some mutants need.
+        IEnumerable<string> inSync = record.InSync.Select(static copy => copy.Silo);
+        string[] alive = [.. slot.Silo.Control is null ? slot.Silo.Working : inSync.Where(slot.Silo.Working.Contains)];
         int silent = alive.Length;
         foreach (SimSilo silo in alive.Select(_world.Find).OfType<SimSilo>())
         {

@@ -4,6 +4,7 @@ namespace Grid.Tests.Simulation;
 internal sealed partial class World
 {
     private readonly HashSet<(int From, int To)> _cut = [];
+    private readonly Dictionary<int, List<SimSilo>> _hosts = [];
 
     /// <summary>The minority side of a partition. The majority may declare these silos dead at any time.</summary>
     public HashSet<SimSilo> Doomed { get; } = [];
@@ -18,9 +19,14 @@ internal sealed partial class World
 
     public List<SimSilo> Running { get; } = [];
 
+    /// <summary>Returns the running silos that may have a copy of a shard. A large cluster is too slow to search after every step.</summary>
+    public List<SimSilo> HostsOf(int shard) => ControlPlane is null ? Running : _hosts.GetValueOrDefault(shard) ?? (_hosts[shard] = []);
+
     /// <summary>Returns the silo with this name, or null if it is not running.</summary>
     public SimSilo? Find(string name)
     {
+        if (ControlPlane is not null)
+            return ControlPlane.Find(name);
         foreach (SimSilo silo in Running)
         {
             if (silo.Name == name)
@@ -60,8 +66,12 @@ internal sealed partial class World
         silo.Stop();
         Zombies.Remove(silo);
         Running.Remove(silo);
-        for (int shard = 0; shard < Plan.Shards; shard++)
-            Touch(shard);
+        foreach (Slot slot in silo.Slots)
+        {
+            HostsOf(slot.Shard).Remove(silo);
+            Touch(slot.Shard);
+        }
+
         if (silo.DeclaredDead)
             return;
         After(Faults.Between(200, 1200) * 1000L, null, () => DeclareDead(silo));
@@ -217,6 +227,8 @@ internal sealed partial class World
     /// <summary>Delivers a membership change to each silo after its own delay.</summary>
     public void AnnounceMembership()
     {
+        if (ControlPlane is not null)
+            return;
         foreach (SimSilo silo in Running)
             After(Random.Between(0, 150) * 1000L, silo, silo.LearnMembership);
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
@@ -85,6 +86,12 @@ internal sealed partial class World
     /// <summary>The page pool, which consecutive runs on one thread share.</summary>
     public PagePool Pages { get; }
 
+    /// <summary>The product's control plane, or null if the run models it. Set it before the first silo joins.</summary>
+    public IControlPlane? ControlPlane { get; set; }
+
+    /// <summary>The activity to which the current step belongs. The events that the step schedules inherit it.</summary>
+    public string Cause { get; set; } = "";
+
     public RecordStore Store { get; }
 
     public SuspensionRecord Suspensions { get; }
@@ -142,7 +149,7 @@ internal sealed partial class World
     public void After(long delayUs, SimSilo? silo, Action action)
     {
         if (Environment.CurrentManagedThreadId == _thread)
-            _events.Enqueue(new Event(silo, action), (NowUs + Math.Max(delayUs, 0), _order++));
+            _events.Enqueue(new Event(silo, action, Cause), (NowUs + Math.Max(delayUs, 0), _order++));
         else
             _violation ??= new SimulationException($"Code runs on another thread, so seed {Seed} is not reproducible:\n{Environment.StackTrace}", NowMs);
     }
@@ -216,11 +223,14 @@ internal sealed partial class World
     {
         if (NowMs > Plan.EndMs && !IsInsideStep)
             throw new OperationCanceledException();
-        if (++Steps > StepsMax)
+        if (++Steps > StepsMax && ControlPlane is null)
             throw Violation($"Invariant 12: the run does not come to rest within {StepsMax} steps");
         try
         {
+            Cause = next.Cause;
+            long began = ControlPlane is null ? 0 : Stopwatch.GetTimestamp();
             next.Action();
+            ControlPlane?.OnStep(Cause, Stopwatch.GetElapsedTime(began));
             foreach (int shard in _touched)
                 Oracles[shard].Check();
         }
@@ -238,5 +248,5 @@ internal sealed partial class World
         .Select(static number => $"{{{number}}}")
         .First(tag => ShardHash.Shard(Encoding.UTF8.GetBytes(tag), Plan.Shards) == shard);
 
-    private readonly record struct Event(SimSilo? Silo, Action Action);
+    private readonly record struct Event(SimSilo? Silo, Action Action, string Cause);
 }
