@@ -33,6 +33,9 @@ internal sealed class HarnessClient : IAsyncDisposable
     public IGrainFactory Grains =>
         _host.Services.GetService<IGrainFactory>() ?? _host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>();
 
+    /// <summary>The application's Orleans client, which the clients of <see cref="ConnectAsync"/> have.</summary>
+    public IClusterClient Cluster => _host.Services.GetRequiredService<IClusterClient>();
+
     public IGridOperatorGrain Operator => Grains.GetGrain<IGridOperatorGrain>(0);
 
     /// <summary>Connects to a benchmark's cluster, with timeouts that are long enough for a saturated machine.</summary>

@@ -1,3 +1,4 @@
+using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Load;
 using Grid.Harness.Networks;
 
@@ -12,11 +13,12 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
         List<ChaosReport> reports = [];
         await using StreamWriter log = new(Path.Combine(options.Folder, "clients.log"), append: true);
         await using ChaosCluster cluster = await ChaosCluster.StartAsync(network, options, cancellation);
+        Action<IClientBuilder>? addStreams = options.Messages > 0 ? client => ChaosEvents.AddTo(client, options.MessageDurability) : null;
         List<HarnessClient> clients = [];
         try
         {
             for (int i = 0; i < options.Clients; i++)
-                clients.Add(await ChaosClient.ConnectAsync(network.Silos, log, cancellation));
+                clients.Add(await ChaosClient.ConnectAsync(network.Silos, log, cancellation, addStreams));
             await using HarnessClient observing = await ChaosClient.ConnectAsync(network.Silos, log, cancellation);
             while (reports.Count < options.Rounds.Count && (reports.Count == 0 || reports[^1].IsGood))
             {

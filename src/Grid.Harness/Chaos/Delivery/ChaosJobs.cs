@@ -50,7 +50,7 @@ internal static class ChaosJobs
         yield return new ClientProducer($"{prefix}-delayed", isOrdered: false, callers, jobs =>
             shared.EnqueueAsync(jobs[0], Delay).AsTask());
         yield return new ClientProducer($"{prefix}-transaction", isOrdered: false, callers, jobs =>
-            ChaosTransaction.RunAsync(grid, jobs[0], options.MessageDurability, transaction => shared.Enqueue(transaction, jobs[0])));
+            ChaosTransaction.RunAsync(grid, jobs[0], options.MessageDurability, tx => Task.FromResult(shared.Enqueue(tx, jobs[0]))));
     }
 
     private static string OrderedQueueOf(int silo) => string.Create(CultureInfo.InvariantCulture, $"chaos-ordered-{silo}");

@@ -10,7 +10,7 @@ internal static class ChaosTransaction
 
     private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(5);
 
-    public static Task RunAsync(IGrid grid, NumberedItem item, Durability durability, Action<IGridTransaction> send)
+    public static Task RunAsync(IGrid grid, NumberedItem item, Durability durability, Func<IGridTransaction, Task> send)
     {
         IKeyspace<string, long> sent = grid.GetKeyspace<string, long>(Keyspace);
         return grid.RunTransactionAsync(Write, new GridTransactionOptions { Durability = durability, Timeout = RetryTime }).AsTask();
@@ -18,8 +18,7 @@ internal static class ChaosTransaction
         Task Write(IGridTransaction transaction)
         {
             transaction.Set(sent, $"{item.Producer}:{item.Number % Keys}", item.Number);
-            send(transaction);
-            return Task.CompletedTask;
+            return send(transaction);
         }
     }
 }

@@ -25,6 +25,7 @@ internal sealed record ConsumerSettings(int Silo, Durability Durability, string 
     public void AddTo(ISiloBuilder silo)
     {
         silo.Services.AddSingleton(_ => new DeliveryLog(Folder));
+        ChaosEvents.AddTo(silo, Durability);
         ChaosJobs.AddWorkers(silo.Services, Silo, Durability);
     }
 

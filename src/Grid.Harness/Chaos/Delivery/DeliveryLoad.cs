@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Grid.Client;
 using Grid.Harness.Chaos.Load;
 using Grid.Histories;
 
@@ -22,7 +21,7 @@ internal sealed class DeliveryLoad : IAsyncDisposable
     {
         bool isEnabled = options.Messages > 0;
         _folder = ChaosCluster.DeliveriesOf(options);
-        _events = [];
+        _events = isEnabled ? [.. ChaosEvents.CreateProducers(clients, $"events-{round}", options, _callers)] : [];
         _jobs = isEnabled ? [.. ChaosJobs.CreateProducers(clients, $"jobs-{round}", options, _callers)] : [];
         Producer[] all = [.. _events, .. _jobs];
         _callers.Start(all.Length, options.Messages, unchecked(plan.Seed * 15_485_863), (caller, _) => all[caller].SendAsync());
@@ -57,7 +56,7 @@ internal sealed class DeliveryLoad : IAsyncDisposable
                 if (await CheckAsync() || isLast)
                     return null;
             }
-            catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
+            catch (Exception failure) when (ChaosEvents.IsOutage(failure))
             {
                 if (isLast)
                     return $"the state of an outbox cannot be read: {failure.Message}";

@@ -11,11 +11,14 @@ internal static class ChaosClient
     /// <param name="silos">The number of silos.</param>
     /// <param name="log">Receives the client's warnings.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    public static Task<HarnessClient> ConnectAsync(int silos, TextWriter log, CancellationToken cancellation) =>
+    /// <param name="extend">Adds further services to the client, or null.</param>
+    public static Task<HarnessClient> ConnectAsync(
+        int silos, TextWriter log, CancellationToken cancellation, Action<IClientBuilder>? extend = null) =>
         HarnessClient.ConnectAsync("grid-chaos", ChaosCluster.GatewaysOf(silos), client =>
         {
             client.Services.AddLogging(logging => logging.SetMinimumLevel(LogLevel.Warning).AddProvider(new WriterLog(log)));
             client.AddGridClient();
+            extend?.Invoke(client);
         }, cancellation);
 
     private sealed class WriterLog(TextWriter writer) : ILoggerProvider
