@@ -77,21 +77,7 @@ public sealed class ChaosRounds : IAsyncLifetime
         using TemporaryDirectory home = new();
         string file = Path.Combine(home.Sub("chaos"), "plan.json");
         await File.WriteAllTextAsync(file, JsonSerializer.Serialize(plan), TestContext.Current.CancellationToken);
-        await using ChildProcess chaos = ChildProcess.Start(GridBinary.Path, ["chaos", "--json", "--plan", file, .. Load], home.Sub("chaos"));
-        try
-        {
-            int exitCode = await chaos.ExitAsync(limit);
-            _outcome = new CommandOutcome(exitCode, chaos.Output, chaos.Errors);
-        }
-        finally
-        {
-            // Terminate instead of killing, so that the process cleans up.
-            if (!chaos.HasExited)
-            {
-                chaos.Terminate();
-                await chaos.ExitAsync(TimeSpan.FromMinutes(1));
-            }
-        }
+        _outcome = await ChaosProcess.RunAsync(home.Sub("chaos"), limit, ["--json", "--plan", file, .. Load]);
     }
 
     private static int Setting(string name, int standard) =>

@@ -16,21 +16,8 @@ public sealed class PartialPartitionTests
         if (await NetworkNamespace.FindProblemAsync() is { } problem)
             Assert.Skip($"This test needs network namespaces: {problem}.");
         using TemporaryDirectory home = new();
-        string[] arguments = "chaos --silos 3 --faults Bridge --count 2 --seconds 300 --seed 1 --rate 300 --keys 60 --shards 12".Split(' ');
-        await using ChildProcess chaos = ChildProcess.Start(GridBinary.Path, arguments, home.Sub("chaos"));
-        try
-        {
-            int exitCode = await chaos.ExitAsync(TimeSpan.FromMinutes(8));
-            new CommandOutcome(exitCode, chaos.Output, chaos.Errors).Expect(ExitCode.Done);
-        }
-        finally
-        {
-            // Terminate instead of killing, so that the process cleans up.
-            if (!chaos.HasExited)
-            {
-                chaos.Terminate();
-                await chaos.ExitAsync(TimeSpan.FromMinutes(1));
-            }
-        }
+        string[] arguments = "--silos 3 --faults Bridge --count 2 --seconds 300 --seed 1 --rate 300 --keys 60 --shards 12".Split(' ');
+        CommandOutcome outcome = await ChaosProcess.RunAsync(home.Sub("chaos"), TimeSpan.FromMinutes(8), arguments);
+        outcome.Expect(ExitCode.Done);
     }
 }

@@ -44,6 +44,7 @@ public sealed class PlanFileTests : IDisposable
     [InlineData("[{\"seconds\": 1e300}]", "round 0: seconds is ")]
     [InlineData("[{\"count\": -1}]", "round 0: count is -1; it must be positive, or 0 for no limit")]
     [InlineData("[{\"faults\": []}]", "round 0: faults is empty; specify any of Kill, ")]
+    [InlineData("[{\"faults\": [\"Rolling\"], \"overlap\": true}]", "round 0: Rolling cannot overlap with other faults")]
     public void An_invalid_plan_is_rejected_before_anything_starts(string json, string error)
     {
         CommandException refused = Assert.Throws<CommandException>(() => Read(json));
