@@ -72,7 +72,8 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
             if (await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation) is { } missing)
             {
                 throw new CommandException(
-                    ExitCode.No, $"the cluster did not recover within {RecoveryTimeout.TotalSeconds} s of restarting silo-{silo}: {missing}");
+                    ExitCode.No,
+                    $"the cluster did not recover within {RecoveryTimeout.TotalSeconds} s of restarting silo-{silo}: {missing}");
             }
         }
     }
