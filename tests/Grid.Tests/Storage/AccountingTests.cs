@@ -34,17 +34,16 @@ public sealed class AccountingTests
             threads: 1);
 
     [Theory]
-    [InlineData(32, 32, 84)]
-    [InlineData(1024, 1024, 1120)]
-    [InlineData(4096, 4096, 4450)]
-    [InlineData(50, 2000, 1240)]
-    public void A_shard_of_a_few_megabytes_wastes_little_memory(int minValueBytes, int maxValueBytes, int maxBytesPerEntry)
+    [InlineData(47_619, 32, 32, 84)]
+    [InlineData(3571, 1024, 1024, 1120)]
+    [InlineData(898, 4096, 4096, 4450)]
+    [InlineData(3333, 50, 2000, 1240)]
+    public void A_shard_of_a_few_megabytes_wastes_little_memory(int entries, int minValueBytes, int maxValueBytes, int maxBytesPerEntry)
     {
         var random = new Random(1);
         using var store = new ShardStore(new PagePool());
         Keyspace keyspace = store.GetOrCreate(0, "default");
         byte[] value = new byte[maxValueBytes];
-        int entries = 4_000_000 / maxBytesPerEntry;
         for (int i = 1; i <= entries; i++)
         {
             byte[] key = Encoding.ASCII.GetBytes($"key:{i:D12}");
