@@ -10,7 +10,7 @@ namespace Grid.Client.Hosting;
 /// Waits for the cluster to be ready before the application's services start, because they may use the grid. Applies only when Grid owns
 /// the Orleans client.
 /// </summary>
-internal sealed class ClientStart(IServiceProvider services, IOptions<GridClientOptions> options) : IHostedLifecycleService
+internal sealed class ClientStart(IServiceProvider host) : IHostedLifecycleService
 {
     /// <summary>Returns whether the application has configured neither an Orleans client nor a silo.</summary>
     public static bool NeedsOwnClient(IServiceProvider services) => services.GetService<IGridTransport>() is null && services.GetService<IGrainFactory>() is null;
@@ -18,10 +18,11 @@ internal sealed class ClientStart(IServiceProvider services, IOptions<GridClient
     /// <exception cref="GridException">No silo responded in time, or the silo belongs to another cluster.</exception>
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
+        IServiceProvider services = host.GetService<SeparateClient>()?.Services ?? host;
         if (!NeedsOwnClient(services))
             return;
         OwnClient client = services.GetRequiredService<OwnClient>();
-        TimeSpan timeout = options.Value.ConnectTimeout;
+        TimeSpan timeout = services.GetRequiredService<IOptions<GridClientOptions>>().Value.ConnectTimeout;
         long began = Stopwatch.GetTimestamp();
         Task connected = client.ConnectAsync();
         try
@@ -34,7 +35,7 @@ internal sealed class ClientStart(IServiceProvider services, IOptions<GridClient
         }
 
         TimeSpan rest = timeout - Stopwatch.GetElapsedTime(began);
-        await services.GetRequiredService<IGrid>().WaitUntilReadyAsync(rest > ShortestWait ? rest : ShortestWait, cancellationToken).ConfigureAwait(false);
+        await host.GetRequiredService<IGrid>().WaitUntilReadyAsync(rest > ShortestWait ? rest : ShortestWait, cancellationToken).ConfigureAwait(false);
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
