@@ -15,7 +15,7 @@ public static class DurableStreamsHostingExtensions
 {
     /// <summary>
     /// Adds a durable, rewindable stream provider to a silo. Call this method on every silo that publishes or subscribes. The host must
-    /// also provide <see cref="IGrid"/>, with <c>AddGrid()</c> or <c>AddGridClient()</c>.
+    /// also provide <see cref="IGrid"/>, with <c>AddGrid()</c> or <c>AddSeparateGridClient()</c>.
     /// </summary>
     /// <param name="builder">The silo builder.</param>
     /// <param name="name">

@@ -69,7 +69,8 @@ internal sealed class Subscriber(
             PartitionStore partition = await OpenAsync(subscription.Stream, position);
             return await partition.Subscriptions.ExistsAsync(subscription)
                 ? await partition.Subscriptions.RewindAsync(subscription, start)
-                : throw new InvalidOperationException($"Subscription {subscription.Id} to stream {subscription.Stream} has ended. Subscribe again.");
+                : throw new InvalidOperationException(
+                    $"Subscription {subscription.Id} to stream {subscription.Stream} has ended. Subscribe again.");
         });
     }
 

@@ -28,7 +28,7 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
     private (long Delivery, DeliveryResult Result)? _lastFailure;
 
     public static DeliveryResult NoObserver => DeliveryResult.Fail(
-        "The consumer has no observer for its subscription. Resume the subscription in OnActivateAsync, or implement IStreamSubscriptionObserver.");
+        "The consumer has no observer for its subscription. Resume it in OnActivateAsync, or implement IStreamSubscriptionObserver.");
 
     public bool IsAttached
     {
@@ -38,6 +38,8 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
                 return _observer is not null || !_moving.IsCompleted;
         }
     }
+
+    private GrainId ConsumerName => grain?.GrainId ?? GrainId.Create("client", context.Name);
 
     /// <summary>Replaces the observer, or removes it. The subscription keeps its position.</summary>
     public void SetObserver(EventObserver? observer)
@@ -108,8 +110,6 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
             context.Logger.ErrorHandlerFailed(failure, ConsumerName, stream);
         }
     }
-
-    private GrainId ConsumerName => grain?.GrainId ?? GrainId.Create("client", context.Name);
 
     private async Task<DeliveryResult> HandleAsync(EventDelivery delivery)
     {

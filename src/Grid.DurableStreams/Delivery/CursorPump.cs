@@ -203,7 +203,8 @@ internal sealed class CursorPump(
         }
 
         context.Telemetry.OnRetried();
-        await WaitAsync(work, GridBackoff.GetDelay(_attempts, options.RetryDelay, options.MaxRetryDelay), context.Time, token).ConfigureAwait(false);
+        TimeSpan delay = GridBackoff.GetDelay(_attempts, options.RetryDelay, options.MaxRetryDelay);
+        await WaitAsync(work, delay, context.Time, token).ConfigureAwait(false);
     }
 
     /// <summary>Returns false if there are too many dead letters, or if the subscription has ended and its cursor is about to.</summary>

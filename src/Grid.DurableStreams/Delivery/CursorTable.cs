@@ -224,7 +224,7 @@ internal sealed class CursorTable
     private long OldestMsOf(Cursor cursor) =>
         Math.Max((long)cursor.First.Milliseconds, _segments.Retained is [var first, ..] ? first.FirstMs : 0);
 
-    /// <summary>Returns the highest entry that leaves few enough cursors behind. It never decreases, because the log is trimmed up to it.</summary>
+    /// <summary>Returns the highest entry with few enough cursors behind it. It never decreases, because trimming follows it.</summary>
     private StreamEntryId ChooseWatermark(Cursor[] sorted)
     {
         if (sorted.Length <= MaxStoredCursors)

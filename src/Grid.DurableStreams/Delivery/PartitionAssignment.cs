@@ -15,7 +15,8 @@ internal static class PartitionAssignment
         string[] owners = new string[partitions];
         for (int partition = 0; partition < partitions; partition++)
         {
-            string owner = silos.Where(silo => shares[silo] < limit).MaxBy(silo => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(silo), partition))!;
+            string owner = silos.Where(silo => shares[silo] < limit)
+                .MaxBy(silo => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(silo), partition))!;
             shares[owner]++;
             owners[partition] = owner;
         }

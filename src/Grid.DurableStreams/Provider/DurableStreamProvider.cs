@@ -87,6 +87,6 @@ internal sealed class DurableStreamProvider : IStreamProvider, IStreamSubscripti
 
     private static IGrid GridOf(IServiceProvider services, string name, bool isSilo) => isSilo
         ? services.GetService<IGrid>()
-            ?? throw new OrleansConfigurationException($"Durable streams '{name}' need a grid. Call AddGrid() or AddGridClient() on the host.")
+            ?? throw new OrleansConfigurationException($"Durable streams '{name}' need a grid. Call AddGrid() or AddSeparateGridClient().")
         : services.GetRequiredService<IClusterClient>().GetGrid();
 }

@@ -52,6 +52,7 @@ internal sealed class StreamJsonConverter(IServiceProvider services) : JsonConve
         }
 
         StreamId stream = json[StreamIdName]?.ToObject<StreamId>() ?? throw new JsonSerializationException("A stored stream has no ID.");
-        return Activator.CreateInstance(typeof(DurableStream<>).MakeGenericType(objectType.GenericTypeArguments), name, stream, services, provider);
+        Type type = typeof(DurableStream<>).MakeGenericType(objectType.GenericTypeArguments);
+        return Activator.CreateInstance(type, name, stream, services, provider);
     }
 }

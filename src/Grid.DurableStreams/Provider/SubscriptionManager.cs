@@ -36,6 +36,6 @@ internal sealed class SubscriptionManager(Subscriber subscriber, string provider
     private void CheckProvider(string streamProviderName)
     {
         if (streamProviderName != provider)
-            throw new ArgumentException($"This manager belongs to provider '{provider}', not '{streamProviderName}'.", nameof(streamProviderName));
+            throw new ArgumentException($"This manager belongs to provider '{provider}'.", nameof(streamProviderName));
     }
 }

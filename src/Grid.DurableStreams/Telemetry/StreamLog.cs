@@ -7,7 +7,7 @@ internal static partial class StreamLog
     [LoggerMessage(EventId = 6500, Level = LogLevel.Warning, Message = "Durable streams {Provider} failed to {Step}; retrying.")]
     public static partial void StepFailed(this ILogger logger, Exception error, string provider, string step);
 
-    [LoggerMessage(EventId = 6501, Level = LogLevel.Debug, Message = "This silo now delivers partition {Partition} of durable streams {Provider}.")]
+    [LoggerMessage(EventId = 6501, Level = LogLevel.Debug, Message = "Claimed partition {Partition} of durable streams {Provider}.")]
     public static partial void PartitionClaimed(this ILogger logger, int partition, string provider);
 
     [LoggerMessage(

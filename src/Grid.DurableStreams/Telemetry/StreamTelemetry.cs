@@ -31,6 +31,8 @@ internal sealed class StreamTelemetry
         _deliveries = meter.CreateCounter<long>("grid.durable_stream.deliveries", "{event}", "Outcomes of events for subscriptions.");
     }
 
+    public static bool IsTracing => Source.HasListeners();
+
     public static void SetError(Activity? span, Exception error) =>
         span?.SetStatus(ActivityStatusCode.Error).SetTag("error.type", error.GetType().FullName);
 
@@ -46,8 +48,6 @@ internal sealed class StreamTelemetry
             : Source.StartActivity(_processName, ActivityKind.Consumer, default(ActivityContext), _spanTags, producers.Select(LinkTo));
         return span?.SetTag("grid.stream", stream.ToString());
     }
-
-    public static bool IsTracing => Source.HasListeners();
 
     public void OnPublished(int events) => _published.Add(events, _provider);
 

@@ -1,0 +1,138 @@
+using Grid.Client;
+using Grid.DurableStreams;
+using Grid.DurableStreams.Delivery;
+using Grid.DurableStreams.Storage;
+using Xunit;
+
+namespace Grid.Cluster.Tests.DurableStreams;
+
+/// <summary>Runs the table against a model of the log, with random deliveries, checkpoints, trimming and crashes.</summary>
+public sealed class CursorTableTests
+{
+    [Theory]
+    [InlineData(5)]
+    [InlineData(4 * CursorTable.MaxStoredCursors)]
+    public void Every_event_is_delivered_in_order_and_none_is_trimmed_before(int streams)
+    {
+        for (int seed = 0; seed < 4; seed++)
+            new Simulation(streams, new Random(seed)).Run();
+    }
+
+    [Fact]
+    public void Partitions_are_spread_evenly_whatever_the_order_of_the_silos()
+    {
+        string[] silos = ["a", "b", "c"];
+        string[] owners = PartitionAssignment.Compute(silos, 16);
+        Assert.Equal(owners, PartitionAssignment.Compute(["c", "a", "b"], 16));
+        Assert.All(silos, silo => Assert.InRange(owners.Count(owner => owner == silo), 4, 6));
+    }
+
+    private sealed class Simulation(int streams, Random random)
+    {
+        private static readonly DurableStreamOptions Options = new() { RetentionBytes = 0, MaxBacklogBytes = 1024 };
+
+        private readonly List<(StreamEntryId Id, LogEntry Entry)> _log = [];
+        private readonly List<Cursor> _running = [];
+        private readonly Dictionary<StreamId, Queue<EventPosition>> _undelivered = [];
+        private readonly Subscription[] _subscriptions = [.. Enumerable.Range(0, streams)
+            .Select(static key => new Subscription(Guid.NewGuid(), StreamId.Create("n", key), GrainId.Create("t", "k")))];
+
+        private CursorTable _table = null!;
+        private byte[] _stored = new Checkpoint().Encode();
+        private ulong _appended;
+
+        public void Run()
+        {
+            Recover();
+            for (int step = 0; step < 600; step++)
+            {
+                Action action = random.Next(20) switch { < 6 => Append, < 12 => Read, < 17 => Deliver, < 19 => Save, _ => Recover };
+                action();
+            }
+
+            while (_running.Count > 0 || _log.Exists(stored => stored.Id > _table.ReadThrough))
+            {
+                Read();
+                Deliver();
+            }
+
+            Save();
+            Assert.All(_undelivered.Values, Assert.Empty);
+            Assert.Empty(_log);
+            Assert.Equal((long)_appended * 100, Checkpoint.Decode(new(true, _stored)).Read.Bytes);
+        }
+
+        private void Append()
+        {
+            for (int i = 0; i < 10; i++, _appended++)
+            {
+                StreamEntryId id = new(1 + (_appended / 3), _appended % 3);
+                StreamId stream = _subscriptions[random.Next(streams)].Stream;
+                LogEntry entry = new(LogEntryKind.Events, stream) { Events = new ReadOnlyMemory<byte>[random.Next(1, 4)] };
+                _log.Add((id, entry));
+                _undelivered.TryAdd(stream, new Queue<EventPosition>());
+                for (int index = 0; index < entry.Events.Length; index++)
+                    _undelivered[stream].Enqueue(EventPosition.At(id, index));
+            }
+        }
+
+        private void Read()
+        {
+            foreach ((StreamEntryId id, LogEntry entry) in _log.Where(stored => stored.Id > _table.ReadThrough).Take(200))
+                _table.Apply(id, entry, 100, []);
+            while (_table.TakeNewCursor() is { } cursor)
+                _running.Add(cursor);
+        }
+
+        private void Deliver()
+        {
+            for (int i = 0; i < 20 && _running.Count > 0; i++)
+            {
+                Cursor cursor = _running[random.Next(_running.Count)];
+                CursorWork? work = _table.TakeWork(cursor);
+                if (work is null)
+                    _running.Remove(cursor);
+                else if (work.ScanThrough is { } last)
+                    Scan(cursor, work, last);
+                else
+                    DeliverOne(cursor, work);
+            }
+        }
+
+        private void Scan(Cursor cursor, CursorWork work, StreamEntryId last)
+        {
+            Assert.True(_log[0].Id <= work.Next.Entry, "A needed entry has been trimmed.");
+            List<QueuedEntry> found = [.. _log
+                .Where(stored => stored.Entry.Stream == cursor.Subscription.Stream && stored.Id >= work.Next.Entry && stored.Id <= last)
+                .Select(static stored => new QueuedEntry(stored.Id, stored.Entry.Events.Length, 100, null))];
+            _table.CompleteScan(cursor, work, new ScanResult(found, HasGap: false));
+        }
+
+        private void DeliverOne(Cursor cursor, CursorWork work)
+        {
+            StreamEntryId head = work.Entries[0].Id;
+            Assert.True(_log[0].Id <= head, "An undelivered entry has been trimmed.");
+            EventPosition position = head == work.Next.Entry ? work.Next : EventPosition.At(head);
+            Queue<EventPosition> undelivered = _undelivered[cursor.Subscription.Stream];
+            if (undelivered.TryPeek(out EventPosition due) && position >= due)
+                Assert.Equal(undelivered.Dequeue(), position);
+            _table.Advance(cursor, work, position.Next());
+        }
+
+        private void Save()
+        {
+            (Checkpoint checkpoint, _) = _table.CreateCheckpoint(DateTimeOffset.UnixEpoch);
+            Assert.InRange(checkpoint.Cursors.Length, 0, CursorTable.MaxStoredCursors);
+            _stored = checkpoint.Encode();
+            _log.RemoveAll(stored => stored.Id <= checkpoint.Trimmed.Entry);
+        }
+
+        private void Recover()
+        {
+            _running.Clear();
+            _table = new CursorTable(Options, Checkpoint.Decode(new(true, _stored)), _subscriptions);
+            while (_table.TakeNewCursor() is { } cursor)
+                _running.Add(cursor);
+        }
+    }
+}

@@ -1,0 +1,125 @@
+using Grid.Client;
+using Grid.DurableStreams;
+using Grid.OrleansProviders;
+using Grid.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using Orleans.Configuration;
+using Orleans.Streams;
+using Orleans.TestingHost;
+using Xunit;
+
+namespace Grid.Cluster.Tests.DurableStreams;
+
+/// <summary>An Orleans cluster and its client, whose streams are in an in-process grid with a fake clock.</summary>
+public sealed class StreamApp : IAsyncLifetime
+{
+    /// <summary>A provider with one partition, so that all its streams could delay each other.</summary>
+    public const string Events = "events";
+
+    /// <summary>A provider with small limits and no dead letters.</summary>
+    public const string Small = "small";
+
+    public const int MaxAttempts = 3;
+
+    public StreamApp() => Grid = new InProcessGrid(Time, configureClient: static client => client.Timeout = Until.Limit);
+
+    public FakeTimeProvider Time { get; } = new();
+
+    public InProcessGrid Grid { get; }
+
+    public Probes Probes { get; } = new();
+
+    public InProcessTestCluster Cluster { get; private set; } = null!;
+
+    public DurableStreamAdmin Admin => Grid.GetDurableStreamAdmin(Events);
+
+    public static string NewKey() => Guid.NewGuid().ToString("N");
+
+    public async ValueTask InitializeAsync() => await StartAsync(partitions: 1);
+
+    public async Task StartAsync(int partitions)
+    {
+        InProcessTestClusterBuilder builder = new(1);
+        builder.Options.ConfigureFileLogging = false;
+        builder.ConfigureHost(host => host.Services.AddSingleton<IGrid>(Grid).AddSingleton(Probes));
+        builder.ConfigureSilo((_, silo) => silo
+            .Configure<SiloMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
+            .AddGridGrainStorageAsDefault()
+            .AddGridDurableStreams(Events, ConfigureEvents)
+            .AddStreamFilter<MultipleFilter>(Events)
+            .AddGridDurableStreams(Small, ConfigureSmall));
+        builder.ConfigureClient(client => client
+            .Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
+            .AddGridDurableStreams(Events, ConfigureEvents)
+            .AddGridDurableStreams(Small, ConfigureSmall));
+        Cluster = builder.Build();
+        await Cluster.DeployAsync();
+
+        void ConfigureEvents(DurableStreamOptions options)
+        {
+            options.PartitionCount = partitions;
+            options.MaxAttempts = MaxAttempts;
+        }
+
+        static void ConfigureSmall(DurableStreamOptions options)
+        {
+            options.PartitionCount = 1;
+            options.Durability = Durability.Persisted;
+            options.MaxAttempts = 1;
+            options.MaxDeadLetters = 0;
+            options.RetentionTime = TimeSpan.FromHours(1);
+            options.RetentionBytes = 1000;
+            options.MaxBacklogBytes = 4000;
+        }
+    }
+
+    /// <summary>Returns the client's reference to a stream that has no implicit subscribers.</summary>
+    public IAsyncStream<int> NewStream(string provider = Events) =>
+        Cluster.Client.GetStreamProvider(provider).GetStream<int>("durable-explicit", NewKey());
+
+    /// <summary>Returns a stream of a <see cref="ListenerGrain"/>, and its probe.</summary>
+    public (IAsyncStream<int> Stream, Probe Probe) NewListener(string provider = Events)
+    {
+        string key = NewKey();
+        return (Cluster.Client.GetStreamProvider(provider).GetStream<int>(ListenerGrain.Namespace, key), Probes[key]);
+    }
+
+    public (ISubscriberGrain Grain, Probe Probe) NewSubscriber()
+    {
+        string key = NewKey();
+        return (Cluster.Client.GetGrain<ISubscriberGrain>(key), Probes[key]);
+    }
+
+    /// <summary>Advances the clock past every retry delay until a condition holds.</summary>
+    public Task RetryUntilAsync(string what, Func<bool> condition) => Until.TrueAsync(what, () =>
+    {
+        Time.Advance(TimeSpan.FromSeconds(1));
+        return condition();
+    });
+
+    public Task UntilStatusAsync(string provider, Func<DurableStreamStatus, bool> condition)
+    {
+        DurableStreamStatus status = default;
+        return Until.AnswersAsync(
+            "the status is as expected",
+            async () => condition(status = await Grid.GetDurableStreamAdmin(provider).GetStatusAsync()),
+            () => status.ToString());
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Cluster.DisposeAsync();
+        await Grid.DisposeAsync();
+
+        // AddGrid() looks for a test cluster on the call stack, so the next test must not run as its continuation.
+        await Task.Yield();
+    }
+}
+
+/// <summary>The tests that share the application. They run sequentially, because they advance its clock.</summary>
+[CollectionDefinition(Name)]
+public sealed class SharedStreamApp : ICollectionFixture<StreamApp>
+{
+    public const string Name = "Durable streams";
+}
