@@ -15,6 +15,7 @@ public static class GridStreamsHostingExtensions
     /// Adds a stream provider that delivers items directly from the producing silo to grains with implicit subscriptions. Delivery is
     /// ordered, applies backpressure and uses no storage. Use the same name on every silo.
     /// </summary>
+    /// <remarks>Queued items are lost with their silo. For stored events, use <c>AddGridDurableStreams</c> of Grid.DurableStreams.</remarks>
     /// <param name="builder">The silo.</param>
     /// <param name="name">The provider's name, for <c>GetStreamProvider</c> and for <see cref="IGridStreamControl"/>.</param>
     /// <param name="configure">Configures the <see cref="GridStreamOptions"/>, which are validated when the silo starts.</param>
