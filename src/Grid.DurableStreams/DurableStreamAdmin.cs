@@ -79,7 +79,8 @@ public sealed class DurableStreamAdmin
 
         async Task<bool> ReplayAsync(IGridTransaction transaction)
         {
-            if (await transaction.Enlist(_store.DeadLetters).RangeAsync(id, id).ConfigureAwait(false) is not [var entry])
+            GridStream<byte[]> enlisted = transaction.Enlist(_store.DeadLetters);
+            if (await enlisted.RangeAsync(id, id, cancellationToken: cancellationToken).ConfigureAwait(false) is not [var entry])
                 return false;
             var letter = StoredDeadLetter.Decode(entry.Value);
             Subscription subscription = letter.Subscription;

@@ -67,7 +67,7 @@ internal sealed class GridGrainStorage(
 
         async Task WriteAsync(IGridTransaction transaction)
         {
-            if (await transaction.Enlist(entry).GetVersionAsync() != expected)
+            if (await transaction.Enlist(entry).GetVersionAsync(default, cancellationToken) != expected)
                 throw Conflict(stateName, grainId, grainState.ETag);
             await body(transaction);
             transaction.Set(typedStates, key, state);
