@@ -111,7 +111,7 @@ public static class GridSiloExtensions
         services.AddSingleton<SiloRole>();
         services.AddSingleton<AwaitedSilos>();
         services.AddLoop<SiloFactsCache>();
-        services.AddSingleton<ISiloVersions>(static sp => sp.GetRequiredService<SiloFactsCache>());
+        services.AddSingleton<ISiloReports>(static sp => sp.GetRequiredService<SiloFactsCache>());
         services.AddSingleton<HandOvers>();
         services.AddLoop<Rebalancer>();
         services.AddSingleton<Drainer>();

@@ -2,6 +2,7 @@ using BenchmarkDotNet.Running;
 using Grid.Benchmarks.Caches;
 using Grid.Benchmarks.Disk;
 using Grid.Benchmarks.Grains;
+using Grid.Benchmarks.Jobs;
 using Grid.Benchmarks.Registers;
 using Grid.Benchmarks.Replication;
 
@@ -9,6 +10,8 @@ if (args is [SessionCost.CommandName])
     SessionCost.Run();
 else if (args is [PlannerCost.CommandName])
     PlannerCost.Run();
+else if (args is [IdleCalls.CommandName, .. string[] size])
+    await IdleCalls.RunAsync(size);
 else if (args is [RecordCost.CommandName])
     await RecordCost.RunAsync();
 else if (args is [JournalCost.CommandName, .. string[] folder])
@@ -17,6 +20,8 @@ else if (args is [CacheCost.CommandName, .. string[] part])
     await CacheCost.RunAsync(part);
 else if (args is [NearCacheCost.CommandName])
     await NearCacheCost.RunAsync();
+else if (args is [JobThroughput.CommandName, .. string[] jobArguments])
+    await JobThroughput.RunAsync(jobArguments);
 else if (args is [HitRates.CommandName])
     await HitRates.RunAsync();
 else if (args is [GrainCallCost.CommandName])

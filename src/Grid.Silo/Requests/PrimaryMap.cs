@@ -19,7 +19,7 @@ internal sealed partial class PrimaryMap(
     SiloTransport transport,
     IGridSiloServiceClient silos,
     SiloMembership membership,
-    ISiloVersions reports,
+    ISiloReports reports,
     IOptions<GridOptions> options,
     TimeProvider time,
     ILogger<PrimaryMap> logger) : SiloLoop

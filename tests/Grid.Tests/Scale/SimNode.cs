@@ -221,7 +221,7 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns
         services.AddSingleton(new EventRing(Silo.Name, time));
         services.AddSingleton(SilenceLimits.Of(_cluster.Options, new ClusterMembershipOptions()));
         services.AddSingleton(NamedCalls.Of<ILocalShards>(NotSimulated)).AddSingleton(NamedCalls.Of<ISiloConnections>(NotSimulated));
-        services.AddSingleton<ISiloVersions>(static provider => provider.GetRequiredService<SiloFactsCache>());
+        services.AddSingleton<ISiloReports>(static provider => provider.GetRequiredService<SiloFactsCache>());
         services.AddSingleton(_ => new DiskRecording(Get<CopyHost>(), writer: null!, Get<CopyDisk>(), time));
         services.AddSingleton<IMembershipTable>(_ => new LiveVoteFilter(
             table,

@@ -35,7 +35,7 @@ internal sealed partial class Oracle(World world, int shard)
 
     public void Check()
     {
-        foreach (SimSilo silo in world.Running)
+        foreach (SimSilo silo in world.HostsOf(shard))
         {
             Slot slot = silo.Slot(shard);
             foreach (SimPrimary ghost in slot.Ghosts)

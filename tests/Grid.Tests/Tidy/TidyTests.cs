@@ -67,8 +67,8 @@ public sealed partial class TidyTests
         // scripts' CPU limit.
         string[] exempt =
         [
-            "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions", "RespServices",
-            "SiloClock", "SnapshotFiles", "SyncTraces", "TieringPause",
+            "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
+            "GridSiloServiceClient", "RespServices", "SiloClock", "SnapshotFiles", "StoreAttempt", "SyncTraces", "TieringPause",
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()

@@ -32,7 +32,7 @@ internal sealed partial class SiloFactsCache(
     CopyDisk disk,
     IOptions<GridZoneOptions> zone,
     ILogger<SiloFactsCache> logger,
-    TimeProvider time) : SiloLoop, ISiloVersions
+    TimeProvider time) : SiloLoop, ISiloReports
 {
     private static readonly TimeSpan AskPeriod = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SendPeriod = TimeSpan.FromMilliseconds(AlignedTime.BeatMs);

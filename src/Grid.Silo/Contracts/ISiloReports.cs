@@ -1,7 +1,7 @@
 namespace Grid.Silo.Contracts;
 
 /// <summary>Provides what the other silos have reported about themselves.</summary>
-internal interface ISiloVersions
+internal interface ISiloReports
 {
     /// <summary>A number that increases whenever a silo reports a change.</summary>
     long Changes { get; }
