@@ -83,7 +83,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         bool isComplete = unavailable == 0 && !plan.MustLose;
         if (await consumers.FinishAsync(clients[0].Grid, isComplete ? ReadTries : 1) is > 0 and var unknown && isComplete)
             problem ??= $"the queues of {unknown} consumers cannot be read although every shard has a primary";
-        string? undecided = await messages.FinishAsync(waits: unavailable == 0, cancellation);
+        string? undecided = await messages.FinishAsync(cancellation);
         problem ??= undecided;
         if (flood is not null)
             await flood.ReadAllAsync(clients[0], FloodKeyspace, cancellation);

@@ -28,7 +28,8 @@ internal static class ChaosEvents
         client.AddGridDurableStreams(Provider, options => Configure(options, durability));
 
     /// <summary>Returns whether a grain call has failed because of a fault.</summary>
-    public static bool IsOutage(Exception failure) => failure is GridException or OrleansException or TimeoutException;
+    public static bool IsOutage(Exception failure) =>
+        failure is GridException or OrleansException or TimeoutException or OperationCanceledException;
 
     /// <summary>Returns the producers of a round, whose names start with <paramref name="prefix"/>. Each has its own stream.</summary>
     public static IEnumerable<Producer> CreateProducers(

@@ -39,18 +39,16 @@ internal sealed class DeliveryLoad : IAsyncDisposable
     /// <returns>Null, or a description of hung calls.</returns>
     public Task<string?> StopAsync() => _callers.StopAsync("sending an event or job");
 
-    /// <summary>Checks the deliveries after the producers have stopped.</summary>
-    /// <param name="waits">Whether to wait for missing items, which is useless if a shard is unavailable.</param>
-    /// <param name="cancellation">Cancels the wait.</param>
+    /// <summary>Waits for the consumers to catch up after the producers have stopped, and checks the deliveries.</summary>
     /// <returns>Null, or the reason why the deliveries could not be checked.</returns>
-    public async Task<string?> FinishAsync(bool waits, CancellationToken cancellation)
+    public async Task<string?> FinishAsync(CancellationToken cancellation)
     {
         if (_jobs.Length == 0)
             return null;
         long began = Stopwatch.GetTimestamp();
         while (true)
         {
-            bool isLast = !waits || Stopwatch.GetElapsedTime(began) > CatchUpTimeout;
+            bool isLast = Stopwatch.GetElapsedTime(began) > CatchUpTimeout;
             try
             {
                 if (await CheckAsync() || isLast)

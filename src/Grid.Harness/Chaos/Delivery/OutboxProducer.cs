@@ -20,7 +20,7 @@ internal sealed class OutboxProducer(string name, IGrainFactory grains) : Produc
         {
             Record(await Outbox.PublishNextAsync().WaitAsync(ChaosEvents.GrainCallTimeout).ConfigureAwait(false), HistoryOutcome.Done);
         }
-        catch (Exception failure) when (ChaosEvents.IsOutage(failure) || failure is OperationCanceledException)
+        catch (Exception failure) when (ChaosEvents.IsOutage(failure))
         {
             // No event has the number 0. This only counts the call.
             Record(number: 0, HistoryOutcome.Unknown);
