@@ -8,7 +8,9 @@ using Orleans.Providers;
 
 namespace Grid.Journaling;
 
-/// <summary>Stores Orleans' journals and durable jobs in the grid. The host must call <c>AddGrid()</c> or <c>AddGridClient()</c>.</summary>
+/// <summary>
+/// Stores Orleans' journals and durable jobs in the grid. The host must call <c>AddGrid()</c> or <c>AddSeparateGridClient()</c>.
+/// </summary>
 public static class GridJournalingExtensions
 {
     /// <summary>The name of the journal storage that <see cref="UseGridDurableJobs"/> adds.</summary>
@@ -71,7 +73,7 @@ public static class GridJournalingExtensions
     {
         GridJournalStorageOptions options = services.GetRequiredService<IOptionsMonitor<GridJournalStorageOptions>>().Get(name);
         IGrid grid = services.GetService<IGrid>() ?? throw new InvalidOperationException(
-            $"Journal storage '{name}' needs a grid. Call AddGrid() or AddGridClient() on the host.");
+            $"Journal storage '{name}' needs a grid. Call AddGrid() or AddSeparateGridClient() on the host.");
         bool persistsByDefault = services.GetRequiredService<IOptions<GridClientOptions>>().Value.Durability == Durability.Persisted;
         Durability durability = options.Durability ?? (persistsByDefault ? Durability.Persisted : Durability.Replicated);
         RetryPolicy retries = new(
