@@ -22,7 +22,7 @@ public sealed class QueueOperationsTests(OneSilo shared) : IAsyncLifetime
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Enqueues jobs whose value is also the reason why they become dead letters.</summary>
-    public static async Task AddDeadLettersAsync(WorkQueue<string> queue, params string[] values)
+    internal static async Task AddDeadLettersAsync(WorkQueue<string> queue, params string[] values)
     {
         foreach (string value in values)
             await queue.EnqueueAsync(value, cancellationToken: Token);
@@ -99,7 +99,7 @@ public sealed class QueueOperationsTests(OneSilo shared) : IAsyncLifetime
                 .Where(line => line.Contains($"grid_queue=\"{_queue.Name}\",grid_queue_kind=\"jobs\"", StringComparison.Ordinal))
                 .Select(static line => $"{line.Split('{')[0]} {line.Split("} ")[1].Split(' ')[0]}")
                 .Order(StringComparer.Ordinal)];
-            return series is [_, _, var age] && series[..2].SequenceEqual(expected) && age != "grid_queue_oldest_age_seconds 0";
+            return series is [_, _, var age] && series.Take(2).SequenceEqual(expected) && age != "grid_queue_oldest_age_seconds 0";
         }, () => string.Join(", ", series));
         Assert.StartsWith("grid_queue_oldest_age_seconds ", series[2], StringComparison.Ordinal);
     }
