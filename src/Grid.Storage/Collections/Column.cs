@@ -213,7 +213,7 @@ internal readonly ref struct Column
             (bytes.AsUInt16() & Vector128.Create((ushort)byte.MaxValue)) + (bytes.AsUInt16() >>> 8);
     }
 
-    /// <summary>Searches for a key of up to 7 bytes. Each comparison is of two numbers: the first 7 bytes, and then the length up to 8.</summary>
+    /// <summary>Searches for a key of up to 7 bytes. It compares numbers that hold the first 7 bytes, and then the length up to 8.</summary>
     /// <remarks>A word is read so that it ends in the string, and can start before the column. See <see cref="SumLengths"/>.</remarks>
     private int SearchShort(int low, scoped ReadOnlySpan<byte> key, out bool isEqual)
     {

@@ -35,7 +35,7 @@ internal static class Numerals
         return destination;
     }
 
-    /// <summary>Writes a text in the smallest width. Returns false, with the destination undefined, unless the text <see cref="Fits"/>.</summary>
+    /// <summary>Writes a text in the smallest width. Returns false, after writing any part, unless it <see cref="Fits"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryEncode(ReadOnlySpan<byte> text, Span<byte> destination)
     {

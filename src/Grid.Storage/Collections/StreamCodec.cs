@@ -14,7 +14,7 @@ namespace Grid.Storage.Collections;
 /// <see cref="StreamDictionary"/>, and then a varint tag and the bytes for each field's value. A tag up to <see cref="MaxNumeralBytes"/> is
 /// the size of a number in <see cref="Numerals"/>, and a greater one gives the length of a text.
 /// </para>
-/// <para>A value that is large, malformed or has unknown names is stored as it is, after <see cref="Escape"/> if it starts with a marker.</para>
+/// <para>A value that is large, malformed or has unknown names is stored as it is. A leading marker gets an <see cref="Escape"/>.</para>
 /// </remarks>
 internal sealed class StreamCodec
 {
@@ -207,7 +207,7 @@ internal sealed class StreamCodec
     private ReadOnlySpan<byte> NamesOf(scoped ReadOnlySpan<byte> value) =>
         value is [>= FirstListMarker, ..] ? Dictionary.NamesOf(value[0] - FirstListMarker) : default;
 
-    /// <summary>Separates the names and the values of an entry's fields. Returns false if they could not be joined to the same bytes.</summary>
+    /// <summary>Separates an entry's names and values. Returns false if they could not be joined to the same bytes.</summary>
     private bool TrySplit(ReadOnlySpan<byte> fields)
     {
         // A tag can be one byte longer than a length, but each name takes at least one byte.
@@ -236,7 +236,7 @@ internal sealed class StreamCodec
         return namesLength > 0;
     }
 
-    /// <summary>Reads a name or a value. Returns false unless it is complete and its length has the shortest form, of one or two bytes.</summary>
+    /// <summary>Reads a name or a value. Returns false unless it is complete and its length is a shortest varint of 1 or 2 bytes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryReadField(scoped ref ReadOnlySpan<byte> fields, out ReadOnlySpan<byte> text)
     {

@@ -57,7 +57,7 @@ internal sealed record MemoryData(MemoryType Type, int Size, long DataBytes)
     /// <summary>The number of keys whose memory is measured.</summary>
     public int Keys => (int)Math.Max(1, DataBytes / (KeyBytes + KeyOverheadBytes + ((long)Size * Type.ElementBytes)));
 
-    /// <summary>Loads a fraction of the data under other keys, so that the server has compiled its code and allocated its buffers.</summary>
+    /// <summary>Loads a fraction of the data under other keys, so that the server compiles its code and allocates buffers.</summary>
     /// <exception cref="IOException">The server returned an error, or did not store the data.</exception>
     public Task WarmUpAsync(RedisConnection connection, CancellationToken cancellation) => Keys >= WarmUpDivisor
         ? LoadAsync(connection, "old", Keys / WarmUpDivisor, Size, cancellation)

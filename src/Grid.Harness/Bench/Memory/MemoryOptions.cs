@@ -17,6 +17,6 @@ internal sealed record MemoryOptions
     /// <summary>The approximate amount of data in each row, in MB. Default: 64.</summary>
     public int Megabytes { get; init; } = 64;
 
-    /// <summary>The time for which a server is idle before its memory is read. Default: 30 s.</summary>
-    public TimeSpan Settle { get; init; } = TimeSpan.FromSeconds(30);
+    /// <summary>The idle time before memory is read. Default: 35 s, in which a silo returns its free memory.</summary>
+    public TimeSpan Settle { get; init; } = TimeSpan.FromSeconds(35);
 }
