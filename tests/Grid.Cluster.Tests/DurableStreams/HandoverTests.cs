@@ -1,5 +1,4 @@
 using Grid.Client;
-using Grid.DurableStreams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
 using Orleans.TestingHost;
@@ -26,7 +25,7 @@ public sealed class HandoverTests
         probe.FailOn(3);
         await stream.OnNextBatchAsync([1, 2, 3, 4]);
         await app.UntilStatusAsync(StreamApp.Events, static status => status.Lag == 2);
-        await app.Cluster.StopAllSilosAsync();
+        await app.Cluster.StopAllSilosAsync(TestContext.Current.CancellationToken);
         await app.Cluster.DisposeAsync();
 
         probe.FailOn(-1);
@@ -54,7 +53,7 @@ public sealed class HandoverTests
 
         InProcessSiloHandle joined = await app.Cluster.StartAdditionalSiloAsync();
         await UntilOwnersAsync(2);
-        await app.Cluster.KillSiloAsync(joined);
+        await app.Cluster.KillSiloAsync(joined, TestContext.Current.CancellationToken);
         await UntilOwnersAsync(1);
         await stop.CancelAsync();
         int count = await publishing;
