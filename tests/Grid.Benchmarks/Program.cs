@@ -1,6 +1,7 @@
 using BenchmarkDotNet.Running;
 using Grid.Benchmarks.Caches;
 using Grid.Benchmarks.Disk;
+using Grid.Benchmarks.DurableStreams;
 using Grid.Benchmarks.Grains;
 using Grid.Benchmarks.Jobs;
 using Grid.Benchmarks.Registers;
@@ -26,5 +27,7 @@ else if (args is [HitRates.CommandName])
     await HitRates.RunAsync();
 else if (args is [GrainCallCost.CommandName])
     await GrainCallCost.RunAsync();
+else if (args is [StreamCost.CommandName, .. string[] streams])
+    await StreamCost.RunAsync(streams);
 else
     BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args);
