@@ -81,7 +81,7 @@ internal static class StreamCost
             IAsyncStream<byte[]> stream = StreamOf(silos, provider, producer % Streams, producer);
             while (Stopwatch.GetElapsedTime(began) < time)
             {
-                if (Volatile.Read(ref published) - (StreamSinkGrain.Delivered - before) > (long)MaxUndelivered * batch)
+                if (Volatile.Read(ref published) - (StreamSinkGrain.Delivered - before) > MaxUndelivered)
                 {
                     await Task.Delay(1);
                     continue;
