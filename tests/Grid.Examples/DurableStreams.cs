@@ -85,10 +85,6 @@ public sealed class DurableStreamExamples
         Assert.Equal(0, (await admin.GetStatusAsync()).DeadLetters);
 
         Task ShowAsync(string place) => Task.FromResult(first.TrySetResult(place));
-
-        // AddGrid() looks for a test cluster on the call stack, so the next test must not run as its continuation.
-        await cluster.DisposeAsync();
-        await Task.Yield();
     }
 
     private static async Task UntilRouteAsync(IGrainFactory grains, string route)

@@ -34,7 +34,12 @@ internal sealed class TestHosts(IServiceCollection services)
 
     private static bool IsMembershipTable(ServiceDescriptor service) => service.ServiceType == typeof(IMembershipTable) && !service.IsKeyedService;
 
-    /// <remarks>The test cluster registers its services after the application's code has run, so only the call stack shows it.</remarks>
-    private static bool IsCalledByTestCluster() => new StackTrace().GetFrames().Any(static frame =>
-        DiagnosticMethodInfo.Create(frame)?.DeclaringTypeName?.StartsWith(OrleansTestCluster, StringComparison.Ordinal) == true);
+    /// <remarks>
+    /// The test cluster registers its services after the application's code has run, so only the call stack shows it. The frames below a
+    /// task's completion belong to other work, such as an earlier test's cluster.
+    /// </remarks>
+    private static bool IsCalledByTestCluster() => new StackTrace().GetFrames()
+        .Select(static frame => DiagnosticMethodInfo.Create(frame))
+        .TakeWhile(static method => method is not { DeclaringTypeName: "System.Threading.Tasks.Task", Name: "RunContinuations" })
+        .Any(static method => method?.DeclaringTypeName?.StartsWith(OrleansTestCluster, StringComparison.Ordinal) == true);
 }

@@ -111,9 +111,6 @@ public sealed class StreamApp : IAsyncLifetime
     {
         await Cluster.DisposeAsync();
         await Grid.DisposeAsync();
-
-        // AddGrid() looks for a test cluster on the call stack, so the next test must not run as its continuation.
-        await Task.Yield();
     }
 }
 
