@@ -31,8 +31,10 @@ internal static class StreamCost
     /// <summary>Producers pause at this many undelivered events, because a memory queue throws at 16,384 entries.</summary>
     private const int MaxUndelivered = 16_000;
 
-    private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>The JIT compiles in the background for about this long after the load changes.</summary>
+    private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(20);
 
     /// <param name="arguments"><c>speed</c> and the providers to compare, or <c>many</c> and one provider.</param>
     public static Task RunAsync(string[] arguments) => arguments switch
@@ -143,9 +145,9 @@ internal static class StreamCost
         async Task PrintIdleAsync(string state)
         {
             await StreamSinkGrain.DeactivateAllAsync();
-            await Task.Delay(TimeSpan.FromSeconds(2));
+            await Task.Delay(WarmUpTime);
             long bytes = GC.GetTotalMemory(forceFullCollection: true);
-            TimeSpan idle = TimeSpan.FromSeconds(3);
+            TimeSpan idle = TimeSpan.FromSeconds(5);
             TimeSpan cpu = Environment.CpuUsage.TotalTime;
             await Task.Delay(idle);
             double share = (Environment.CpuUsage.TotalTime - cpu) / idle;
