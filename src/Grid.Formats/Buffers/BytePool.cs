@@ -69,7 +69,7 @@ internal sealed class BytePool : ArrayPool<byte>
         }
     }
 
-    /// <summary>Leaves the arrays that nobody has rented since the previous call to the garbage collector.</summary>
+    /// <summary>Leaves the arrays that have not been rented since the previous call to the garbage collector.</summary>
     /// <returns>Their total size in bytes.</returns>
     public long Trim()
     {

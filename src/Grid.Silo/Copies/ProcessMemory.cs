@@ -19,7 +19,7 @@ internal interface IProcessMemory
     /// <summary>The CPU time that the process has used.</summary>
     TimeSpan CpuTime { get; }
 
-    /// <summary>The number of collections of the oldest generation so far, whoever started them.</summary>
+    /// <summary>The number of collections of the oldest generation so far, from any cause.</summary>
     int FullCollections { get; }
 
     /// <summary>Starts a full collection that runs alongside the other threads. Does nothing if the runtime would have to pause them.</summary>
