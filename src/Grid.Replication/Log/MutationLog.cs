@@ -65,6 +65,9 @@ public sealed class MutationLog : IDisposable
     /// </summary>
     internal IOlderMutations? Older { get; set; }
 
+    /// <summary>The total size of the mutations that were appended, including those that were dropped since.</summary>
+    internal long AppendedBytes => _appended;
+
     /// <summary>The readers that may come back for the backlog.</summary>
     internal BacklogReaders Readers { get; } = new();
 

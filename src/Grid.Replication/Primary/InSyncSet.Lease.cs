@@ -35,13 +35,16 @@ internal sealed partial class InSyncSet
     /// <summary>Returns the copies to ask if a renewal is due: the required members and the online copies that may join.</summary>
     public CopyName[] TakeDueForLease(Instant now)
     {
-        if (now.MonotonicMs - _lease.AskedAtMs < (Options.LeaseMs / 4) - Options.EarlyMs)
+        if (!IsLeaseDue(now))
             return [];
         CopyName[] asked = [.. Required.Union(_links.Where(link => link.Phase == LinkPhase.Online).Select(link => link.Copy))];
         _lease.Keep(asked);
         _lease.AskedAtMs = now.MonotonicMs;
         return asked;
     }
+
+    /// <summary>Returns whether it is time to renew the lease.</summary>
+    public bool IsLeaseDue(Instant now) => now.MonotonicMs - _lease.AskedAtMs >= (Options.LeaseMs / 4) - Options.EarlyMs;
 
     /// <summary>Makes a renewal due immediately.</summary>
     public void RenewLeaseSoon() => _lease.AskedAtMs = NeverMs;

@@ -35,12 +35,22 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
             link.Packer?.ShrinkIfIdle(now.MonotonicMs);
             if (!HasCapacityFor(link, 0))
                 continue;
-            bool silent = now.MonotonicMs - link.SentAtMs >= term.Options.HeartbeatMs - term.Options.EarlyMs;
-            if (silent || (link.Streams && link.CommittedSent < term.Committed) || IsToBeAskedToPersist(link))
-            {
-                long leasedAtMs = term.HoldsLease(now) && !MayLackCommits(now) ? link.AskedAtMs : 0;
-                Send(link, LinkItemKind.Heartbeat, term.LogEnd, leasedAtMs, (long)PrimaryLink.Offered(term.Options), [], now);
-            }
+
+            // Only a heartbeat proves the copy's freshness, so a link that streams gets one even if it is never silent.
+            long lastMs = link.Streams ? link.HeartbeatAtMs : link.SentAtMs;
+            bool isDue = now.MonotonicMs - lastMs >= term.Options.HeartbeatMs - term.Options.EarlyMs;
+            if (isDue || LacksCommit(link) || IsToBeAskedToPersist(link))
+                SendHeartbeat(link, now);
+        }
+    }
+
+    /// <summary>Sends the committed offset on the links whose writes have paused. The others get it with their next item.</summary>
+    public void SendLastCommit(Instant now)
+    {
+        foreach (PrimaryLink link in links)
+        {
+            if (LacksCommit(link) && now.MonotonicMs - link.SentAtMs >= Ticks.EveryMs / 2 && HasCapacityFor(link, 0))
+                SendHeartbeat(link, now);
         }
     }
 
@@ -59,6 +69,15 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
         link.SentAtMs = now.MonotonicMs;
         link.CommittedSent = term.Committed;
         term.Output.Send(link.Silo, link.Attach, item);
+    }
+
+    private bool LacksCommit(PrimaryLink link) => link.Streams && link.CommittedSent < term.Committed;
+
+    private void SendHeartbeat(PrimaryLink link, Instant now)
+    {
+        long leasedAtMs = term.HoldsLease(now) && !MayLackCommits(now) ? link.AskedAtMs : 0;
+        link.HeartbeatAtMs = now.MonotonicMs;
+        Send(link, LinkItemKind.Heartbeat, term.LogEnd, leasedAtMs, (long)PrimaryLink.Offered(term.Options), [], now);
     }
 
     /// <summary>Returns whether a transaction may have committed a while ago without being applied here, so that replicas are stale.</summary>

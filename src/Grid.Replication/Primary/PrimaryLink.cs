@@ -84,6 +84,8 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
 
     public long SentAtMs { get; set; } = nowMs;
 
+    public long HeartbeatAtMs { get; set; } = nowMs;
+
     public long CommittedSent { get; set; } = -1;
 
     /// <summary>The items that the stream has not accepted yet.</summary>

@@ -172,6 +172,7 @@ public sealed partial class ShardPrimary
         _sender.SendHeartbeats(now);
         AskForReplicas(now);
         _logEndAtTick = LogEnd;
+        _appendedAtTick = _copy.Log.AppendedBytes;
     }
 
     /// <summary>Ends the term, for example because the copy has a new owner, the silo is draining, or a higher epoch exists.</summary>

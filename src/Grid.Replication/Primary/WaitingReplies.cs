@@ -22,6 +22,9 @@ internal sealed class WaitingReplies(PrimaryTerm term)
 
     public int Count => _waiting.Count + _unleased.Count + _awaitingDisks.Count;
 
+    /// <summary>Whether no reply waits for a disk or the lease.</summary>
+    public bool AwaitOnlyCommits => _unleased.Count + _awaitingDisks.Count == 0;
+
     /// <summary>The highest offset that any reply has needed on disk.</summary>
     public long PersistUpTo { get; private set; }
 

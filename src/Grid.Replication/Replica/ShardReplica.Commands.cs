@@ -14,6 +14,7 @@ namespace Grid.Replication.Replica;
 public sealed partial class ShardReplica
 {
     private CommandUnpacker? _unpacker;
+    private long _appliedAtMs;
 
     /// <summary>Handles an item from the command stream.</summary>
     public void OnCommand(ReadOnlySpan<byte> bytes, Instant now)
@@ -232,15 +233,19 @@ public sealed partial class ShardReplica
         }
     }
 
-    /// <summary>Applies the committed mutations if there are at least <paramref name="minApplied"/>, and acknowledges the log.</summary>
+    /// <summary>Acknowledges the log. Applies committed mutations if there are <paramref name="minApplied"/> or a tick has passed.</summary>
     private void Advance(long committed, Instant now, int minApplied = 1)
     {
         _committed = Math.Max(_committed, committed);
         if (Phase == ReplicaPhase.Following)
         {
             Copy.CommittedSeen = Math.Max(Copy.CommittedSeen, committed);
-            if (committed - Copy.Applied >= minApplied)
+            if (committed - Copy.Applied >= minApplied || now.MonotonicMs - _appliedAtMs >= Ticks.EveryMs)
+            {
                 Copy.ApplyUpTo(committed);
+                _appliedAtMs = now.MonotonicMs;
+            }
+
             Copy.Log.DropBefore(Copy.Applied + 1, _options.BacklogBudget.AllowanceOf(Copy.Log, _options.BacklogBytesMax));
             Acknowledge(Copy.Log.EndOffset, now);
         }

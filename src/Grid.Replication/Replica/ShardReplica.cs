@@ -61,7 +61,7 @@ public sealed partial class ShardReplica : IDisposable
     private long _followsSinceMs;
     private LinkTraits _traits;
     private bool _isRenegotiating;
-    private long _logEndAtTick = -1;
+    private long? _appendedAtTick;
     private bool _hasUpkeep;
 
     /// <summary>Creates the replica for a copy. It attaches at the first <see cref="Tick"/> or <see cref="Follow"/>.</summary>
@@ -101,13 +101,13 @@ public sealed partial class ShardReplica : IDisposable
     public bool MayServe => Copy.State == CopyState.Complete && Copy.CommittedSeen >= Copy.Applied;
 
     /// <summary>
-    /// Whether the replica is idle, so that <see cref="Tick"/> is needed only every <see cref="Ticks.RestMs"/>. Check this after every
-    /// event.
+    /// Whether the replica is idle or only lightly written, so that <see cref="Tick"/> is needed only every <see cref="Ticks.RestMs"/>.
+    /// Check this after every event.
     /// </summary>
     internal bool Rests =>
         Phase == ReplicaPhase.Following
         && !_hasUpkeep
-        && Copy.Log.EndOffset == _logEndAtTick
+        && Copy.Log.AppendedBytes - _appendedAtTick < Ticks.MaxRestingBytes
         && Ticks.LeavesRest(_options.ReplicaTimeoutMs);
 
     /// <summary>The negotiated traits of the current link.</summary>
@@ -300,7 +300,7 @@ public sealed partial class ShardReplica : IDisposable
             RenegotiateIfNeeded(now);
         }
 
-        _logEndAtTick = Copy.Log.EndOffset;
+        _appendedAtTick = Copy.Log.AppendedBytes;
         long tooOld = _backlogAge.Note(now.MonotonicMs, Copy.Applied, _options.BacklogMsMax);
         if (_options.BacklogMsMax > 0)
             tooOld = Math.Max(tooOld, _obsoleteBacklog.Note(now.MonotonicMs, Copy.Log, Copy.Store, Copy.Applied));

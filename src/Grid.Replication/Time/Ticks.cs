@@ -12,6 +12,9 @@ internal static class Ticks
     /// </summary>
     public const int RestMs = 250;
 
+    /// <summary>The growth of a log after which it is trimmed and checked against the journal without waiting for an idle tick.</summary>
+    public const int MaxRestingBytes = 256 << 10;
+
     /// <summary>
     /// Returns whether the replica timeout is long enough for idle ticks, so that connected silos never appear partitioned.
     /// </summary>

@@ -204,6 +204,8 @@ internal sealed partial class ShardGrain(
 
     private bool TryTick(ShardPrimary primary, Instant now)
     {
+        if (primary.TryTickLightly(now))
+            return true;
         if (!primary.IsSteady || !cluster.TryTick(primary, now))
             return false;
         disk.KeepUp(_hosted!);

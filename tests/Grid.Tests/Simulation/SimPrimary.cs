@@ -97,7 +97,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     public void Tick()
     {
         bool triesInline = !_gone && Silo.Control is null && _world.Random.Chance(0.3);
-        if (!_gone && !(triesInline && Host.TryInline(static (primary, owner, _) => primary.IsSteady && owner.RunTick(), this)))
+        if (!_gone && !(triesInline && Host.TryInline(static (primary, owner, _) => owner.TryTick(primary), this)))
             AsTurn(TickOnTurn);
     }
 
@@ -264,6 +264,8 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
             },
             this);
     }
+
+    private bool TryTick(ShardPrimary primary) => primary.TryTickLightly(Now) || (primary.IsSteady && RunTick());
 
     private bool RunTick()
     {
