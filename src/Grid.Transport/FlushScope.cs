@@ -3,6 +3,9 @@ namespace Grid.Transport;
 /// <summary>Buffered output that is written on request.</summary>
 internal interface IFlushable
 {
+    /// <summary>Gets whether flushing adds to other outputs. A scope flushes such outputs first, so that the others write only once.</summary>
+    bool FeedsOthers => false;
+
     /// <summary>Starts writing the buffered output. Must not block.</summary>
     void Flush();
 }
@@ -44,7 +47,7 @@ internal readonly ref struct FlushScope
                 return true;
         }
 
-        pending.Outputs.Add(output);
+        pending.Outputs.Insert(output.FeedsOthers ? 0 : pending.Outputs.Count, output);
         return true;
     }
 

@@ -30,7 +30,7 @@ internal sealed class SiloRoute(Func<RequestConnection?> findConnection, BundleC
         // Many threads send on one route, so avoid writing to its cache line.
         if (!_isUsed)
             _isUsed = true;
-        if (_connection is { IsOpen: true } current)
+        if (_connection is { IsOpen: true, IsFallback: false } current)
             return current;
         return findConnection() is { IsOpen: true } opened ? _connection = opened : null;
     }

@@ -12,8 +12,8 @@ internal sealed record PairBounds
     /// <summary>The maximum size of a small item. Larger items use separate calls, so that they do not delay small ones.</summary>
     public int SmallItemBytesMax { get; init; } = 32 << 10;
 
-    /// <summary>The maximum size of a call with small items.</summary>
-    public int SmallCallBytesMax { get; init; } = 256 << 10;
+    /// <summary>The maximum size of a call with small items. The other silo handles calls in order up to an encoded size of 256 KiB.</summary>
+    public int SmallCallBytesMax { get; init; } = 240 << 10;
 
     /// <summary>The maximum size of a call that starts with a large item. One item always fits.</summary>
     public int LargeCallBytesMax { get; init; } = 1 << 20;
@@ -21,7 +21,13 @@ internal sealed record PairBounds
     /// <summary>The maximum number of items in a call.</summary>
     public int CallItemsMax { get; init; } = 1024;
 
-    /// <summary>The maximum number of calls with small items in flight.</summary>
+    /// <summary>The maximum number of calls with small items in flight on an ordered connection.</summary>
+    public int MaxPipelinedCalls { get; init; } = 16;
+
+    /// <summary>The same as <see cref="SecondCallAfter"/> for an ordered connection.</summary>
+    public TimeSpan MinPipelineInterval { get; init; } = TimeSpan.FromMicroseconds(250);
+
+    /// <summary>The maximum number of calls with small items in flight without an ordered connection.</summary>
     public int SmallCallsMax { get; init; } = 4;
 
     /// <summary>The maximum number of calls with large items in flight.</summary>

@@ -15,7 +15,13 @@ internal sealed class PairCall(PairLane lane)
     /// <summary>The time when the call started.</summary>
     public TimeSpan BeganAt { get; set; }
 
-    /// <summary>The items, each with its link.</summary>
+    /// <summary>The connection that must carry the call, after all earlier ones. Null if the call may take any route.</summary>
+    public object? Connection { get; set; }
+
+    /// <summary>Belongs to the code that carries the call, and is reused with it.</summary>
+    public object? CarrierState { get; set; }
+
+    /// <summary>The items, each with its link. The call has a reference to each.</summary>
     public List<(PairLink Link, PooledBuffer Item)> Items { get; } = [];
 
     /// <summary>The links with items in the call, including those that have since closed.</summary>
@@ -43,7 +49,8 @@ internal sealed class PairCall(PairLane lane)
         HasWrites = false;
         _live = 0;
         _isOver = false;
-        lane.Spare = this;
+        Connection = null;
+        lane.Return(this);
     }
 
     /// <summary>Adds a link with as many of its items as fit.</summary>
@@ -59,7 +66,7 @@ internal sealed class PairCall(PairLane lane)
     {
         if (!HasCapacityFor(item.Length))
             return false;
-        Items.Add((link, item));
+        Items.Add((link, item.Retain()));
         Bytes += item.Length;
         HasWrites |= LinkItem.HasMutations(item.Span);
         return true;

@@ -6,12 +6,13 @@ namespace Grid.Replication.Pairs;
 /// <summary>Schedules links round-robin into calls of one size class, small or large.</summary>
 /// <param name="itemBytesMax">The maximum size of an item that can share a call.</param>
 /// <param name="callBytesMax">The maximum size of a call. One item always fits.</param>
-/// <param name="callsMax">The maximum number of calls in flight.</param>
+/// <param name="callsMax">The maximum number of calls in flight without an ordered connection.</param>
 /// <param name="bounds">The limits shared by all lanes.</param>
 internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax, PairBounds bounds)
 {
     private readonly Queue<PairLink> _ready = new();
     private readonly List<PairCall> _out = [];
+    private readonly Stack<PairCall> _spare = new();
 
     public int ItemBytesMax => itemBytesMax;
 
@@ -22,27 +23,37 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     /// <summary>The number of calls in flight or waiting to be retried.</summary>
     public int CallsOut => _out.Count;
 
-    /// <summary>An empty call that the next <see cref="TryBegin"/> reuses.</summary>
-    public PairCall? Spare { get; set; }
-
     /// <summary>Queues a link that has an item to send.</summary>
-    public void Enter(PairLink link) => _ready.Enqueue(link);
+    public void Enter(PairLink link)
+    {
+        link.IsInLane = true;
+        _ready.Enqueue(link);
+    }
 
-    /// <summary>Returns whether a call can start now.</summary>
-    public bool MayBegin(TimeSpan now) =>
-        TryPeek(out _, out _) && (_out.Count == 0 || (_out.Count < callsMax && now - _out[^1].BeganAt >= bounds.SecondCallAfter));
+    /// <summary>Returns whether a call can start now, on an ordered connection or on none.</summary>
+    public bool MayBegin(TimeSpan now, object? connection)
+    {
+        if (!TryPeek(connection, out _, out _))
+            return false;
+        if (_out.Count == 0)
+            return true;
+        TimeSpan sinceLatest = now - _out[^1].BeganAt;
+        return connection is null
+            ? _out.Count < callsMax && sinceLatest >= bounds.SecondCallAfter
+            : _out.Count < bounds.MaxPipelinedCalls && sinceLatest >= bounds.MinPipelineInterval;
+    }
 
     /// <summary>Starts the next call, or returns null if none can start now.</summary>
-    public PairCall? TryBegin(TimeSpan now)
+    public PairCall? TryBegin(TimeSpan now, object? connection)
     {
-        if (!MayBegin(now))
+        if (!MayBegin(now, connection))
             return null;
-        PairCall call = Spare ?? new PairCall(this);
-        Spare = null;
+        PairCall call = _spare.TryPop(out PairCall? spare) ? spare : new PairCall(this);
         call.BeganAt = now;
-        while (TryPeek(out PairLink? link, out PooledBuffer? next) && call.HasCapacityFor(next.Length))
+        call.Connection = connection;
+        while (TryPeek(connection, out PairLink? link, out PooledBuffer? next) && call.HasCapacityFor(next.Length))
         {
-            _ready.Dequeue();
+            _ready.Dequeue().IsInLane = false;
             call.Take(link);
         }
 
@@ -53,15 +64,18 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     /// <summary>Releases a call's slot.</summary>
     public void OnOver(PairCall call) => _out.Remove(call);
 
-    /// <summary>Gets the next link and its next item, and discards links that closed while queued.</summary>
-    private bool TryPeek([NotNullWhen(true)] out PairLink? link, [NotNullWhen(true)] out PooledBuffer? next)
+    /// <summary>Keeps an empty call for reuse.</summary>
+    public void Return(PairCall call) => _spare.Push(call);
+
+    /// <summary>Gets the next link and its next item. A link that cannot send leaves the lane until one of its calls ends.</summary>
+    private bool TryPeek(object? connection, [NotNullWhen(true)] out PairLink? link, [NotNullWhen(true)] out PooledBuffer? next)
     {
         while (_ready.TryPeek(out link))
         {
             next = link.Next;
-            if (next is not null)
+            if (next is not null && link.MayJoin(connection))
                 return true;
-            _ready.Dequeue();
+            _ready.Dequeue().IsInLane = false;
         }
 
         next = null;

@@ -7,8 +7,12 @@ namespace Grid.Replication.Pairs;
 /// <param name="shard">The link's shard.</param>
 internal abstract class PairLink(int shard)
 {
-    private readonly Queue<PooledBuffer> _items = new();
+    private readonly List<PooledBuffer> _items = [];
+
+    /// <summary>The calls that are in flight or await a retry, oldest first, each with its number of items.</summary>
+    private readonly List<(PairCall Call, int Items)> _calls = [];
     private int _inFlight;
+    private bool _hasFailed;
 
     public int Shard { get; } = shard;
 
@@ -21,56 +25,84 @@ internal abstract class PairLink(int shard)
     /// <summary>Whether the sender is waiting for capacity.</summary>
     public bool IsHeld { get; set; }
 
-    /// <summary>The call that is in flight or awaiting a retry. A link is in only one call at a time, which preserves item order.</summary>
-    public PairCall? Call { get; private set; }
+    /// <summary>Whether the link waits for its turn in a lane.</summary>
+    public bool IsInLane { get; set; }
 
-    /// <summary>The next item to send, or null if the link is in a call or has no items.</summary>
-    public PooledBuffer? Next => Call is null && _items.TryPeek(out PooledBuffer? next) ? next : null;
+    /// <summary>The next item to send. Null if there is none, and from the failure of a call until all of the link's calls have ended.</summary>
+    public PooledBuffer? Next => !_hasFailed && _inFlight < _items.Count ? _items[_inFlight] : null;
+
+    /// <summary>The ordered connection of the link's calls, or null if there are none or they can be overtaken.</summary>
+    public object? Connection => _calls.Count > 0 ? _calls[0].Call.Connection : null;
 
     /// <summary>Called when capacity is available again or the link has closed. Must not call the queue.</summary>
     public abstract void OnCapacity();
 
+    /// <summary>Returns whether a call on an ordered connection, or on none, cannot overtake the link's items in flight.</summary>
+    internal bool MayJoin(object? connection) => _calls.Count == 0 || (connection is not null && connection == Connection);
+
     /// <summary>Queues an item and takes ownership of its reference.</summary>
     internal void Add(PooledBuffer item)
     {
-        _items.Enqueue(item);
+        _items.Add(item);
         Bytes += item.Length;
     }
 
     /// <summary>Adds as many items to a call as fit.</summary>
     internal void Board(PairCall call)
     {
-        Call = call;
-        foreach (PooledBuffer item in _items)
-        {
-            if (!call.TryAdd(this, item))
-                break;
+        int before = _inFlight;
+        while (_inFlight < _items.Count && call.TryAdd(this, _items[_inFlight]))
             _inFlight++;
-        }
+        _calls.Add((call, _inFlight - before));
     }
 
-    /// <summary>Removes the link from its call. The call releases delivered items, and undelivered items are resent.</summary>
-    /// <returns>The number of bytes delivered.</returns>
-    internal long Leave(bool arrived)
+    /// <summary>Stops sending until all calls have ended. The link then starts over with its oldest item.</summary>
+    internal void OnFailed() => _hasFailed = true;
+
+    /// <summary>Removes the link from a call that has ended.</summary>
+    /// <returns>The number of bytes that no longer have to be sent.</returns>
+    internal long Leave(PairCall call)
     {
-        long bytes = 0;
-        for (; arrived && _inFlight > 0; _inFlight--)
-            bytes += _items.Dequeue().Length;
-        _inFlight = 0;
-        Bytes -= bytes;
-        Call = null;
+        int index = 0;
+        while (_calls[index].Call != call)
+            index++;
+
+        // The replica ignores items that follow a gap, so only the oldest call is known to have delivered its items.
+        _hasFailed |= index > 0;
+        long bytes = _hasFailed ? 0 : RemoveOldest(_calls[index].Items);
+        _calls.RemoveAt(index);
+        if (_calls.Count == 0)
+        {
+            _inFlight = 0;
+            _hasFailed = false;
+        }
+
         return bytes;
     }
 
-    /// <summary>Drops the queued items. Items in flight stay readable and are released with their call.</summary>
+    /// <summary>Drops the items. Those in flight stay readable, because their calls have references of their own.</summary>
     internal void End()
     {
         HasEnded = true;
-        Call = null;
-        for (; _inFlight > 0; _inFlight--)
-            _items.Dequeue();
-        while (_items.TryDequeue(out PooledBuffer? waiting))
-            waiting.Release();
-        Bytes = 0;
+        RemoveOldest(_items.Count);
+        _inFlight = 0;
+        foreach ((PairCall call, _) in _calls)
+            call.OnLinkEnded();
+        _calls.Clear();
+    }
+
+    private long RemoveOldest(int count)
+    {
+        long bytes = 0;
+        for (int i = 0; i < count; i++)
+        {
+            bytes += _items[i].Length;
+            _items[i].Release();
+        }
+
+        _items.RemoveRange(0, count);
+        _inFlight -= count;
+        Bytes -= bytes;
+        return bytes;
     }
 }

@@ -8,13 +8,14 @@ namespace Grid.Replication.Pairs;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Calls can be reordered, so a link is in only one call at a time. The receiver needs no state about earlier calls, because item sequence
-/// numbers (<see cref="Formats.Links.LinkItem"/>) reveal late and duplicate calls.
+/// On an ordered connection, calls with small items are pipelined. Other calls can overtake each other, so a link that is in one of them is
+/// in no other. The receiver needs no state about earlier calls, because item sequence numbers (<see cref="Formats.Links.LinkItem"/>)
+/// reveal late and duplicate calls.
 /// </para>
 /// <para>A failed call is retried while any of its links is open. The primaries close links that time out.</para>
 /// <para>
-/// An item is released when its call succeeds, or when its link closes before it is sent. The items of a failed call are left to the
-/// garbage collector, because a queued message may still read them later.
+/// A link releases an item when it has arrived or the link closes. A call releases its own references when it succeeds. Those of a failed
+/// call are left to the garbage collector, because a queued message may still read the items later.
 /// </para>
 /// <para>Not thread-safe: the caller serializes all calls.</para>
 /// </remarks>
@@ -49,11 +50,9 @@ internal sealed class PairQueue
             return true;
         }
 
-        bool isReady = link.Call is not null || link.Next is not null;
         link.Add(item);
         Bytes += item.Length;
-        if (!isReady)
-            Enter(link);
+        Enter(link);
         if (HasCapacity(link))
             return true;
         if (!link.IsHeld)
@@ -70,25 +69,32 @@ internal sealed class PairQueue
     {
         if (link.HasEnded)
             return;
-        PairCall? call = link.Call;
         Bytes -= link.Bytes;
         link.End();
-        call?.OnLinkEnded();
         Relieve();
     }
 
     /// <summary>Returns whether a call can start now.</summary>
     /// <param name="now">The current time on any monotonic clock.</param>
-    public bool MayBegin(TimeSpan now) => _small.MayBegin(now) || _large.MayBegin(now);
+    /// <param name="connection">Identifies the ordered connection to the other silo, or is null if there is none.</param>
+    public bool MayBegin(TimeSpan now, object? connection = null) => _small.MayBegin(now, connection) || _large.MayBegin(now, null);
 
     /// <summary>Starts the next call, or returns null if none can start now.</summary>
-    public PairCall? TryBegin(TimeSpan now) => _small.TryBegin(now) ?? _large.TryBegin(now);
+    /// <inheritdoc cref="MayBegin" path="/param"/>
+    public PairCall? TryBegin(TimeSpan now, object? connection = null)
+    {
+        if ((_small.TryBegin(now, connection) ?? _large.TryBegin(now, null)) is not { } call)
+            return null;
+        foreach (PairLink link in call.Links)
+            Enter(link);
+        return call;
+    }
 
     /// <summary>Handles a successful call.</summary>
     public void OnAnswered(PairCall call)
     {
         _failuresInRow = 0;
-        Leave(call, arrived: true);
+        Leave(call);
         foreach ((_, PooledBuffer item) in call.Items)
             item.Release();
         Relieve();
@@ -98,13 +104,8 @@ internal sealed class PairQueue
     /// <returns>The delay before calling <see cref="Repeat"/>, or null if all of the call's links have closed.</returns>
     public TimeSpan? OnFailed(PairCall call)
     {
-        // Each failed attempt permanently keeps a reference. For closed links the call already owns one and never releases it.
-        foreach ((PairLink link, PooledBuffer item) in call.Items)
-        {
-            if (!link.HasEnded)
-                item.Retain();
-        }
-
+        foreach (PairLink link in call.Links)
+            link.OnFailed();
         if (call.IsAbandoned)
             return null;
         TimeSpan pause = _bounds.PauseMin * (1 << Math.Min(_failuresInRow, 16));
@@ -113,23 +114,30 @@ internal sealed class PairQueue
     }
 
     /// <summary>Requeues the items of a failed call after its retry delay.</summary>
-    public void Repeat(PairCall call) => Leave(call, arrived: false);
+    public void Repeat(PairCall call) => Leave(call);
 
-    private void Leave(PairCall call, bool arrived)
+    private void Leave(PairCall call)
     {
         foreach (PairLink link in call.Links)
         {
             if (link.HasEnded)
                 continue;
-            Bytes -= link.Leave(arrived);
-            if (link.Next is not null)
-                Enter(link);
+            Bytes -= link.Leave(call);
+            Enter(link);
         }
 
         call.ReleaseSlot();
     }
 
-    private void Enter(PairLink link) => (link.Next!.Length > _bounds.SmallItemBytesMax ? _large : _small).Enter(link);
+    /// <summary>Queues a link in the lane of its next item, unless that item must wait for the link's calls.</summary>
+    private void Enter(PairLink link)
+    {
+        if (link.IsInLane || link.Next is not { } next)
+            return;
+        bool isLarge = next.Length > _bounds.SmallItemBytesMax;
+        if (link.MayJoin(isLarge ? null : link.Connection))
+            (isLarge ? _large : _small).Enter(link);
+    }
 
     private bool HasCapacity(PairLink link) => link.Bytes <= _bounds.LinkBytesMax && Bytes <= _bounds.BytesMax;
 

@@ -9,6 +9,7 @@ using Grid.Streams;
 using Grid.Streams.Items;
 using Grid.Streams.Queues;
 using Grid.Transport;
+using Grid.Transport.Connections;
 using Grid.Transport.Frames;
 using Microsoft.Extensions.Logging;
 
@@ -38,20 +39,34 @@ internal sealed partial class PairCarrier(
     /// <summary>Larger calls always use grain calls, so that they do not delay small items.</summary>
     private const long MaxDirectBytes = 512 << 10;
 
-    private DirectCall? _spare;
+    private RequestConnection? _connection;
 
-    /// <summary>Starts a call, and reports its outcome to the line.</summary>
+    /// <summary>The open connection to the silo, or null. The silo handles its small calls in order.</summary>
+    public RequestConnection? Connection
+    {
+        get
+        {
+            if (_connection is { IsOpen: true, IsFallback: false } current)
+                return current;
+            return _connection = connections.Find(silo) is { IsOpen: true } found ? found : null;
+        }
+    }
+
+    /// <summary>Starts a call without blocking or throwing, and reports its outcome to the line within a timeout.</summary>
     public void Carry(PairLine line, PairCall call)
     {
-        DirectCall direct = Interlocked.Exchange(ref _spare, null) ?? new DirectCall(this);
+        DirectCall direct = (DirectCall)(call.CarrierState ??= new DirectCall(this));
         direct.Begin(line, call);
         try
         {
             List<(PairLink Link, PooledBuffer Item)> items = faults is null ? call.Items : InjectFaults(call, faults);
-            if (call.Bytes <= MaxDirectBytes && connections.Find(silo)?.TrySend(FrameKind.Replicate, new PairItems(items), direct) == true)
+            RequestConnection? ordered = (RequestConnection?)call.Connection;
+            if (call.Bytes <= MaxDirectBytes && (ordered ?? Connection)?.TrySend(FrameKind.Replicate, new PairItems(items), direct) == true)
                 ReleaseInjected(items);
-            else
+            else if (ordered is null)
                 QueueGrainCall(line, call, items);
+            else
+                direct.OnFault(new RequestLostException("The connection is closed or full."), wasSent: false);
         }
         catch (Exception failure)
         {
@@ -168,7 +183,6 @@ internal sealed partial class PairCarrier(
 
         instruments.CountDirect();
         OnAnswered(line, call, direct.Results.Acknowledgements, direct.Results.Absent);
-        Volatile.Write(ref _spare, direct);
     }
 
     [LoggerMessage(EventId = 2404, Level = LogLevel.Debug,

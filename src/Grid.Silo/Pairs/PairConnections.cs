@@ -12,8 +12,10 @@ namespace Grid.Silo.Pairs;
 /// Manages direct connections to other silos, separate from those of Orleans. A call on them costs one write and one read, which is far
 /// less than an Orleans call. Without a connection, callers use the silo's service.
 /// </summary>
-/// <remarks>Thread-safe. Keeps one outbound connection to each live or joining silo that accepts them, and another for snapshots
-/// once it is needed. Also tracks the inbound connections.</remarks>
+/// <remarks>
+/// Thread-safe. Two silos share one duplex connection, which the one with the lower name opens. While that isn't open, as with a silo of
+/// version 0.3.0, the other one uses a connection of its own. Snapshots have a separate connection once it is needed.
+/// </remarks>
 internal sealed class PairConnections(
     SiloConnector connector, SiloMembership membership, TimeProvider time, ILogger<PairConnections> logger) : SiloLoop, ISiloConnections
 {
@@ -21,6 +23,7 @@ internal sealed class PairConnections(
 
     private readonly ConcurrentDictionary<Route, ConnectionSlot> _kept = new();
     private readonly ConcurrentDictionary<ConnectionContext, string> _received = new();
+    private readonly ConcurrentDictionary<string, RequestConnection> _accepted = new(StringComparer.Ordinal);
     private readonly Lock _polling = new();
 
     /// <inheritdoc/>
@@ -30,7 +33,8 @@ internal sealed class PairConnections(
     internal TimeSpan ConnectTime { get; init; } = ConnectionSlot.DefaultConnectTimeout;
 
     /// <inheritdoc/>
-    public RequestConnection? Find(string silo) => _kept.TryGetValue(new Route(silo), out ConnectionSlot? kept) ? kept.Current : null;
+    public RequestConnection? Find(string silo) =>
+        FindAccepted(silo) ?? (_kept.TryGetValue(new Route(silo), out ConnectionSlot? kept) ? kept.Current : null);
 
     /// <summary>Starts connecting to a silo that has announced support for direct connections.</summary>
     /// <returns>A task that completes after the first attempt, whether or not it succeeds.</returns>
@@ -48,8 +52,13 @@ internal sealed class PairConnections(
     public IDisposable Note(string silo, ConnectionContext connection)
     {
         _received[connection] = silo;
+        if (connector.OpensDuplex(silo))
+            _ = Want(silo);
         return new Received(this, connection);
     }
+
+    /// <summary>Sends this silo's requests on a connection that another silo has opened, for as long as it is open.</summary>
+    public void AcceptDuplex(string silo, ServedConnection connection) => _accepted[silo] = connection.MakeDuplex(time, isOpener: false);
 
     protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync);
 
@@ -72,7 +81,7 @@ internal sealed class PairConnections(
             if (!_kept.TryGetValue(route, out kept))
             {
                 kept = new ConnectionSlot(time) { ConnectTimeout = ConnectTime };
-                MaintainConnection(route.Silo, kept);
+                MaintainConnection(route, kept);
                 _kept[route] = kept;
             }
         }
@@ -109,11 +118,18 @@ internal sealed class PairConnections(
         lock (_polling)
         {
             foreach ((Route route, ConnectionSlot kept) in _kept)
-                MaintainConnection(route.Silo, kept);
+                MaintainConnection(route, kept);
         }
     }
 
-    private void MaintainConnection(string silo, ConnectionSlot kept) => kept.EnsureConnected(cancellation => connector.ConnectAsync(silo, cancellation));
+    private RequestConnection? FindAccepted(string silo) =>
+        _accepted.TryGetValue(silo, out RequestConnection? accepted) && accepted.IsOpen ? accepted : null;
+
+    private void MaintainConnection(Route route, ConnectionSlot kept)
+    {
+        if (route.CarriesSnapshots || FindAccepted(route.Silo) is null)
+            kept.EnsureConnected(cancellation => connector.ConnectAsync(route.Silo, route.CarriesSnapshots, cancellation));
+    }
 
     private bool IsExpectedToRespond(string silo) =>
         membership.Current is var view && (view.Reachable.Contains(silo) || view.Joining.Contains(silo));
@@ -122,6 +138,8 @@ internal sealed class PairConnections(
     {
         foreach (Route gone in _kept.Keys.Where(route => !IsExpectedToRespond(route.Silo)))
             Forget(gone);
+        foreach (KeyValuePair<string, RequestConnection> closed in _accepted.Where(static accepted => accepted.Value.IsClosed))
+            _accepted.TryRemove(closed);
     }
 
     private void Forget(Route route)

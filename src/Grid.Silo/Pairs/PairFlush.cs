@@ -17,6 +17,8 @@ internal sealed class PairFlush(TimeProvider time) : IFlushable
     private int _turns;
     private long _heldSince;
 
+    bool IFlushable.FeedsOthers => true;
+
     /// <summary>Updates the set of active lines after a link opens or closes.</summary>
     public void Note(PairLine line)
     {

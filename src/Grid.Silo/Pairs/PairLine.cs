@@ -8,13 +8,11 @@ namespace Grid.Silo.Pairs;
 /// <remarks>
 /// Thread-safe. Never waits or invokes callbacks under its lock. It has no timer: new items, responses and retry delays drive it.
 /// </remarks>
-/// <param name="carry">
-/// Starts a call without blocking or throwing. It must end in <see cref="OnAnswered"/> or <see cref="OnFailed"/> within a timeout.
-/// </param>
+/// <param name="carrier">Starts the calls.</param>
 /// <param name="time">The clock.</param>
 /// <param name="isOver">Returns whether this silo has stopped, which ends retries.</param>
 /// <param name="flush">Flushed when items may be queued. It must call <see cref="Flush"/> immediately or soon.</param>
-internal sealed class PairLine(Action<PairLine, PairCall> carry, TimeProvider time, Func<bool> isOver, IFlushable flush) : IThreadPoolWorkItem
+internal sealed class PairLine(PairCarrier carrier, TimeProvider time, Func<bool> isOver, IFlushable flush) : IThreadPoolWorkItem
 {
     /// <summary>The round trip of a larger call says more about its own size than about the network's queues.</summary>
     private const int MaxProbeBytes = 64 << 10;
@@ -93,7 +91,7 @@ internal sealed class PairLine(Action<PairLine, PairCall> carry, TimeProvider ti
     public void Execute()
     {
         while (Take() is { } call)
-            carry(this, call);
+            carrier.Carry(this, call);
     }
 
     /// <summary>Ends a call whose items have arrived. The caller must not use it afterward.</summary>
@@ -142,7 +140,7 @@ internal sealed class PairLine(Action<PairLine, PairCall> carry, TimeProvider ti
     /// <summary>Returns whether the caller must start sending, and makes it the only sender. Called under the lock.</summary>
     private bool Begins()
     {
-        if (_isSending || !_queue.MayBegin(Now))
+        if (_isSending || !_queue.MayBegin(Now, carrier.Connection))
             return false;
         _isSending = true;
         return true;
@@ -152,7 +150,7 @@ internal sealed class PairLine(Action<PairLine, PairCall> carry, TimeProvider ti
     {
         lock (_lock)
         {
-            PairCall? call = _queue.TryBegin(Now);
+            PairCall? call = _queue.TryBegin(Now, carrier.Connection);
             _isSending = call is not null;
             return call;
         }

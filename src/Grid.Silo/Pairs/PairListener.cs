@@ -2,6 +2,7 @@ using System.Net;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Silo.Security;
+using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -51,12 +52,16 @@ internal sealed partial class PairListener(
         await next(context).ConfigureAwait(false);
     }
 
+    /// <summary>Creates the handler of a silo's requests on a connection whose handshake is complete.</summary>
+    internal ServedSilo Serve(string silo, ConnectionContext context, Action<ServedSilo>? onDuplex = null) =>
+        new(silo, context, replicas, front, transport, messenger, logger) { OnDuplex = onDuplex };
+
     private async Task ReceiveAsync(ConnectionContext context, CancellationToken cancellation)
     {
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
         string? problem = WhyRejected(handshake.Version, to, from);
-        Handshake response = Handshake.Response(problem, Handshake.Queries, Handshake.Snapshots);
+        Handshake response = Handshake.Response(problem, Handshake.Queries, Handshake.Snapshots, Handshake.Duplex);
         await context.Transport.Output.WriteAsync(response.ToBytes(), cancellation).ConfigureAwait(false);
         if (problem is not null)
         {
@@ -64,9 +69,12 @@ internal sealed partial class PairListener(
             return;
         }
 
-        (context as SocketConnection)?.ReadInline();
+        if (context is SocketConnection socket)
+            socket.ReadInline();
+        else
+            context.Transport = new DuplexPipe(new PooledReader(context.Transport.Input), context.Transport.Output);
         using (connections.Note(from, context))
-            await new ServedSilo(from, context, replicas, front, transport, messenger, logger).RunAsync().ConfigureAwait(false);
+            await Serve(from, context, served => connections.AcceptDuplex(from, served)).RunAsync().ConfigureAwait(false);
     }
 
     private string? WhyRejected(byte version, string to, string from)

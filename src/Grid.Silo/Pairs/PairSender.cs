@@ -61,6 +61,6 @@ internal sealed class PairSender(
     {
         IGridSiloService service = silos.At(SiloAddress.FromParsableString(silo));
         PairCarrier carrier = new(silo, service, connections, shards, instruments, _faults, logger);
-        return new PairLine(carrier.Carry, time, () => _isOver, flush);
+        return new PairLine(carrier, time, () => _isOver, flush);
     }
 }

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Pairs;
 
-/// <summary>Another silo's connection to this one. It carries items for replicas, forwarded batches and transactions' messages.</summary>
+/// <summary>Handles the requests of another silo. They are items for replicas, forwarded batches and transactions' messages.</summary>
 /// <param name="silo">The other silo.</param>
 /// <param name="context">The connection.</param>
 /// <param name="replicas">Applies the items.</param>
@@ -26,6 +26,9 @@ internal sealed partial class ServedSilo(
     private readonly PairResults _results = new();
     private readonly PooledBuffer _answer = PooledBuffer.Rent(AnswerBytes);
 
+    /// <summary>Called when the other silo, which opened the connection, starts to accept requests on it. Null if this silo opened it.</summary>
+    public Action<ServedSilo>? OnDuplex { get; init; }
+
     protected override void Handle(in Frame request)
     {
         if (request.Kind == FrameKind.Replicate && request.Payload.Length <= PairReceiver.MaxInlineBytes)
@@ -36,6 +39,8 @@ internal sealed partial class ServedSilo(
             _ = TakeSnapshotItemAsync(request.Id, PairFrames.ReadShard(request.Payload), request.Keep());
         else if (request.Kind == FrameKind.ShardMessage)
             messenger.Receive(request.Id, request.Payload);
+        else if (request.Kind == FrameKind.Duplex && OnDuplex is not null)
+            OnDuplex(this);
         else
             base.Handle(request);
     }

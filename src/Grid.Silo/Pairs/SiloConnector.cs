@@ -19,13 +19,23 @@ internal sealed class SiloConnector(
 {
     private ConnectionDelegate? _pipeline;
 
+    /// <summary>Returns whether this silo opens the duplex connection that it shares with another one.</summary>
+    public bool OpensDuplex(string silo) => string.CompareOrdinal(membership.Local, silo) < 0;
+
     /// <summary>Opens a connection.</summary>
     /// <exception cref="Exception">The silo is unreachable or rejects the connection.</exception>
-    public async Task<RequestConnection?> ConnectAsync(string silo, CancellationToken cancellation)
+    public async Task<RequestConnection?> ConnectAsync(string silo, bool carriesSnapshots, CancellationToken cancellation)
     {
         _pipeline ??= Build();
         ConnectionContext context = await ReachAsync(SiloAddress.FromParsableString(silo).Endpoint, cancellation).ConfigureAwait(false);
-        ConnectionOpener opener = new(PairFrames.NameSilos(silo, membership.Local), ThreadPoolWorkQueue.Instance, time, cancellation);
+
+        // The listener's parts send on these connections, so it cannot be a constructor argument.
+        PairListener? listener = !carriesSnapshots && OpensDuplex(silo) ? services.GetService<PairListener>() : null;
+        ConnectionOpener opener = new(PairFrames.NameSilos(silo, membership.Local), ThreadPoolWorkQueue.Instance, time, cancellation)
+        {
+            Serve = listener is null ? null : opened => listener.Serve(silo, opened),
+            IsFallback = !OpensDuplex(silo),
+        };
         return await opener.OpenAsync(context, _pipeline).ConfigureAwait(false);
     }
 

@@ -19,6 +19,8 @@ internal sealed class MessageQueue(MessageBatch.Receiver receiver, IWorkQueue wo
     private MessageBatch _delivering = new();
     private bool _isFlushDue;
 
+    bool IFlushable.FeedsOthers => true;
+
     public void Add(int shard, ReadOnlySpan<byte> message)
     {
         lock (_lock)

@@ -41,7 +41,10 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
         if (request.Kind is FrameKind.Reads or FrameKind.Query)
         {
             _batchesInRead++;
-            Read(request);
+            if (IsCongested)
+                Read(request, static _ => false);
+            else
+                Read(request);
             return;
         }
 
@@ -50,7 +53,7 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
         _batchesInRead++;
         _prefetcher.BeforeBatch();
         PendingBatch pending = new(this, request.Id, request.Payload.Length);
-        if (Interlocked.Add(ref _openBytes, pending.Weight) <= MaxOpenBytes)
+        if (Interlocked.Add(ref _openBytes, pending.Weight) <= MaxOpenBytes && !IsCongested)
             Admit(pending, Frame.Copy(request.Payload));
         else
             pending.Complete(ReplyHeader.Refusal(BatchStatus.Overloaded, 0, "Too many requests of this connection are waiting; try again."));

@@ -12,6 +12,12 @@ internal sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvide
 {
     private readonly TaskCompletionSource<RequestConnection> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Creates the handler of the silo's requests, if the silo offers a duplex connection. Null to accept no requests.</summary>
+    public Func<ConnectionContext, ServedConnection>? Serve { get; init; }
+
+    /// <inheritdoc cref="RequestConnection.IsFallback"/>
+    public bool IsFallback { get; init; }
+
     /// <summary>The terminal step of a pipeline that is passed to <see cref="OpenAsync"/>.</summary>
     public static Task HandshakeAsync(ConnectionContext context) => context.Features.Get<ConnectionOpener>()!.RunAsync(context);
 
@@ -46,12 +52,21 @@ internal sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvide
         Handshake response = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         if (response.IsRejected)
             throw new IOException($"The silo at {context.RemoteEndPoint} rejected the connection: {response.Text}");
+        (context as SocketConnection)?.ReadInline();
+        if (Serve is not null && response.Offers(Handshake.Duplex))
+        {
+            ServedConnection served = Serve(context);
+            _opened.TrySetResult(served.MakeDuplex(time, isOpener: true));
+            await served.RunAsync().ConfigureAwait(false);
+            return;
+        }
+
         RequestConnection connection = new(context.Transport, work, time)
         {
             AcceptsQueries = response.Offers(Handshake.Queries),
             AcceptsSnapshots = response.Offers(Handshake.Snapshots),
+            IsFallback = IsFallback,
         };
-        (context as SocketConnection)?.ReadInline();
         connection.Start();
         _opened.TrySetResult(connection);
         await connection.Ended.ConfigureAwait(false);

@@ -23,6 +23,9 @@ internal readonly record struct Handshake(byte Version, bool IsRejected, string 
     /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.SnapshotItem"/>.</summary>
     public const string Snapshots = "snapshots";
 
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Duplex"/>.</summary>
+    public const string Duplex = "duplex";
+
     private const int Magic = 0x4249_5247;
     private const int MagicBytes = 4;
     private const int HeaderBytes = MagicBytes + 4;

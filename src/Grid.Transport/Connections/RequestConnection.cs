@@ -29,10 +29,19 @@ internal sealed class RequestConnection : IRequestChannel
 
     /// <summary>Takes over a connection whose handshake is complete.</summary>
     public RequestConnection(IDuplexPipe pipe, IWorkQueue work, TimeProvider time)
+        : this(pipe, null, work, time)
+    {
+    }
+
+    /// <summary>
+    /// Shares a connection with the <see cref="ServedConnection"/> that owns <paramref name="writer"/>. That one reads, and passes on the
+    /// replies, so do not call <see cref="Start"/>.
+    /// </summary>
+    internal RequestConnection(IDuplexPipe pipe, FrameWriter? writer, IWorkQueue work, TimeProvider time)
     {
         _input = pipe.Input;
         _work = work;
-        _writer = new FrameWriter(pipe.Output, work, Close);
+        _writer = writer ?? new FrameWriter(pipe.Output, work, Close);
         _requests = new RequestTable(time, Ping, () => Close(new RequestLostException("The silo stopped responding.")));
         _onRead = OnRead;
     }
@@ -48,6 +57,9 @@ internal sealed class RequestConnection : IRequestChannel
 
     /// <summary>Gets whether the silo accepts <see cref="FrameKind.SnapshotItem"/>. One of version 0.2.0 would close the connection.</summary>
     public bool AcceptsSnapshots { get; init; }
+
+    /// <summary>Gets whether another connection to the same silo takes precedence as soon as it is open.</summary>
+    public bool IsFallback { get; init; }
 
     /// <summary>Gets whether the connection has ended. A connection to a silo that is stopping is neither open nor closed.</summary>
     public bool IsClosed => _requests.IsClosed;
@@ -98,8 +110,8 @@ internal sealed class RequestConnection : IRequestChannel
     {
         if (_isLeaving || request.MaxBytes > Frame.MaxRequestBytes || !_requests.TryAdd(receiver, out int id))
             return false;
-        if (_writer.Encode(kind, id, request))
-            _writer.Flush();
+        _writer.Encode(kind, id, request);
+        _writer.Flush();
         return true;
     }
 
@@ -123,6 +135,16 @@ internal sealed class RequestConnection : IRequestChannel
         _input.CancelPendingRead();
         if (unanswered.Length > 0)
             _work.Queue(new Failure(unanswered, reason));
+    }
+
+    /// <summary>Records that the reader of a shared connection has received bytes.</summary>
+    internal void NoteReceived() => _requests.NoteReceived();
+
+    /// <summary>Records that the reader of a shared connection has stopped.</summary>
+    internal void OnReaderEnded()
+    {
+        Close(new IOException("The connection to the silo was closed."));
+        _ended.TrySetResult();
     }
 
     private void Ping()
@@ -203,7 +225,8 @@ internal sealed class RequestConnection : IRequestChannel
             Close(new IOException("The silo closed the connection."));
     }
 
-    private void Handle(in Frame frame, ref IContinuations? continuations)
+    /// <summary>Handles a frame that is for the calling side.</summary>
+    internal void Handle(in Frame frame, ref IContinuations? continuations)
     {
         switch (frame.Kind)
         {

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Transport.Frames;
+using Grid.Transport.Sockets;
 
 namespace Grid.Transport.Connections;
 
@@ -19,21 +20,51 @@ internal abstract class ServedConnection
     /// <summary>The amount of unwritten replies at which the connection stops handling requests until the client has read them.</summary>
     public const int MaxWaitingBytes = 4 * 1024 * 1024;
 
+    /// <summary>The unwritten bytes at which a duplex connection rejects work. They include this side's own requests.</summary>
+    private const int MaxDuplexWaitingBytes = 64 * 1024 * 1024;
+
     /// <summary>The number of reads in a row after which a busy connection yields its thread to other work.</summary>
     private const int MaxReadsInRow = 16;
 
+    private readonly IDuplexPipe _pipe;
     private readonly PipeReader _input;
     private readonly FrameWriter _writer;
     private readonly IWorkQueue _work;
+
+    /// <summary>The requests in the other direction, or null unless the connection is duplex.</summary>
+    private RequestConnection? _requests;
 
     /// <param name="pipe">The connection, after its handshake.</param>
     /// <param name="work">Writes the replies that become ready outside a <see cref="FlushScope"/>.</param>
     /// <param name="abort">Aborts the connection after a write has failed.</param>
     protected ServedConnection(IDuplexPipe pipe, IWorkQueue work, Action<Exception> abort)
     {
+        _pipe = pipe;
         _input = pipe.Input;
         _work = work;
         _writer = new FrameWriter(pipe.Output, work, abort);
+    }
+
+    /// <summary>
+    /// Gets whether requests with large replies must be rejected. A duplex connection never stops reading, because both sides could then
+    /// wait for each other.
+    /// </summary>
+    protected bool IsCongested => _writer.WaitingBytes >= MaxDuplexWaitingBytes;
+
+    /// <summary>
+    /// Makes the connection carry requests in both directions, so that replies and requests share their writes. Call this at most once,
+    /// before <see cref="RunAsync"/> or from <see cref="Handle"/>.
+    /// </summary>
+    /// <param name="time">The clock of the requests' watchdog.</param>
+    /// <param name="isOpener">Whether this side opened the connection, and must therefore notify the other side.</param>
+    public RequestConnection MakeDuplex(TimeProvider time, bool isOpener)
+    {
+        if (_requests is not null)
+            throw new InvalidDataException("The connection is already duplex.");
+        _requests = new RequestConnection(_pipe, _writer, _work, time) { AcceptsQueries = true };
+        if (isOpener)
+            Schedule(_writer.Append(FrameKind.Duplex, 0, []));
+        return _requests;
     }
 
     /// <summary>Asks the client to send new requests elsewhere.</summary>
@@ -46,17 +77,24 @@ internal abstract class ServedConnection
     /// <exception cref="InvalidDataException">The client sent an invalid frame.</exception>
     public async Task RunAsync()
     {
-        for (int readsInRow = 0; ;)
+        try
         {
-            ValueTask<ReadResult> reading = _input.ReadAsync();
-            readsInRow = reading.IsCompleted ? readsInRow + 1 : 0;
-            ReadResult read = await reading.ConfigureAwait(false);
-            if (!HandleAll(read.Buffer))
-                await _writer.WhenDrainedAsync().ConfigureAwait(false);
-            else if (read.IsCompleted || read.IsCanceled)
-                return;
-            else if (readsInRow % MaxReadsInRow == MaxReadsInRow - 1)
-                await new Yield(_work).Queue().ConfigureAwait(false);
+            for (int readsInRow = 0; ;)
+            {
+                ValueTask<ReadResult> reading = _input.ReadAsync();
+                readsInRow = reading.IsCompleted ? readsInRow + 1 : 0;
+                ReadResult read = await reading.ConfigureAwait(false);
+                if (!HandleAll(read.Buffer))
+                    await _writer.WhenDrainedAsync().ConfigureAwait(false);
+                else if (read.IsCompleted || read.IsCanceled)
+                    return;
+                else if (readsInRow % MaxReadsInRow == MaxReadsInRow - 1)
+                    await new Yield(_work).Queue().ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            _requests?.OnReaderEnded();
         }
     }
 
@@ -92,20 +130,33 @@ internal abstract class ServedConnection
         Schedule(_writer.Append(FrameKind.Fault, id, text.AsSpan(0, Math.Min(text.Length, MaxReasonBytes))));
     }
 
+    /// <summary>Callers may block, so they must not resume before the next read. A socket loop never runs them itself.</summary>
+    private static void Resume(IContinuations? continuations)
+    {
+        if (SocketLoop.IsCurrentThread)
+            continuations?.Start();
+        else
+            continuations?.StartElsewhere();
+    }
+
     /// <returns>False if requests were left unread because too many replies wait to be written.</returns>
     private bool HandleAll(ReadOnlySequence<byte> input)
     {
-        FrameReader reader = new(input, Frame.MaxRequestBytes);
+        FrameReader reader = new(input, _requests is null ? Frame.MaxRequestBytes : Frame.MaxReplyBytes);
+        IContinuations? continuations = null;
         bool hasCapacity;
+        _requests?.NoteReceived();
         using (FlushScope.Begin())
         {
             BeginRead(input);
             try
             {
-                while ((hasCapacity = _writer.WaitingBytes < MaxWaitingBytes) && reader.TryRead(out Frame frame))
+                while ((hasCapacity = _requests is not null || _writer.WaitingBytes < MaxWaitingBytes) && reader.TryRead(out Frame frame))
                 {
                     if (frame.Kind == FrameKind.Ping)
                         Schedule(_writer.Append(FrameKind.Pong, 0, []));
+                    else if (_requests is not null && frame.IsForCaller)
+                        _requests.Handle(frame, ref continuations);
                     else
                         Handle(frame);
                 }
@@ -114,6 +165,7 @@ internal abstract class ServedConnection
             {
                 reader.Dispose();
                 EndRead();
+                Resume(continuations);
             }
         }
 

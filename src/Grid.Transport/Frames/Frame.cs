@@ -41,6 +41,9 @@ internal enum FrameKind : byte
 
     /// <summary>A transaction's message from another silo, at format level 3. The id is the receiving shard, and there is no reply.</summary>
     ShardMessage = 12,
+
+    /// <summary>The silo that opened the connection also accepts requests on it. Sent only if the handshake offered to use them.</summary>
+    Duplex = 13,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -61,6 +64,9 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
     public int Id { get; } = id;
 
     public ReadOnlySpan<byte> Payload { get; } = payload;
+
+    /// <summary>Gets whether the frame is for the side that sends requests.</summary>
+    public bool IsForCaller => Kind is FrameKind.Reply or FrameKind.Fault or FrameKind.Leaving or FrameKind.Pong or FrameKind.RoutesChanged;
 
     /// <summary>Gets the buffer that holds exactly the payload, if the reader had to assemble it.</summary>
     public PooledBuffer? Assembled { get; init; }
@@ -83,7 +89,7 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.ShardMessage)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Duplex)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

@@ -73,15 +73,14 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
         }
     }
 
-    /// <summary>Appends a frame whose payload is encoded in place.</summary>
-    /// <returns>True if the caller must arrange a flush.</returns>
-    public bool Encode<T>(FrameKind kind, int id, T payload)
+    /// <summary>Appends a frame whose payload is encoded in place. The caller must flush.</summary>
+    public void Encode<T>(FrameKind kind, int id, T payload)
         where T : IFramePayload
     {
         lock (_lock)
         {
             if (_hasFailed)
-                return false;
+                return;
             PooledBuffer open = Reserve(Frame.HeaderBytes + payload.MaxBytes);
             int start = open.Length;
             open.Advance(Frame.HeaderBytes);
@@ -89,7 +88,7 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
             int frameBytes = open.Length - start;
             Frame.WriteHeader(open.WritableSpan[start..], kind, id, frameBytes - Frame.HeaderBytes);
             _waitingBytes += frameBytes;
-            return TakeFlush();
+            _isFlushDue = true;
         }
     }
 

@@ -6,8 +6,8 @@ using Xunit;
 namespace Grid.Tests.Replication;
 
 /// <summary>
-/// Simulates a silo with primaries and a silo with their replicas. A seed determines which calls between them are reordered, fail, are lost
-/// or are delayed. The replicas verify the result.
+/// Simulates a silo with primaries and a silo with their replicas. A seed determines when the connection between them opens and breaks, and
+/// which other calls are reordered, fail, are lost or are delayed. The replicas verify the result.
 /// </summary>
 internal sealed class PairNetwork(int seed)
 {
@@ -29,12 +29,16 @@ internal sealed class PairNetwork(int seed)
     private readonly PairQueue _queue = new(Bounds);
     private readonly PriorityQueue<Action, (long AtUs, long Order)> _events = new();
     private readonly Link[] _links = new Link[Links];
-    private readonly HashSet<PairLink> _inFlight = [];
+    private readonly HashSet<PairCall> _inFlight = [];
     private readonly List<PooledBuffer> _sent = [];
     private readonly HashSet<PooledBuffer> _uncertain = [];
+    private Connection? _connection;
     private long _nowUs;
     private long _order;
     private long _attach;
+
+    /// <summary>The number of times that a link joined a call while it had another one in flight.</summary>
+    public int Pipelined { get; private set; }
 
     private TimeSpan Now => TimeSpan.FromMicroseconds(_nowUs);
 
@@ -65,12 +69,13 @@ internal sealed class PairNetwork(int seed)
     /// <summary>Makes primaries write, and ends some links, until the calm phase begins.</summary>
     private void Write()
     {
+        if (_random.Next(100) == 0)
+            Reconnect();
         int shard = _random.Next(Links);
         if (_random.Next(60) == 0)
         {
             Link ended = _links[shard];
             _queue.End(ended);
-            _inFlight.Remove(ended);
             Assert.False(ended.IsBlocked);
             Attach(shard);
         }
@@ -91,14 +96,45 @@ internal sealed class PairNetwork(int seed)
             After(_random.Next(200), Write);
     }
 
+    /// <summary>Replaces the connection. The old one breaks, or is only superseded and still delivers its calls.</summary>
+    private void Reconnect()
+    {
+        if (_connection is not null && _random.Next(2) == 0)
+            _connection.BreaksAtUs = _nowUs + _random.Next(1500);
+        _connection = _random.Next(3) == 0 ? null : new Connection();
+    }
+
     private void Send()
     {
-        while (_queue.TryBegin(Now) is { } call)
+        while (_queue.TryBegin(Now, _connection) is { } call)
         {
-            Assert.All(call.Links, link => Assert.True(_inFlight.Add(link), "A link is in two calls at a time."));
+            Pipelined += call.Links.Count(link => _inFlight.Any(earlier => earlier.Links.Contains(link)));
+            _inFlight.Add(call);
             Assert.True(call.Items.Count == 1 || call.Bytes <= Bounds.LargeCallBytesMax);
-            Carry(call);
+            if (call.Connection is Connection connection)
+                CarryInOrder(call, connection);
+            else
+                Carry(call);
         }
+    }
+
+    private void CarryInOrder(PairCall call, Connection connection)
+    {
+        connection.ArrivalUs = Math.Max(connection.ArrivalUs, _nowUs + _random.Next(50, 3000));
+        connection.ResponseUs = Math.Max(connection.ResponseUs, connection.ArrivalUs + _random.Next(50, 500));
+        After(connection.ArrivalUs - _nowUs, () =>
+        {
+            if (_nowUs < connection.BreaksAtUs)
+                Arrive(call);
+        });
+        After(connection.ResponseUs - _nowUs, () =>
+        {
+            // A connection that breaks reports its calls in any order.
+            if (_nowUs < connection.BreaksAtUs)
+                Answered(call);
+            else
+                After(_random.Next(2000), () => Failed(call));
+        });
     }
 
     private void Carry(PairCall call)
@@ -137,7 +173,7 @@ internal sealed class PairNetwork(int seed)
 
     private void Answered(PairCall call)
     {
-        _inFlight.ExceptWith(call.Links);
+        _inFlight.Remove(call);
         _queue.OnAnswered(call);
         call.Recycle();
     }
@@ -149,7 +185,7 @@ internal sealed class PairNetwork(int seed)
             return;
         After((long)pause.TotalMicroseconds, () =>
         {
-            _inFlight.ExceptWith(call.Links);
+            _inFlight.Remove(call);
             _queue.Repeat(call);
         });
     }
@@ -164,6 +200,15 @@ internal sealed class PairNetwork(int seed)
         {
             return true;
         }
+    }
+
+    private sealed class Connection
+    {
+        public long ArrivalUs { get; set; }
+
+        public long ResponseUs { get; set; }
+
+        public long BreaksAtUs { get; set; } = long.MaxValue;
     }
 
     /// <summary>A link and the items that its replica has received. A missed item would end the link.</summary>
