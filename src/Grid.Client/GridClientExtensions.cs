@@ -8,6 +8,7 @@ using Grid.Client.Security;
 using Grid.Client.Serialization;
 using Grid.Client.Telemetry;
 using Grid.Client.Topics;
+using Grid.Formats.Operations;
 using Grid.Transport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -137,6 +138,10 @@ public static partial class GridClientExtensions
             string what = (missing as GridManyException)?.Failures[0].Error.Message ?? missing.Message;
             throw new GridUnavailableException($"The grid was not ready within {limit.TotalSeconds:0.#} s: {what}", missing) { Shard = missing.Shard };
         }
+
+        // A client that connected before the bootstrap lacks the cluster's first routing, and its batches would take a slower path.
+        if (grid.GetKeyspace(ReadyKeyspace) is Keyspaces.Keyspace { Calls.Dispatcher: var client } && client.Routing == KeyspaceRouting.Initial)
+            await client.Rerouting.RefreshAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

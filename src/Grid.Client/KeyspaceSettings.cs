@@ -1,3 +1,6 @@
+using System.Text.Json.Serialization;
+using Rules = Grid.Formats.Operations.PrefixRules;
+
 namespace Grid.Client;
 
 /// <summary>Specifies which entries are evicted when a keyspace or a silo reaches its limit.</summary>
@@ -84,6 +87,26 @@ public sealed record KeyspaceSettings
     [Id(6)]
     public bool? SingleShard { get; init; }
 
+    /// <summary>
+    /// Up to eight rules that keep related keys in one shard without renaming them; an empty list for none; or null to leave them
+    /// unchanged. With the rule <c>bull:{}:</c>, the key <c>bull:mail:1</c> is placed as if it had the hash tag <c>{mail}</c>. A real hash
+    /// tag takes precedence. The rules can be changed here only while the keyspace has no entries; <c>grid keyspace route</c> also moves
+    /// entries. Settings that are read from the cluster have null if there are no rules.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? PrefixRules
+    {
+        get => PrefixRuleText is null ? null : Rules.Split(PrefixRuleText);
+        init => PrefixRuleText = value is null ? null : Rules.Join(value);
+    }
+
+    /// <summary><see cref="PrefixRules"/> as one string, so that settings with the same rules are equal.</summary>
+    [Id(7)]
+    internal string? PrefixRuleText { get; init; }
+
+    /// <summary>Returns these settings without the routing, which is stored and changed separately.</summary>
+    internal KeyspaceSettings WithoutRouting() => this with { SingleShard = null, PrefixRuleText = null };
+
     /// <summary>Returns whether two settings are equal, ignoring their versions.</summary>
     internal bool IsLike(KeyspaceSettings? other) => other is not null && (this with { Version = null }) == (other with { Version = null });
 
@@ -95,6 +118,6 @@ public sealed record KeyspaceSettings
         { Eviction: < KeyspaceEviction.None or > KeyspaceEviction.SoonestToExpire } => $"{nameof(Eviction)} is {Eviction}; it must be {string.Join(" or ", Enum.GetNames<KeyspaceEviction>())}",
         _ when TimeToLive <= TimeSpan.Zero || TimeToLive > GridLimits.TimeToLiveMax => $"{nameof(TimeToLive)} is {TimeToLive}; it must be more than zero and at most {GridLimits.TimeToLiveMax.Days} days, or null for none",
         _ when IdleTime < IdleTimeLeast || IdleTime > GridLimits.TimeToLiveMax => $"{nameof(IdleTime)} is {IdleTime}; it must be 1 s or more and at most {GridLimits.TimeToLiveMax.Days} days, or null for none",
-        _ => null,
+        _ => Rules.FindProblem(PrefixRuleText ?? ""),
     };
 }

@@ -13,11 +13,13 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
     private readonly Lock _lock = new();
     private KeyspacesState _state = new();
 
-    /// <summary>Routes the keyspaces that the options keep in one shard. Call this before the first request.</summary>
+    /// <summary>Applies the routing that a new cluster with these options has. Call this before the first request.</summary>
     public void ApplyConfiguredRouting()
     {
+        if (InitialRouting.KeyspacesOf(options.Current) is { Length: > 0 } databases)
+            Apply(_state.With(RoutingState.ForNewCluster(databases, TimeProvider.System.GetUtcNow())));
         foreach ((string keyspace, _) in options.Current.Keyspaces.Where(static pair => pair.Value.SingleShard).ToList())
-            Route(keyspace, isSingleShard: true);
+            Route(keyspace, new SingleShardSetting(true));
     }
 
     public ValueTask<KeyspaceSettings> GetAsync(string keyspace, CancellationToken cancellation)
@@ -33,8 +35,12 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
             KeyspaceChange change = KeyspaceRules.Change(_state, keyspace, settings);
             if (change.Problem is { } problem)
                 return ValueTask.FromException<KeyspaceAnswer>(KeyspaceSettingsCalls.Rejection(keyspace, problem, change.IsConflict));
-            if (settings?.SingleShard is { } isSingleShard && Route(keyspace, isSingleShard) is { } refusal)
-                return ValueTask.FromException<KeyspaceAnswer>(KeyspaceSettingsCalls.Rejection(keyspace, refusal, isConflict: false));
+            foreach (RoutingSetting setting in RoutingSetting.AllIn(settings))
+            {
+                if (Route(keyspace, setting) is { } refusal)
+                    return ValueTask.FromException<KeyspaceAnswer>(KeyspaceSettingsCalls.Rejection(keyspace, refusal, isConflict: false));
+            }
+
             if (change.Next is { } next)
                 Apply(_state.Routing is { } routing ? next.With(routing) : next);
             return new(new KeyspaceAnswer(KeyspaceRules.SettingsOf(_state, options.Current, keyspace), null, IsConflict: false, []));
@@ -78,16 +84,18 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
 
     /// <summary>Changes a keyspace's routing. As in a cluster, the keyspace is frozen while its entries are counted.</summary>
     /// <returns>Null on success, and otherwise the reason.</returns>
-    private string? Route(string keyspace, bool isSingleShard)
+    private string? Route(string keyspace, RoutingSetting setting)
     {
         RoutingState routing = _state.Routing ?? new RoutingState();
-        if (routing.SingleShard.ContainsKey(keyspace) == isSingleShard)
+        if (setting.IsSetIn(routing, keyspace))
             return null;
+        if (setting.FindProblem(routing, [keyspace]) is { } problem)
+            return problem;
         RoutingState frozen = routing.Freeze([keyspace], changeId: keyspace);
         Apply(_state.With(frozen));
         long entries = shards.CountEntries(keyspace);
-        Apply(_state.With(frozen.Thaw(entries == 0 ? [keyspace] : [], TimeProvider.System.GetUtcNow())));
-        return entries == 0 ? null : KeyspaceRules.HasEntries(keyspace, entries);
+        Apply(_state.With(setting.Apply(frozen, entries == 0 ? [keyspace] : [], TimeProvider.System.GetUtcNow())));
+        return entries == 0 ? null : setting.HasEntries(keyspace, entries);
     }
 
     private void Apply(KeyspacesState state) =>

@@ -1,9 +1,9 @@
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Routes;
+using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Formats.Buffers;
-using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Replication.Capacity;
 using Grid.Replication.Primary;
@@ -61,10 +61,7 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
     public ValueTask<ClusterInfo> GetAsync()
     {
         ClusterInfo info = new(_shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "in-process");
-        KeyspaceRouting routing = _settings.Current.Routing;
-        return new(routing.Version == KeyspaceRouting.InitialVersion
-            ? info
-            : info with { RoutingVersion = routing.Version, SingleShardKeyspaces = [.. routing.SingleShardKeyspaces] });
+        return new(info.With(_settings.Current.Routing));
     }
 
     public long CountEntries(string keyspace)

@@ -43,6 +43,10 @@ public sealed record ClusterInfo(
     [Id(8)]
     internal string[]? SingleShardKeyspaces { get; init; }
 
+    /// <summary>The prefix rules by keyspace, or null if there are none. Clients before version 0.4.0 ignore them.</summary>
+    [Id(9)]
+    internal Dictionary<string, string>? PrefixRules { get; init; }
+
     /// <summary>The maximum shard count that a client accepts.</summary>
     public const int ShardCountMax = 65_536;
 }

@@ -1,4 +1,5 @@
 using Grid.Client.Pipelines;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Feeds;
 
@@ -7,7 +8,7 @@ internal sealed class KeyFeed : IKeyFeed
 {
     private readonly OperationDispatcher _dispatcher;
     private readonly string _keyspace;
-    private readonly int _home;
+    private readonly KeyPlacement _placement;
     private readonly KeyFeedShard[] _shards;
 
     /// <param name="dispatcher">The client, which must know the cluster.</param>
@@ -18,7 +19,7 @@ internal sealed class KeyFeed : IKeyFeed
     {
         _dispatcher = dispatcher;
         _keyspace = keyspace;
-        _home = dispatcher.Routing.HomeOf(keyspace);
+        _placement = dispatcher.Routing.PlacementOf(keyspace);
         ShardPipeline[] pipelines = dispatcher.Shards;
         _shards = new KeyFeedShard[pipelines.Length];
         for (int shard = 0; shard < _shards.Length; shard++)
@@ -31,7 +32,7 @@ internal sealed class KeyFeed : IKeyFeed
     public async Task<bool> CatchUpAsync(IReadOnlyCollection<int>? shards)
     {
         // After a change of the routing, the caller's keys can be in other shards than it knows.
-        IEnumerable<KeyFeedShard> wanted = shards is null || _dispatcher.Routing.HomeOf(_keyspace) != _home
+        IEnumerable<KeyFeedShard> wanted = shards is null || _dispatcher.Routing.PlacementOf(_keyspace) != _placement
             ? _shards
             : shards.Select(shard => _shards[shard]);
         bool[] responded = await Task.WhenAll(wanted.Select(static shard => shard.CatchUpAsync())).ConfigureAwait(false);

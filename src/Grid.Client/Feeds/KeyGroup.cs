@@ -14,8 +14,9 @@ namespace Grid.Client.Feeds;
 /// <param name="feed">The shard's feed.</param>
 /// <param name="keyspace">The keyspace.</param>
 /// <param name="shard">The shard.</param>
-/// <param name="home">The result of <see cref="KeyspaceRouting.HomeOf"/> by which the keys belong to the shard.</param>
-internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed, string keyspace, int shard, int home) : IShardSubscriber
+/// <param name="placement">The placement by which the keys belong to the shard.</param>
+internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed, string keyspace, int shard, KeyPlacement placement)
+    : IShardSubscriber
 {
     /// <summary>Each change repeats the list of its group, so this limits the cost of a change.</summary>
     public const int MaxKeys = 2048;
@@ -42,7 +43,7 @@ internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed
 
     public int Shard => shard;
 
-    public int Home => home;
+    public KeyPlacement Placement => placement;
 
     public int Count => _watches.Count;
 
@@ -88,7 +89,7 @@ internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed
 
     public bool TryLeave(KeyspaceRouting routing, int shardCount)
     {
-        if (routing.HomeOf(keyspace) == home)
+        if (routing.PlacementOf(keyspace) == placement)
             return false;
         owner.Reroute(this);
         return true;

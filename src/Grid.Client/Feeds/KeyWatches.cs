@@ -92,14 +92,14 @@ internal sealed class KeyWatches(OperationDispatcher dispatcher, ChangeFeeds fee
         KeyspaceRouting routing = dispatcher.Routing;
         int shard = routing.ShardOf(watch.Keyspace, watch.Key, shards.Length);
         List<KeyGroup> groups = _groups.GetValueOrDefault((watch.Keyspace, shard)) ?? [];
-        int home = routing.HomeOf(watch.Keyspace);
-        if (groups.Find(group => group.Count < KeyGroup.MaxKeys && group.Home == home) is { } existing)
+        KeyPlacement placement = routing.PlacementOf(watch.Keyspace);
+        if (groups.Find(group => group.Count < KeyGroup.MaxKeys && group.Placement == placement) is { } existing)
         {
             existing.Add(watch);
             return;
         }
 
-        KeyGroup created = new(this, _lock, feeds.Of(shards, shard, first: groups.Count), watch.Keyspace, shard, home);
+        KeyGroup created = new(this, _lock, feeds.Of(shards, shard, first: groups.Count), watch.Keyspace, shard, placement);
         try
         {
             created.Feed.Add(created);

@@ -5,6 +5,7 @@ using Grid.Client.Near;
 using Grid.Client.Pipelines;
 using Grid.Client.Topics;
 using Grid.Client.Transactions;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Hosting;
 
@@ -69,7 +70,8 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     private async ValueTask<KeyspaceSettings> SettingsOfAsync(string name, ValueTask<KeyspaceAnswer> change, CancellationToken cancellation)
     {
         KeyspaceSettings settings = (await change.ConfigureAwait(false)).Settings;
-        if (dispatcher.Routing.IsSingleShard(name) != (settings.SingleShard ?? false))
+        KeyspaceRouting routing = dispatcher.Routing;
+        if (routing.IsSingleShard(name) != (settings.SingleShard ?? false) || routing.RulesOf(name)?.Text != settings.PrefixRuleText)
             await dispatcher.Rerouting.RefreshAsync(cancellation).ConfigureAwait(false);
         return settings;
     }

@@ -45,8 +45,8 @@ internal static class Scan
         CancellationToken token = both?.Token ?? (callToken.CanBeCanceled ? callToken : loopToken);
         await calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
         ShardPipeline[] shards = calls.Dispatcher.Shards;
-        int home = calls.Dispatcher.Routing.HomeOf(calls.Name);
-        (int shard, int end) = RangeOf(home, scan.Prefix.Span, shards.Length);
+        KeyPlacement placement = calls.Dispatcher.Routing.PlacementOf(calls.Name);
+        (int shard, int end) = RangeOf(placement.Home, scan.Prefix.Span, shards.Length);
         bool began = false;
         List<ScanEntry<TKey, TValue>> entries = [];
         ValueTask<byte[]> coming = calls.ScanPage(shards[shard], 0, scan, entriesMax, bytesMax, Readers.Page, settings, token);
@@ -62,11 +62,16 @@ internal static class Scan
                 // The cluster was re-created before any entry was returned, so restart on the new shards.
             }
 
-            // The routing changes only while the keyspace is empty, so the entries that were returned so far no longer exist.
-            if (page is null || home != calls.Dispatcher.Routing.HomeOf(calls.Name))
+            KeyPlacement current = calls.Dispatcher.Routing.PlacementOf(calls.Name);
+            if (began && current.Rules != placement.Rules)
+                throw KeysHaveMoved("scan", calls.Name);
+
+            // Otherwise the placement changes only while the keyspace is empty, so the entries that were returned so far no longer exist.
+            if (page is null || current != placement)
             {
-                (shards, home) = (calls.Dispatcher.Shards, calls.Dispatcher.Routing.HomeOf(calls.Name));
-                (shard, end) = RangeOf(home, scan.Prefix.Span, shards.Length);
+                shards = calls.Dispatcher.Shards;
+                placement = current;
+                (shard, end) = RangeOf(placement.Home, scan.Prefix.Span, shards.Length);
                 coming = calls.ScanPage(shards[shard], 0, scan, entriesMax, bytesMax, Readers.Page, settings, token);
                 continue;
             }
@@ -82,7 +87,15 @@ internal static class Scan
         }
     }
 
+    /// <summary>Creates the error for a read of all shards that would miss or repeat keys if it continued.</summary>
+    internal static GridUnavailableException KeysHaveMoved(string read, string keyspace) =>
+        new($"The prefix rules of keyspace '{keyspace}' changed during a {read}, so keys have moved between shards. Run the {read} again.")
+        {
+            Keyspace = keyspace,
+        };
+
     /// <summary>Returns the range of shards that can hold keys with a prefix. The end is exclusive.</summary>
+    /// <remarks>Prefix rules do not narrow the range, because a longer key can have a hash tag, which takes precedence.</remarks>
     /// <param name="home">The result of <see cref="KeyspaceRouting.HomeOf"/>.</param>
     /// <param name="prefix">The prefix.</param>
     /// <param name="shards">The number of shards.</param>

@@ -69,16 +69,18 @@ internal static class Watching
         await calls.Dispatcher.OpenAsync(calls.Settings(default).TimeoutMs, both.Token).ConfigureAwait(false);
         ShardPipeline[] shards = calls.Dispatcher.Shards;
 
-        // Other watches cover all shards even in a single-shard keyspace, so that they miss nothing when its routing changes.
+        // Other watches cover all shards even in a single-shard keyspace, so that they miss nothing when its routing changes. So does a
+        // prefix that matches a rule, because a longer key can have a hash tag.
         bool isOfOneShard = key is not null || ShardHash.TryGetTag(options.Prefix.Span, out _);
         int first = isOfOneShard ? calls.Dispatcher.Routing.ShardOf(calls.Name, options.Prefix.Span, shards.Length) : 0;
         int end = isOfOneShard ? first + 1 : shards.Length;
         using ChangeReader reader = new(calls.Feeds, calls.Name, options, shards, first, end);
         List<GridChange<TKey, TValue>> changes = [];
+        KeyPlacement atStart = calls.Dispatcher.Routing.PlacementOf(calls.Name);
         while (true)
         {
             ReadPage page = await reader.ReadAsync(both.Token).ConfigureAwait(false);
-            long lineage = Read(calls, page, key, form, changes);
+            long lineage = Read(calls, page, key, form, atStart, changes);
             foreach (GridChange<TKey, TValue> change in changes)
             {
                 if (change.Version != 0)
@@ -90,12 +92,18 @@ internal static class Watching
         }
     }
 
-    private static long Read<TKey, TValue>(KeyspaceCalls calls, in ReadPage page, byte[]? only, ChangeForm<TKey, TValue> form, List<GridChange<TKey, TValue>> changes)
+    private static long Read<TKey, TValue>(
+        KeyspaceCalls calls,
+        in ReadPage page,
+        byte[]? only,
+        ChangeForm<TKey, TValue> form,
+        KeyPlacement atStart,
+        List<GridChange<TKey, TValue>> changes)
     {
         changes.Clear();
         int shard = page.Shard.Shard;
         int shardCount = page.Shard.Reader.ShardCount;
-        int home = calls.Dispatcher.Routing.HomeOf(calls.Name);
+        KeyPlacement placement = calls.Dispatcher.Routing.PlacementOf(calls.Name);
         if (page.Bytes is not { } bytes)
         {
             changes.Add(OfAll(GridChangeKind.Silent, 0));
@@ -122,15 +130,18 @@ internal static class Watching
                 KindOf(change),
                 Scan.Read(calls, shard, (form.Key, form.Value), (key, value), change.Version, change.ExpiryUnixMs))
             {
-                Place = new ChangePlace<TKey>(form.Write, shard, shardCount, home, key),
+                Place = new ChangePlace<TKey>(form.Write, shard, shardCount, placement, key),
                 Events = change.Kind == MutationKind.Compound ? Encoding.ASCII.GetString(change.Value) : null,
             });
         }
 
         return reader.Lineage;
 
-        GridChange<TKey, TValue> OfAll(GridChangeKind kind, ulong version) =>
-            new(kind, new ScanEntry<TKey, TValue>(default!, default, version, null)) { Place = new ChangePlace<TKey>(form.Write, shard, shardCount, home, null) };
+        // A shard reports the keys that have moved away from it as missed changes.
+        GridChange<TKey, TValue> OfAll(GridChangeKind kind, ulong version) => new(kind, new(default!, default, version, null))
+        {
+            Place = new(form.Write, shard, shardCount, placement, null) { Earlier = kind == GridChangeKind.Missed ? atStart : null },
+        };
     }
 
     private static GridChangeKind KindOf(in EntryChange change) => (change.Kind, change.Removal) switch

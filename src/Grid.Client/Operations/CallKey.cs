@@ -17,7 +17,7 @@ internal readonly record struct CallKey(string Keyspace, byte[] Key, bool IsWrit
     {
         foreach (CallKey other in keys)
         {
-            if (other.Keyspace != keyspace || !HashedPartOf(other.Key).SequenceEqual(HashedPartOf(key)))
+            if (other.Keyspace != keyspace || !AlwaysShareShard(other.Key, key))
                 return keys[0].Is(keyspace, key) ? [.. keys] : [new(keyspace, key.ToArray(), IsWritten: false), .. keys];
         }
 
@@ -41,5 +41,8 @@ internal readonly record struct CallKey(string Keyspace, byte[] Key, bool IsWrit
 
     public bool Is(string keyspace, ReadOnlySpan<byte> key) => Keyspace == keyspace && key.SequenceEqual(Key);
 
-    private static ReadOnlySpan<byte> HashedPartOf(ReadOnlySpan<byte> key) => ShardHash.TryGetTag(key, out ReadOnlySpan<byte> tag) ? tag : key;
+    /// <summary>Returns whether two keys of a keyspace share a shard under any routing, which can change while a call waits.</summary>
+    private static bool AlwaysShareShard(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) => one.SequenceEqual(other)
+        || (HashTag.TryGet(one, out ReadOnlySpan<byte> tag) && HashTag.TryGet(other, out ReadOnlySpan<byte> otherTag)
+            && tag.SequenceEqual(otherTag));
 }

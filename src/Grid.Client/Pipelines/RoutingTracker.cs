@@ -5,7 +5,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Tracks which keyspaces are kept in one shard, and reroutes the operations that were sent with an outdated routing.</summary>
+/// <summary>Tracks the routing of keyspaces, and reroutes the operations that were sent with an outdated routing.</summary>
 /// <remarks>
 /// <para>
 /// Every batch states the routing version. A shard that rejects an operation for its routing also rejects the later ones on that
@@ -32,14 +32,14 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     public bool IsSwitching => _switch is not null;
 
     public static GridUnavailableException RoutingIsChanging(PendingOperation operation) => new(
-        $"{operation.Kind} on keyspace '{operation.Keyspace}' was not executed, because a keyspace is being moved into or out of a single " +
-        "shard. Retry the operation.")
+        $"{operation.Kind} on keyspace '{operation.Keyspace}' was not executed, because the routing of a keyspace is changing. " +
+        "Retry the operation.")
     {
         Keyspace = operation.Keyspace,
     };
 
     /// <summary>Adopts the routing of a cluster for which no pipelines exist yet.</summary>
-    public void Reset(ClusterInfo info) => _current = RoutingOf(info);
+    public void Reset(ClusterInfo info) => _current = info.ToRouting();
 
     /// <summary>Loads the cluster's routing and waits until it is in use. After a failure, the client learns it from the shards.</summary>
     public Task RefreshAsync(CancellationToken token) =>
@@ -111,10 +111,6 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
         }
     }
 
-    private static KeyspaceRouting RoutingOf(ClusterInfo info) => info.SingleShardKeyspaces is not { } names
-        ? KeyspaceRouting.Initial
-        : new(info.RoutingVersion, names.ToDictionary(name => name, name => new KeyspaceRoute(RoutingExtensions.HomeShard(name, info.ShardCount), 0)));
-
     private async Task KeepRefreshingAsync()
     {
         long sentAtMs = dispatcher.Clock.NowMs;
@@ -146,7 +142,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
             return false;
         }
 
-        KeyspaceRouting routing = RoutingOf(info);
+        KeyspaceRouting routing = info.ToRouting();
         TaskCompletionSource done;
         lock (admission.Lock)
         {

@@ -1,4 +1,5 @@
 using Grid.Formats.Checksums;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Routing;
 
@@ -8,7 +9,8 @@ namespace Grid.Client.Routing;
 /// </summary>
 /// <remarks>
 /// If a key has at least one byte between its first <c>{</c> and the next <c>}</c>, only that tag is hashed, so keys with the same tag
-/// share a shard. This class is thread-safe.
+/// share a shard. A keyspace can override this mapping with <see cref="KeyspaceSettings.SingleShard"/> or
+/// <see cref="KeyspaceSettings.PrefixRules"/>. This class is thread-safe.
 /// </remarks>
 public static class ShardHash
 {
@@ -27,17 +29,5 @@ public static class ShardHash
     public static ulong Hash(ReadOnlySpan<byte> key) => Xxh3.Hash(TryGetTag(key, out ReadOnlySpan<byte> tag) ? tag : key);
 
     /// <summary>Gets the tag of <paramref name="key"/> and returns whether it has one.</summary>
-    public static bool TryGetTag(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> tag)
-    {
-        tag = default;
-        int open = key.IndexOf((byte)'{');
-        if (open < 0)
-            return false;
-        ReadOnlySpan<byte> rest = key[(open + 1)..];
-        int length = rest.IndexOf((byte)'}');
-        if (length <= 0)
-            return false;
-        tag = rest[..length];
-        return true;
-    }
+    public static bool TryGetTag(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> tag) => HashTag.TryGet(key, out tag);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Runtime.CompilerServices;
 using Grid.Formats.Queries;
 
 namespace Grid.Formats.Operations;
@@ -10,23 +11,57 @@ internal readonly record struct KeyspaceRoute(int Shard, long Since)
 {
     /// <summary>Each key goes to the shard that its hash selects.</summary>
     public const int ByKey = -1;
+
+    /// <summary>The prefix rules, or null. A single-shard keyspace has none.</summary>
+    public PrefixRules? Rules { get; init; }
 }
 
-/// <summary>One version of the cluster's routing: the keyspaces that are kept in one shard, and those that are changing.</summary>
+/// <summary>Everything that determines the shards of one keyspace's keys. Two equal placements put each key in the same shard.</summary>
+/// <param name="Home">The shard that holds all keys, or <see cref="KeyspaceRoute.ByKey"/>.</param>
+/// <param name="Rules">The prefix rules, or null.</param>
+internal readonly record struct KeyPlacement(int Home, PrefixRules? Rules)
+{
+    /// <summary>Returns the bytes to hash in place of a key: the segment that a rule selects, or else the whole key.</summary>
+    public ReadOnlySpan<byte> RoutedPartOf(ReadOnlySpan<byte> key) =>
+        Rules is not null && Rules.TryMatch(key, out ReadOnlySpan<byte> segment) ? segment : key;
+}
+
+/// <summary>One version of the cluster's routing: the single-shard keyspaces, the prefix rules, and the keyspaces that are changing.</summary>
 /// <remarks>Immutable.</remarks>
-/// <param name="version">Increases whenever a change ends, even if the change was canceled.</param>
-/// <param name="routes">The keyspaces whose routing has ever been changed.</param>
-internal sealed class KeyspaceRouting(long version, IReadOnlyDictionary<string, KeyspaceRoute> routes)
+internal sealed class KeyspaceRouting
 {
     /// <summary>The version of a cluster whose routing has never changed.</summary>
     public const long InitialVersion = 1;
 
-    private readonly FrozenDictionary<string, KeyspaceRoute> _routes = routes.ToFrozenDictionary(StringComparer.Ordinal);
+    private readonly FrozenDictionary<string, KeyspaceRoute> _routes;
+    private readonly bool _hasSingleShardKeyspaces;
+
+    /// <summary>One bit for the first byte of each prefix, modulo 64. It saves most keys the lookup of their keyspace.</summary>
+    private readonly ulong _firstBytes;
+
+    /// <param name="version">Increases with each change, even a canceled one. It must be odd if a keyspace has prefix rules.</param>
+    /// <param name="routes">The keyspaces whose routing has ever been changed.</param>
+    public KeyspaceRouting(long version, IReadOnlyDictionary<string, KeyspaceRoute> routes)
+    {
+        _routes = routes.ToFrozenDictionary(StringComparer.Ordinal);
+        _hasSingleShardKeyspaces = SingleShardKeyspaces.Any();
+        foreach (byte first in routes.Values.SelectMany(static route => route.Rules?.FirstBytes ?? []))
+            _firstBytes |= 1UL << first;
+        BaseVersion = version;
+        Version = HasRules ? version + 1 : version;
+    }
 
     /// <summary>Routes every keyspace by key.</summary>
     public static KeyspaceRouting Initial { get; } = new(InitialVersion, FrozenDictionary<string, KeyspaceRoute>.Empty);
 
-    public long Version => version;
+    /// <summary>The version that the cluster stores and publishes. A client that ignores prefix rules states this one.</summary>
+    public long BaseVersion { get; }
+
+    /// <summary>The version that requests state. If there are prefix rules, it is even, which proves that the sender applies them.</summary>
+    public long Version { get; }
+
+    /// <summary>Whether any keyspace has prefix rules.</summary>
+    public bool HasRules => _firstBytes != 0;
 
     /// <summary>The <see cref="KeyspaceRoute.Since"/> of unlisted keyspaces, which may have been listed in an earlier version.</summary>
     public long Floor { get; init; }
@@ -46,7 +81,34 @@ internal sealed class KeyspaceRouting(long version, IReadOnlyDictionary<string, 
 
     /// <summary>Returns the shard that holds the whole keyspace, or <see cref="KeyspaceRoute.ByKey"/>.</summary>
     public int HomeOf(string keyspace) =>
-        version != InitialVersion && _routes.TryGetValue(keyspace, out KeyspaceRoute route) ? route.Shard : KeyspaceRoute.ByKey;
+        _hasSingleShardKeyspaces && _routes.TryGetValue(keyspace, out KeyspaceRoute route) ? route.Shard : KeyspaceRoute.ByKey;
+
+    /// <summary>Returns a keyspace's prefix rules, or null.</summary>
+    public PrefixRules? RulesOf(string keyspace) => HasRules && _routes.TryGetValue(keyspace, out KeyspaceRoute route) ? route.Rules : null;
+
+    public KeyPlacement PlacementOf(string keyspace) => new(HomeOf(keyspace), RulesOf(keyspace));
+
+    /// <inheritdoc cref="KeyPlacement.RoutedPartOf"/>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public ReadOnlySpan<byte> RoutedPartOf(string keyspace, ReadOnlySpan<byte> key) =>
+        key.IsEmpty || (_firstBytes & (1UL << key[0])) == 0 ? key : ApplyRules(keyspace, key);
+
+    /// <summary>Returns the <see cref="PrefixRules.Text"/> of each keyspace that has rules.</summary>
+    public Dictionary<string, string> RuleTexts() => _routes
+        .Where(static route => route.Value.Rules is not null)
+        .ToDictionary(static route => route.Key, static route => route.Value.Rules!.Text);
+
+    /// <summary>Returns whether a client that knows a keyspace's current version still sends a key to the wrong shard.</summary>
+    public bool IsMisplacedBy(long clientVersion, string keyspace, ReadOnlySpan<byte> key)
+    {
+        bool appliesRules = clientVersion != 0 && long.IsEvenInteger(clientVersion);
+        return !appliesRules && RoutedPartOf(keyspace, key).Length != key.Length;
+    }
+
+    /// <summary>Returns whether a client is known to put every key of a keyspace in the same shard as this routing.</summary>
+    public bool AgreesWith(long clientVersion, string keyspace) => clientVersion == Version
+        || (clientVersion >= InitialVersion && clientVersion < Version && !HasChangedSince(clientVersion, keyspace)
+            && (long.IsEvenInteger(clientVersion) || RulesOf(keyspace) is null));
 
     public bool IsSingleShard(string keyspace) => HomeOf(keyspace) != KeyspaceRoute.ByKey;
 
@@ -61,13 +123,17 @@ internal sealed class KeyspaceRouting(long version, IReadOnlyDictionary<string, 
     public bool AllowsDirectReads(string keyspace) => !IsFrozen(keyspace) && FindFollowed(keyspace) is not { IsComplete: false };
 
     public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) =>
-        new(version, _routes) { Floor = Floor, Frozen = Frozen, Followed = followed, Unique = Unique };
+        new(BaseVersion, _routes) { Floor = Floor, Frozen = Frozen, Followed = followed, Unique = Unique };
 
     public KeyspaceRouting With(UniqueIndexes unique) =>
-        new(version, _routes) { Floor = Floor, Frozen = Frozen, Followed = Followed, Unique = unique };
+        new(BaseVersion, _routes) { Floor = Floor, Frozen = Frozen, Followed = Followed, Unique = unique };
 
     /// <summary>Returns whether a keyspace's routing may have changed after a client's version.</summary>
     public bool HasChangedSince(long clientVersion, string keyspace) => _routes.TryGetValue(keyspace, out KeyspaceRoute route)
         ? clientVersion < route.Since
         : clientVersion != InitialVersion && clientVersion < Floor;
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private ReadOnlySpan<byte> ApplyRules(string keyspace, ReadOnlySpan<byte> key) =>
+        new KeyPlacement(KeyspaceRoute.ByKey, RulesOf(keyspace)).RoutedPartOf(key);
 }

@@ -22,15 +22,13 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     public KeyspaceRouting Routing => _routing;
 
     /// <summary>Returns whether a key belongs to this shard.</summary>
-    public bool Owns(string keyspace, ReadOnlySpan<byte> key)
-    {
-        int home = _routing.HomeOf(keyspace);
-        return (home == KeyspaceRoute.ByKey ? shardOf(key, shardCount) : home) == term.Copy.Shard && !_routing.IsFrozen(keyspace);
-    }
+    public bool Owns(string keyspace, ReadOnlySpan<byte> key) => ShardOf(keyspace, key) == term.Copy.Shard;
 
     /// <summary>Returns the shard of a key, or -1 if no shard serves its keyspace.</summary>
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) =>
-        _routing.IsFrozen(keyspace) ? -1 : _routing.HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home ? home : shardOf(key, shardCount);
+        _routing.IsFrozen(keyspace) ? -1
+        : _routing.HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home ? home
+        : shardOf(_routing.RoutedPartOf(keyspace, key), shardCount);
 
     /// <summary>Returns the shards that serve a keyspace.</summary>
     public ShardRange ShardsOf(string keyspace) =>
@@ -67,7 +65,7 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
         {
             return routing.IsSingleShard(keyspace) ? OperationStatus.Invalid
                 : routing.IsFrozen(keyspace) ? OperationStatus.Overloaded
-                : OperationStatus.Ok;
+                : CheckRules(clientVersion, keyspace, operation);
         }
 
         // A client is ahead if this silo missed a canceled change, or if the client has outlived another cluster. Its clear is executed,
@@ -76,8 +74,13 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
             ? operation.Kind != OperationKind.Clear
                 && (operation.Kind is OperationKind.Scan or OperationKind.Changes || operation.Key.IsEmpty || !Owns(keyspace, operation.Key))
             : routing.IsFrozen(keyspace) || routing.HasChangedSince(clientVersion, keyspace);
-        return isMisrouted ? OperationStatus.RoutingChanged : OperationStatus.Ok;
+        return isMisrouted ? OperationStatus.RoutingChanged : CheckRules(clientVersion, keyspace, operation);
     }
+
+    /// <summary>Returns the error for an operation that <see cref="Check"/> found invalid, or null if its client cannot show one.</summary>
+    public string? Explain(long clientVersion, string keyspace) => clientVersion == 0 || _routing.RulesOf(keyspace) is not { } rules
+        ? null
+        : $"ERR the key matches a prefix rule of its keyspace ({rules}), which this client does not apply. Upgrade the client to 0.4.0 or later";
 
     /// <summary>
     /// Rejects a batch whose client knows how a change ended before this silo does. The client resends it under the same number, which
@@ -119,6 +122,12 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
         term.Output.Reply(token, refusal);
         return true;
     }
+
+    /// <summary>Rejects a key that matches a prefix rule if the client is too old to apply it. A scan goes to every shard anyway.</summary>
+    private OperationStatus CheckRules(long clientVersion, string keyspace, in Operation operation) =>
+        operation.Kind != OperationKind.Scan && _routing.IsMisplacedBy(clientVersion, keyspace, operation.Key)
+            ? OperationStatus.Invalid
+            : OperationStatus.Ok;
 
     /// <summary>
     /// Checks the keys of a batch that carries no shard count. Unnumbered batches are exempt, because their senders choose the shard.

@@ -82,7 +82,11 @@ internal interface IRegionReaderGrain : IGrainWithStringKey
 
 /// <summary>A keyspace as the follower routes it.</summary>
 [GenerateSerializer, Immutable, Alias("Grid.RoutedKeyspace")]
-internal readonly record struct RoutedKeyspace([property: Id(0)] string Name, [property: Id(1)] bool IsSingleShard);
+internal readonly record struct RoutedKeyspace([property: Id(0)] string Name, [property: Id(1)] bool IsSingleShard)
+{
+    /// <summary>The text of the prefix rules, or null if there are none. A source before version 0.4.0 ignores it.</summary>
+    [Id(2)] public string? PrefixRules { get; init; }
+}
 
 /// <summary>A keyspace's settings without their version, and its encoded indexes in base 64.</summary>
 [GenerateSerializer, Immutable, Alias("Grid.KeyspaceFacts")]
@@ -91,6 +95,9 @@ internal sealed record KeyspaceFacts(
 {
     /// <summary>The names of the indexes that are unique, which their encoding here does not show. Null before version 0.4.0.</summary>
     [Id(3)] public string[]? UniqueIndexes { get; init; }
+
+    /// <summary>The text of the prefix rules, or null if there are none.</summary>
+    [Id(4)] public string? PrefixRules { get; init; }
 }
 
 /// <summary>A shard's primary.</summary>

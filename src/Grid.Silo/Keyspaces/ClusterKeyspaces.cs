@@ -101,9 +101,10 @@ internal sealed partial class ClusterKeyspaces(
 
         // After a loss, the store can have a higher version and yet lack the routing, which determines where entries are.
         RoutingState? routing = known.Routing ?? ReadCopy(read.State);
-        return routing is null || routing.Version <= (read.State.Routing?.Version ?? 0)
-            ? null
-            : new Correction<KeyspacesState>(read.State.With(routing), IsChange: true, () => LogWrittenBack(routing.SingleShard.Count));
+        if (routing is null || routing.Version <= (read.State.Routing?.Version ?? 0))
+            return null;
+        int routed = routing.SingleShard.Count + (routing.Rules?.Count ?? 0);
+        return new Correction<KeyspacesState>(read.State.With(routing), IsChange: true, () => LogWrittenBack(routed));
     }
 
     /// <summary>Saves the routing after every load, because an earlier save may have failed.</summary>

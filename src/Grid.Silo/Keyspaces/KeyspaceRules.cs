@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Formats.Operations;
 
 namespace Grid.Silo.Keyspaces;
 
@@ -33,13 +34,12 @@ internal static class KeyspaceRules
     {
         KeyspaceSettings settings = state.Keyspaces.GetValueOrDefault(keyspace)
             ?? options.ConfiguredLimitsOf(keyspace).ToSettings() with { Version = 0 };
-        return state.Routing?.SingleShard.ContainsKey(keyspace) is true ? settings with { SingleShard = true } : settings;
+        return settings with
+        {
+            SingleShard = state.Routing?.SingleShard.ContainsKey(keyspace) is true ? true : null,
+            PrefixRuleText = state.Routing?.Rules?.GetValueOrDefault(keyspace),
+        };
     }
-
-    /// <summary>Returns the reason why a keyspace's routing cannot be changed.</summary>
-    public static string HasEntries(string keyspace, long entries) =>
-        $"keyspace '{keyspace}' has {entries} entries, and {nameof(KeyspaceSettings.SingleShard)} can be changed only while it is empty; " +
-        "export and clear it first";
 
     /// <summary>Returns the limits that the stored settings impose, by keyspace name.</summary>
     public static Dictionary<string, KeyspaceLimits> LimitsOf(KeyspacesState state) =>
@@ -48,7 +48,9 @@ internal static class KeyspaceRules
     /// <summary>Replaces a keyspace's settings, or removes them if the new settings are null. The routing is changed separately.</summary>
     public static KeyspaceChange Change(KeyspacesState there, string keyspace, KeyspaceSettings? settings)
     {
-        settings = settings is null ? null : settings with { SingleShard = null };
+        if (PrefixRules.FindProblem(settings?.PrefixRuleText ?? "") is { } invalidRule)
+            return new KeyspaceChange(null, invalidRule, IsConflict: false);
+        settings = settings?.WithoutRouting();
         KeyspaceSettings? known = there.Keyspaces.GetValueOrDefault(keyspace);
         if (settings is null ? known is null : settings.IsLike(known))
             return new KeyspaceChange(null, null, IsConflict: false);

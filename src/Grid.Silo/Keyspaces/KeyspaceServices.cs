@@ -14,6 +14,7 @@ internal static class KeyspaceServices
         services.AddSingleton<ClusterFormat>();
         services.AddSingleton<IRoutingParticipants, RoutingParticipants>();
         services.AddSingleton<RoutingChanges>();
+        services.AddSingleton<IInitialRouting, InitialRouting>();
         services.AddLoop<KeyspaceSharding>();
     }
 }

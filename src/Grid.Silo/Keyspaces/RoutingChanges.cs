@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts;
-using Grid.Formats.Operations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.DependencyInjection;
@@ -10,8 +9,8 @@ namespace Grid.Silo.Keyspaces;
 /// <summary>The steps of a routing change that involve other silos.</summary>
 internal interface IRoutingParticipants
 {
-    /// <summary>Raises the format level to the one for single-shard keyspaces. Returns null if the cluster has it.</summary>
-    Task<FormatLevelRefusal?> RaiseFormatLevelAsync();
+    /// <summary>Raises the format level. Returns null if the cluster has it.</summary>
+    Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level);
 
     /// <summary>Makes every silo that can host a primary load the stored routing.</summary>
     /// <returns>The silos that did not confirm it.</returns>
@@ -27,7 +26,7 @@ internal interface IRoutingParticipants
 /// <param name="IsTransient">Whether a retry can succeed without an operator.</param>
 internal sealed record RoutingRefusal(string Reason, bool IsTransient);
 
-/// <summary>Switches empty keyspaces between one shard and all shards, without racing with writes.</summary>
+/// <summary>Changes the routing of empty keyspaces, without racing with writes.</summary>
 /// <remarks>
 /// The keyspaces are frozen in the store, every silo confirms that its primaries reject them, and only then are their entries counted.
 /// The change ends with a compare-and-set on its own freeze, so any silo can cancel it at any time. A silo that misses the end keeps
@@ -43,20 +42,20 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
 
     /// <summary>Sets the routing of keyspaces. Those that have entries stay as they are, and the others are changed.</summary>
     /// <returns>Null if all of them have the requested routing.</returns>
-    public async Task<RoutingRefusal?> SetAsync(IReadOnlyCollection<string> names, bool isSingleShard)
+    public async Task<RoutingRefusal?> SetAsync(IReadOnlyCollection<string> names, RoutingSetting setting)
     {
         long began = time.GetTimestamp();
         while (true)
         {
             RoutingState routing = (await keyspaces.InspectAsync()).State.Routing ?? new();
-            string[] differing = [.. names.Distinct().Where(name => routing.SingleShard.ContainsKey(name) != isSingleShard)];
+            string[] differing = [.. names.Distinct().Where(name => !setting.IsSetIn(routing, name))];
             if (differing.Length == 0)
                 return null;
             if (differing.Select(keyspaces.State.LinkOf).FirstOrDefault(static link => link is not null) is { } link)
                 return new($"link '{link.Name}' follows another system into the keyspace; stop the link first", IsTransient: false);
-            if (isSingleShard && routing.SingleShard.Count + differing.Length > RoutingState.MaxKeyspaces)
-                return new($"a cluster can have at most {RoutingState.MaxKeyspaces} single-shard keyspaces", IsTransient: false);
-            if (routing.ChangeId.Length == 0 && await TrySwitchAsync(routing.Version, differing) is (true, var refusal))
+            if (setting.FindProblem(routing, differing) is { } problem)
+                return new(problem, IsTransient: false);
+            if (routing.ChangeId.Length == 0 && await TrySwitchAsync(routing.Version, differing, setting) is (true, var refusal))
                 return refusal;
             if (time.GetElapsedTime(began) > 2 * MaxFreezeTime)
                 return new("other changes to the routing are in progress; try again", IsTransient: true);
@@ -64,18 +63,22 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
         }
     }
 
+    /// <summary>Moves keyspaces into or out of a single shard, like the other overload.</summary>
+    public Task<RoutingRefusal?> SetAsync(IReadOnlyCollection<string> names, bool isSingleShard) =>
+        SetAsync(names, new SingleShardSetting(isSingleShard));
+
     /// <summary>Cancels a change unless it has ended.</summary>
-    public Task CancelAsync(string changeId) => EndAsync(changeId, []);
+    public Task CancelAsync(string changeId) => EndAsync(changeId, routing => routing.Thaw([], time.GetUtcNow()));
 
     /// <returns>Whether there is an outcome. There is none if another change interfered.</returns>
-    private async Task<(bool IsDecided, RoutingRefusal? Refusal)> TrySwitchAsync(long version, string[] names)
+    private async Task<(bool IsDecided, RoutingRefusal? Refusal)> TrySwitchAsync(long version, string[] names, RoutingSetting setting)
     {
         // Keyspaces that are in use are not even frozen, and do not raise the format level.
-        (string[] empty, RoutingRefusal? inUse) = await FindEmptyAsync(names);
+        (string[] empty, RoutingRefusal? inUse) = await FindEmptyAsync(names, setting);
         if (empty.Length == 0)
             return ((await keyspaces.InspectAsync()).State.Routing is not { } now || now.Version == version, inUse);
-        if (await cluster.RaiseFormatLevelAsync() is { } level)
-            return (true, new($"single-shard keyspaces need format level 2, but {level.Reason}", level.IsTransient));
+        if (await cluster.RaiseFormatLevelAsync(setting.FormatLevel) is { } level)
+            return (true, new($"{setting.Feature} need format level {setting.FormatLevel}, but {level.Reason}", level.IsTransient));
 
         string changeId = Guid.NewGuid().ToString("N");
         if (!await keyspaces.ChangeRoutingAsync(
@@ -86,22 +89,20 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
 
         (string[] switched, RoutingRefusal? refusal) = await cluster.ReloadEverywhereAsync() is { Length: > 0 } silent
             ? ([], new RoutingRefusal($"these silos did not confirm the change: {string.Join(", ", silent)}; try again", IsTransient: true))
-            : await FindEmptyAsync(empty);
-        return (await EndAsync(changeId, switched), refusal ?? inUse);
+            : await FindEmptyAsync(empty, setting);
+        return (await EndAsync(changeId, routing => setting.Apply(routing, switched, time.GetUtcNow())), refusal ?? inUse);
     }
 
-    private Task<bool> EndAsync(string changeId, string[] switched) =>
-        keyspaces.ChangeRoutingAsync(routing => routing.Frozen.Count > 0 && routing.ChangeId == changeId
-            ? routing.Thaw(switched, time.GetUtcNow())
-            : null);
+    private Task<bool> EndAsync(string changeId, Func<RoutingState, RoutingState> thaw) =>
+        keyspaces.ChangeRoutingAsync(routing => routing.Frozen.Count > 0 && routing.ChangeId == changeId ? thaw(routing) : null);
 
-    private async Task<(string[] Empty, RoutingRefusal? Refusal)> FindEmptyAsync(string[] names)
+    private async Task<(string[] Empty, RoutingRefusal? Refusal)> FindEmptyAsync(string[] names, RoutingSetting setting)
     {
         try
         {
             long[] counts = await Task.WhenAll(names.Select(cluster.CountAsync));
             int used = Array.FindIndex(counts, static entries => entries > 0);
-            RoutingRefusal? refusal = used < 0 ? null : new(KeyspaceRules.HasEntries(names[used], counts[used]), IsTransient: false);
+            RoutingRefusal? refusal = used < 0 ? null : new(setting.HasEntries(names[used], counts[used]), IsTransient: false);
             return ([.. names.Where((_, i) => counts[i] == 0)], refusal);
         }
         catch (GridException failure)
@@ -117,7 +118,7 @@ internal sealed class RoutingParticipants(ClusterFormat format, ISiloRoster rost
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync() => format.RaiseAsync(FormatLevels.Commands);
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => format.RaiseAsync(level);
 
     public async Task<string[]> ReloadEverywhereAsync() => await silos.NotifyAllAsync(
         (await roster.ReadAsync()).Where(static silo => !silo.IsJoining).Select(static silo => silo.Silo),

@@ -5,7 +5,7 @@ namespace Grid.Silo.Keyspaces;
 
 /// <summary>
 /// A copy of the routing next to the silo's data. If the metadata store is lost while no silo is running, the entries of a single-shard
-/// keyspace could not be found without it.
+/// keyspace or of a prefix rule could not be found without it.
 /// </summary>
 /// <remarks>Stored as JSON. Thread-safe.</remarks>
 /// <param name="copiesFolder">The folder of the silo's copies, or null if it has no data directory.</param>

@@ -8,7 +8,7 @@ namespace Grid.Silo.Keyspaces;
 [GenerateSerializer, Alias("Grid.RoutingState")]
 internal sealed record RoutingState
 {
-    /// <summary>The limit on single-shard keyspaces, and separately on the former ones that are remembered.</summary>
+    /// <summary>The limit on single-shard keyspaces, and separately on those with rules and the former ones that are remembered.</summary>
     public const int MaxKeyspaces = 1024;
 
     /// <summary>Follows the wall clock, so that a client that has outlived another cluster does not state this cluster's version.</summary>
@@ -29,16 +29,43 @@ internal sealed record RoutingState
     /// <summary>Identifies the change in progress; empty if there is none.</summary>
     [Id(5)] public string ChangeId { get; set; } = "";
 
+    /// <summary>The <see cref="PrefixRules.Text"/> by keyspace, or null. Rules exist only from format level 4 on.</summary>
+    [Id(6)] public Dictionary<string, string>? Rules { get; set; }
+
+    /// <summary>Returns the routing of a cluster without data, in which some keyspaces have the rule for BullMQ.</summary>
+    public static RoutingState ForNewCluster(IReadOnlyCollection<string> keyspaces, DateTimeOffset now) =>
+        new RoutingState { Rules = keyspaces.ToDictionary(static name => name, static _ => PrefixRules.BullMq) }
+            .Freeze(keyspaces, changeId: "")
+            .Thaw([], now);
+
+    /// <summary>Returns the text of a keyspace's prefix rules, which is empty if it has none.</summary>
+    public string RulesOf(string keyspace) => Rules?.GetValueOrDefault(keyspace) ?? "";
+
+    /// <summary>Replaces the prefix rules of frozen keyspaces. <see cref="Thaw"/> must follow before the state is stored.</summary>
+    public RoutingState WithRules(IEnumerable<string> keyspaces, string rules)
+    {
+        Dictionary<string, string> next = new(Rules ?? []);
+        foreach (string keyspace in keyspaces)
+        {
+            if (rules.Length == 0)
+                next.Remove(keyspace);
+            else
+                next[keyspace] = rules;
+        }
+
+        return this with { Rules = next.Count == 0 ? null : next };
+    }
+
     /// <summary>Begins a change.</summary>
     public RoutingState Freeze(IEnumerable<string> keyspaces, string changeId) => this with { Frozen = [.. keyspaces], ChangeId = changeId };
 
     /// <summary>Ends the change in progress. Every frozen keyspace gets the new version, so that rejected clients refresh their routing.</summary>
-    /// <param name="switched">The frozen keyspaces whose routing is reversed.</param>
+    /// <param name="switched">The frozen keyspaces that move into or out of a single shard.</param>
     /// <param name="now">The wall-clock time.</param>
     public RoutingState Thaw(IReadOnlyCollection<string> switched, DateTimeOffset now)
     {
-        long version = Math.Max(Version + 1, now.ToUnixTimeMilliseconds());
-        RoutingState next = new() { Version = version, Floor = Floor == 0 ? version : Floor, SingleShard = new(SingleShard), ByKey = new(ByKey) };
+        RoutingState next = Advance(now) with { SingleShard = new(SingleShard), ByKey = new(ByKey), Frozen = [], ChangeId = "" };
+        long version = next.Version;
         foreach (string keyspace in Frozen)
         {
             next.ByKey.Remove(keyspace);
@@ -46,8 +73,12 @@ internal sealed record RoutingState
             (isSingle ? next.SingleShard : next.ByKey)[keyspace] = version;
         }
 
-        if (next.ByKey.Count > MaxKeyspaces)
-            (next.ByKey, next.Floor) = (next.ByKey.Where(route => route.Value == version).ToDictionary(), version);
+        if (next.ByKey.Count - (Rules?.Count ?? 0) > MaxKeyspaces)
+        {
+            next.ByKey = next.ByKey.Where(route => route.Value == version || RulesOf(route.Key).Length > 0).ToDictionary();
+            next.Floor = version;
+        }
+
         return next;
     }
 
@@ -55,9 +86,16 @@ internal sealed record RoutingState
     {
         Dictionary<string, KeyspaceRoute> routes = [];
         foreach ((string keyspace, long since) in ByKey)
-            routes[keyspace] = new KeyspaceRoute(KeyspaceRoute.ByKey, since);
+            routes[keyspace] = new KeyspaceRoute(KeyspaceRoute.ByKey, since) { Rules = PrefixRules.Parse(RulesOf(keyspace)) };
         foreach ((string keyspace, long since) in SingleShard)
             routes[keyspace] = new KeyspaceRoute(RoutingExtensions.HomeShard(keyspace, shardCount), since);
         return new KeyspaceRouting(Version, routes) { Floor = Floor, Frozen = Frozen };
+    }
+
+    /// <summary>Moves to the next odd version. The even one in between belongs to <see cref="KeyspaceRouting.Version"/>.</summary>
+    private RoutingState Advance(DateTimeOffset now)
+    {
+        long version = Math.Max(Version + 2, now.ToUnixTimeMilliseconds()) | 1;
+        return this with { Version = version, Floor = Floor == 0 ? version : Floor };
     }
 }

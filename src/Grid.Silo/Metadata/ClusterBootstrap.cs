@@ -210,8 +210,14 @@ internal sealed partial class ClusterBootstrap(
             return false;
         }
 
+        IInitialRouting? routing = services.GetService<IInitialRouting>();
         if (!state.IsThere)
-            await _store.WriteAsync(state, _owner.Sign(new ClusterState { ShardCount = settings.Current.ShardCount }));
+        {
+            ClusterState claim = _owner.Sign(new ClusterState { ShardCount = settings.Current.ShardCount });
+            await (routing?.ProposeAsync(claim) ?? Task.CompletedTask);
+            await _store.WriteAsync(state, claim);
+        }
+
         if (!_store.IsOfSilos)
         {
             if (!IsClaimStable(state))
@@ -221,6 +227,8 @@ internal sealed partial class ClusterBootstrap(
                 return false;
         }
 
+        if (routing is not null && !await routing.TryApplyAsync(state))
+            return false;
         for (int shard = 0; shard < settings.Current.ShardCount; shard++)
             await records.CreateAsync(ShardRecord.Fresh(shard, Guid.NewGuid(), Guid.NewGuid()));
         ClusterState made = _owner.Sign(new ClusterState { ShardCount = state.State.ShardCount, Bootstrapped = true, Founding = Guid.NewGuid().ToString("N") });

@@ -118,8 +118,9 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         return bootstrap.Store.WriteAsync(stored, next);
     }
 
-    /// <summary>A joining silo need not respond: if it is too old, it is refused when it reads the state.</summary>
-    private async Task<FormatLevelRefusal?> CheckSilosAsync(int level)
+    /// <summary>Returns null if all silos support a level.</summary>
+    /// <remarks>A joining silo need not respond: if it is too old, it is refused when it reads the state.</remarks>
+    public async Task<FormatLevelRefusal?> CheckSilosAsync(int level)
     {
         RosterSilo[] silos = await roster.ReadAsync();
         int?[] levels = await Task.WhenAll(silos.Select(silo => roster.GetSupportedLevelAsync(silo.Silo)));

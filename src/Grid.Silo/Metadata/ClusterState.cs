@@ -44,6 +44,9 @@ public sealed class ClusterState : IMovable
     /// <summary>The level that a silo is about to establish, or 0. Silos that do not support it cannot start meanwhile.</summary>
     [Id(7)] public int PendingFormatLevel { get; set; }
 
+    /// <summary>In the claim of a new cluster, the keyspaces that get the prefix rule for BullMQ. Otherwise null.</summary>
+    [Id(8)] internal List<string>? BullMqKeyspaces { get; set; }
+
     /// <summary>The level that a silo must support in order to start.</summary>
     internal int RequiredFormatLevel => Math.Max(FormatLevel, PendingFormatLevel);
 

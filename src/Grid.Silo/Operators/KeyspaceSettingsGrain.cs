@@ -24,13 +24,14 @@ internal sealed class KeyspaceSettingsGrain(ClusterKeyspaces keyspaces, RoutingC
     public async Task<KeyspaceAnswer> SetKeyspaceSettingsAsync(string keyspace, KeyspaceSettings? settings)
     {
         Checks.KeyspaceName(keyspace);
-
-        // Settings that will be rejected must not change the routing.
-        if (settings?.SingleShard is { } isSingleShard
-            && KeyspaceRules.Change((await keyspaces.InspectAsync()).State, keyspace, settings).Problem is null
-            && await routing.SetAsync([keyspace], isSingleShard) is { } refusal)
+        foreach (RoutingSetting setting in RoutingSetting.AllIn(settings))
         {
-            return new KeyspaceAnswer(keyspaces.SettingsOf(keyspace), refusal.Reason, IsConflict: false, []);
+            // Settings that will be rejected must not change the routing.
+            if (KeyspaceRules.Change((await keyspaces.InspectAsync()).State, keyspace, settings).Problem is null
+                && await routing.SetAsync([keyspace], setting) is { } refusal)
+            {
+                return new KeyspaceAnswer(keyspaces.SettingsOf(keyspace), refusal.Reason, IsConflict: false, []);
+            }
         }
 
         return await keyspaces.ChangeAsync(keyspace, settings);

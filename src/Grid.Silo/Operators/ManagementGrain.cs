@@ -1,6 +1,7 @@
 using System.Reflection;
 using Grid.Client;
 using Grid.Client.Contracts;
+using Grid.Client.Routing;
 using Grid.Formats.Operations;
 using Grid.Silo.Metadata;
 using Grid.Silo.Security;
@@ -18,15 +19,13 @@ internal sealed class ManagementGrain(GridSettings settings, CallGate gate, Clus
     public ValueTask<ClusterInfo> GetClusterInfo()
     {
         GridOptions options = settings.Current;
-        bool isInitial = options.Routing.Version == KeyspaceRouting.InitialVersion;
-        return new(new ClusterInfo(options.ShardCount, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, Version)
+        ClusterInfo info = new(options.ShardCount, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, Version)
         {
             HasUsers = gate.HasUsers,
             SupportedFormatLevel = FormatLevels.Supported,
             FormatLevel = format.AnnouncedLevel,
-            RoutingVersion = isInitial ? 0 : options.Routing.Version,
-            SingleShardKeyspaces = isInitial ? null : [.. options.Routing.SingleShardKeyspaces],
-        });
+        };
+        return new(info.With(options.Routing));
     }
 
     public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => level is > FormatLevels.Initial and <= FormatLevels.Supported

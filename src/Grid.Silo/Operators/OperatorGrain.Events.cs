@@ -42,11 +42,14 @@ internal sealed partial class OperatorGrain
     {
         (string Silo, IReadOnlyList<KeyspaceReport>? Answer)[] answers = await AskEachAsync(silo => silo.GetKeyspacesAsync(name));
         KeyspacesState stored = ServiceProvider.GetRequiredService<ClusterKeyspaces>().State;
+        RoutingState routing = stored.Routing ?? new();
+        Dictionary<string, string> rules = routing.Rules ?? [];
         return new KeyspacePage
         {
             Keyspaces = KeyspaceCensus.Merge(answers.SelectMany(static answer => answer.Answer ?? [])),
             Silent = Silent(answers),
-            Defined = [.. stored.Keyspaces.Keys.Union((stored.Routing ?? new()).SingleShard.Keys).Union((stored.Indexes ?? []).Keys)],
+            Defined = [.. stored.Keyspaces.Keys.Union(routing.SingleShard.Keys).Union(rules.Keys).Union((stored.Indexes ?? []).Keys)],
+            PrefixRules = rules,
         };
     }
 

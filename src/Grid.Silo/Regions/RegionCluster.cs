@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Operators;
@@ -22,12 +23,22 @@ internal sealed class RegionCluster(IGrainFactory grains, GridSettings settings,
     public IRegionGrain Grain { get; } = grains.GetGrain<IRegionGrain>(Guid.NewGuid());
 
     /// <summary>Returns a link's keyspaces with this cluster's routing.</summary>
-    public RoutedKeyspace[] KeyspacesOf(FollowLink link) =>
-        [.. link.Keyspaces.Select(name => new RoutedKeyspace(name, settings.Current.Routing.IsSingleShard(name)))];
+    public RoutedKeyspace[] KeyspacesOf(FollowLink link)
+    {
+        KeyspaceRouting routing = settings.Current.Routing;
+        return [.. link.Keyspaces.Select(name => new RoutedKeyspace(name, routing.IsSingleShard(name)) { PrefixRules = routing.RulesOf(name)?.Text })];
+    }
 
     /// <summary>Waits until every shard has a primary, and describes the cluster.</summary>
-    public Task<RegionDescription> DescribeAsync(FollowLink link, CancellationToken cancellation) =>
-        RetryAsync(() => Grain.DescribeRegionAsync(KeyspacesOf(link)), cancellation);
+    public async Task<RegionDescription> DescribeAsync(FollowLink link, CancellationToken cancellation)
+    {
+        RoutedKeyspace[] keyspaces = KeyspacesOf(link);
+        RegionDescription found = await RetryAsync(() => Grain.DescribeRegionAsync(keyspaces), cancellation);
+
+        // A source of version 0.3.0 does not compare the prefix rules.
+        IEnumerable<string?> problems = keyspaces.Zip(found.Keyspaces, static (own, theirs) => SourceRules.FindRuleProblem(own, theirs.PrefixRules));
+        return found with { RoutingProblem = found.RoutingProblem ?? problems.FirstOrDefault(static problem => problem is not null) };
+    }
 
     /// <inheritdoc cref="IRegionGrain.TakeCutAsync"/>
     public Task<ulong[]> TakeCutAsync(CancellationToken cancellation) => RetryAsync(Grain.TakeCutAsync, cancellation);

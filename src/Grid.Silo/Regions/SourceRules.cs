@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Silo.Contracts;
 using Grid.Silo.Following;
@@ -8,6 +9,19 @@ namespace Grid.Silo.Regions;
 /// <summary>Decides whether this cluster can be the source of keyspaces. The messages are shown on the follower. Thread-safe.</summary>
 internal sealed class SourceRules(GridSettings settings, FollowLinks links, ClusterKeyspaces definitions)
 {
+    /// <summary>Returns an error if a follower's keyspace has other prefix rules than the source's, and otherwise null.</summary>
+    public static string? FindRuleProblem(RoutedKeyspace follower, string? sourceRules)
+    {
+        if (follower.PrefixRules == sourceRules)
+            return null;
+        string[] wanted = PrefixRules.Split(sourceRules);
+        string[] present = PrefixRules.Split(follower.PrefixRules);
+        IEnumerable<string> options = present.Except(wanted).Select(static rule => $"--remove '{rule}'")
+            .Concat(wanted.Except(present).Select(static rule => $"--add '{rule}'"));
+        return $"Keyspace '{follower.Name}' has other prefix rules on the source than on the follower. On the follower, stop any link " +
+            $"that follows it, and run: grid keyspace route {follower.Name} {string.Join(' ', options)}";
+    }
+
     public KeyspaceFacts FactsOf(RoutedKeyspace keyspace)
     {
         KeyspacesState state = definitions.State;
@@ -18,23 +32,29 @@ internal sealed class SourceRules(GridSettings settings, FollowLinks links, Clus
         IEnumerable<IndexDefinition> unique = indexes.Where(index => index.Unique is not null && (index.Unique.IsVerified || isFollowed));
         return new KeyspaceFacts(
             keyspace.Name,
-            definitions.SettingsOf(keyspace.Name) with { Version = null, SingleShard = null },
+            definitions.SettingsOf(keyspace.Name).WithoutRouting() with { Version = null },
             [.. indexes.Select(static index => Convert.ToBase64String(index.Plain.Encode()))])
         {
             UniqueIndexes = [.. unique.Select(static index => index.Name)],
+            PrefixRules = settings.Current.Routing.RulesOf(keyspace.Name)?.Text,
         };
     }
 
     /// <summary>Returns why a key would not be in the same shard on both sides, or null.</summary>
     public string? FindRoutingProblem(RoutedKeyspace[] keyspaces)
     {
-        foreach ((string name, bool isSingleShard) in keyspaces)
+        KeyspaceRouting routing = settings.Current.Routing;
+        foreach (RoutedKeyspace keyspace in keyspaces)
         {
-            if (settings.Current.Routing.IsSingleShard(name) != isSingleShard)
+            (string name, bool isSingleShard) = keyspace;
+            if (routing.IsSingleShard(name) != isSingleShard)
             {
                 return $"Keyspace '{name}' is in a single shard only on the {(isSingleShard ? "follower" : "source")}. Give it the same " +
                     "setting on the follower with 'grid keyspace set'.";
             }
+
+            if (FindRuleProblem(keyspace, routing.RulesOf(name)?.Text) is { } problem)
+                return problem;
         }
 
         return null;

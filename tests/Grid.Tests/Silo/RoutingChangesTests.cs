@@ -129,7 +129,7 @@ public sealed class RoutingChangesTests : IRoutingParticipants, IDisposable
         Assert.Equal((9, 7, true, true), (routing.Version, routing.Floor, routing.IsSingleShard("a"), routing.HasChangedSince(7, "b")));
     }
 
-    Task<FormatLevelRefusal?> IRoutingParticipants.RaiseFormatLevelAsync() => Task.FromResult(_levelRefusal);
+    Task<FormatLevelRefusal?> IRoutingParticipants.RaiseFormatLevelAsync(int level) => Task.FromResult(_levelRefusal);
 
     Task<string[]> IRoutingParticipants.ReloadEverywhereAsync() => _reload();
 

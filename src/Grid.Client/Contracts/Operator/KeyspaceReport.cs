@@ -72,4 +72,7 @@ public sealed record KeyspacePage
 
     /// <summary>The keyspaces with stored settings, routing or indexes, even empty ones. Null if the silo is too old to list them.</summary>
     [Id(2)] internal string[]? Defined { get; init; }
+
+    /// <summary>The prefix rules by keyspace. Null if the silo is too old to have any.</summary>
+    [Id(3)] internal Dictionary<string, string>? PrefixRules { get; init; }
 }

@@ -300,10 +300,13 @@ internal sealed partial class BatchExecutor
     /// </remarks>
     private bool Reject(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
+        string name = keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace);
         OperationStatus status = run.IsAboveFormatLevel
             ? OperationStatus.FormatLevelTooLow
-            : Commands.KeyCheck!.Check(run.Header.RoutingVersion, keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace), operation);
-        if (status != OperationStatus.Ok)
+            : Commands.KeyCheck!.Check(run.Header.RoutingVersion, name, operation);
+        if (status == OperationStatus.Invalid && Commands.KeyCheck!.Explain(run.Header.RoutingVersion, name) is { } error)
+            new OperationResult { Status = status, HasValue = true, Value = Encoding.UTF8.GetBytes(error) }.Write(run.Reply);
+        else if (status != OperationStatus.Ok)
             run.Answer(status);
         return status != OperationStatus.Ok;
     }

@@ -79,6 +79,7 @@ internal static class KeyspaceCommand
                 TimeToLive = Chosen(parsed.GetValue(ttl), there.TimeToLive),
                 IdleTime = Chosen(parsed.GetValue(idle), there.IdleTime),
                 SingleShard = parsed.GetValue(singleShard),
+                PrefixRules = null,
             };
             if (next.Problem() is { } problem)
                 throw new CommandException(ExitCode.Usage, $"nothing was changed: {problem}.");
@@ -121,11 +122,17 @@ internal static class KeyspaceCommand
                 Terminal.Note($"warning: {string.Join(", ", stored.Silent)} did not respond, so the list may be incomplete.");
             List<LimitedKeyspace> keyspaces = Merge(status.Limited ?? [], stored.Keyspaces);
             if (parsed.GetValue(json))
+            {
                 Terminal.WriteJson(keyspaces);
-            else if (keyspaces.Count == 0)
+                return ExitCode.Done;
+            }
+
+            if (keyspaces.Count == 0)
                 await Console.Out.WriteLineAsync("No keyspace has entries or settings.");
             else
                 Terminal.Out.Write(StatusView.Limited(keyspaces, "Keyspace"));
+            foreach (IGrouping<string, string> same in (stored.PrefixRules ?? []).GroupBy(static one => one.Value, static one => one.Key))
+                await Console.Out.WriteLineAsync($"Prefix rules {same.Key} apply to {string.Join(", ", same)}.");
             return ExitCode.Done;
         });
         return list;
@@ -148,7 +155,8 @@ internal static class KeyspaceCommand
         settings.Eviction == KeyspaceEviction.None ? "no eviction" : $"eviction {settings.Eviction}",
         settings.TimeToLive is { } time ? $"default time to live {TimeText.Of(time)}" : "no default time to live",
         settings.IdleTime is { } idle ? $"idle timeout {TimeText.Of(idle)}" : "no idle timeout")
-        + (settings.SingleShard is true ? ", in a single shard" : "");
+        + (settings.SingleShard is true ? ", in a single shard" : "")
+        + (settings.PrefixRuleText is { Length: > 0 } rules ? $", prefix rules {rules}" : "");
 
     private static void Announce(KeyspaceAnswer answer, string keyspace)
     {

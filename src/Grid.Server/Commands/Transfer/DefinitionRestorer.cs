@@ -38,6 +38,8 @@ internal sealed class DefinitionRestorer(IGrid grid)
             _hasDefaultTimeToLive[definition.Name] = current.TimeToLive is not null;
             if (definition.SingleShard)
                 await RestoreRoutingAsync(definition.Name, current, cancellation);
+            if (definition.PrefixRules?.Except(current.PrefixRules ?? []).ToArray() is { Length: > 0 } missing)
+                await RestoreRulesAsync(definition.Name, missing, cancellation);
         }
         catch (GridAccessDeniedException) when (!definition.SingleShard)
         {
@@ -107,6 +109,22 @@ internal sealed class DefinitionRestorer(IGrid grid)
         }
 
         Restored.Add(setting);
+    }
+
+    /// <summary>A failure is only reported, because the entries are correct without the rules and can be moved later.</summary>
+    private async Task RestoreRulesAsync(string keyspace, string[] missing, CancellationToken cancellation)
+    {
+        string setting = $"the prefix rules of '{keyspace}' ({string.Join(' ', missing)})";
+        try
+        {
+            KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
+            await grid.ConfigureKeyspaceAsync(keyspace, current with { PrefixRules = [.. current.PrefixRules ?? [], .. missing] }, cancellation);
+            Restored.Add(setting);
+        }
+        catch (GridException failure)
+        {
+            NotRestored.Add($"{setting}: {failure.Message.TrimEnd('.')}");
+        }
     }
 
     /// <returns>The reason why the limits were not applied, or null.</returns>

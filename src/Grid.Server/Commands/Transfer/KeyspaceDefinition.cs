@@ -25,6 +25,10 @@ internal sealed record KeyspaceDefinition
 
     public bool SingleShard { get; init; }
 
+    /// <summary>The prefix rules, or null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? PrefixRules { get; init; }
+
     /// <summary>The limits and lifetimes, or null if there are none or they come from the silos' configuration.</summary>
     public KeyspaceSettings? Limits { get; init; }
 
@@ -33,7 +37,7 @@ internal sealed record KeyspaceDefinition
 
     /// <summary>Returns only the limits and lifetimes of settings, or null if they have none.</summary>
     public static KeyspaceSettings? LimitsOf(KeyspaceSettings settings) =>
-        settings with { Version = null, SingleShard = null } is var limits && limits != new KeyspaceSettings() ? limits : null;
+        settings.WithoutRouting() with { Version = null } is var limits && limits != new KeyspaceSettings() ? limits : null;
 
     /// <summary>Reads the definitions of all keyspaces that have one. If that fails, prints a warning, because the entries matter more.</summary>
     /// <returns>The definitions in name order, or null if they cannot be read.</returns>
@@ -50,11 +54,11 @@ internal sealed record KeyspaceDefinition
             List<KeyspaceDefinition> all = [];
             foreach (string name in names.Order(StringComparer.Ordinal))
                 all.Add(await ReadAsync(grid, name, cancellation));
-            return [.. all.Where(static one => one.SingleShard || one.Limits is not null || one.Indexes.Count > 0)];
+            return [.. all.Where(static one => one.SingleShard || one.PrefixRules is not null || one.Limits is not null || one.Indexes.Count > 0)];
         }
         catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
         {
-            Terminal.Note($"warning: only entries are written, without indexes, limits and single-shard settings: {failure.Message}");
+            Terminal.Note($"warning: only entries are written, without indexes, limits and routing: {failure.Message}");
             return null;
         }
     }
@@ -68,6 +72,7 @@ internal sealed record KeyspaceDefinition
         {
             Name = name,
             SingleShard = settings.SingleShard is true,
+            PrefixRules = settings.PrefixRules,
             Limits = settings.Version > 0 ? LimitsOf(settings) : null,
 
             // The state of a unique index has no meaning in another cluster.

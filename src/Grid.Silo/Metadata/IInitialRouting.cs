@@ -1,0 +1,15 @@
+using Grid.Silo.Records;
+
+namespace Grid.Silo.Metadata;
+
+/// <summary>The steps of <see cref="ClusterBootstrap"/> that give a new cluster its prefix rules.</summary>
+internal interface IInitialRouting
+{
+    /// <summary>Adds the proposal of this silo to a claim that has yet to be stored.</summary>
+    Task ProposeAsync(ClusterState claim);
+
+    /// <summary>Decides a stored claim's proposal, and makes every silo load the result. No shard record may be created before.</summary>
+    /// <returns>False if a silo did not respond, so that the call must be repeated.</returns>
+    /// <exception cref="Orleans.Storage.InconsistentStateException">Another silo has changed the claim.</exception>
+    Task<bool> TryApplyAsync(StoredCluster claim);
+}
