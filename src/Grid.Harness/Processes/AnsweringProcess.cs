@@ -1,8 +1,8 @@
 namespace Grid.Harness.Processes;
 
 /// <summary>
-/// A child process that runs a hidden command of this executable. It signals readiness, responds to one-line requests, and exits when its
-/// standard input closes, so it never outlives its parent.
+/// A child process, usually a hidden command of this executable, that signals readiness and responds to one-line requests. It exits when
+/// its standard input closes, so it never outlives its parent.
 /// </summary>
 internal sealed class AnsweringProcess : IAsyncDisposable
 {
@@ -32,9 +32,15 @@ internal sealed class AnsweringProcess : IAsyncDisposable
     /// <param name="log">The file for the child's standard error, or null to discard it.</param>
     /// <param name="cancellationToken">Cancels the wait and stops the process.</param>
     /// <exception cref="InvalidOperationException">The process did not start. The message contains its output.</exception>
-    public static async Task<AnsweringProcess> StartAsync(string name, IEnumerable<string> arguments, IReadOnlyList<string> within, string? log, CancellationToken cancellationToken)
+    public static Task<AnsweringProcess> StartAsync(
+        string name, IEnumerable<string> arguments, IReadOnlyList<string> within, string? log, CancellationToken cancellationToken) =>
+        StartProgramAsync(name, [.. within, .. OwnProgram.Command(), .. arguments], log, cancellationToken);
+
+    /// <summary>Like <see cref="StartAsync"/>, but for any program and its arguments.</summary>
+    public static async Task<AnsweringProcess> StartProgramAsync(
+        string name, IReadOnlyList<string> command, string? log, CancellationToken cancellationToken)
     {
-        AnsweringProcess child = new(LoggedProcess.Start([.. within, .. OwnProgram.Command(), .. arguments], log is null ? TextWriter.Null : File.CreateText(log), talks: true), name);
+        AnsweringProcess child = new(LoggedProcess.Start(command, log is null ? TextWriter.Null : File.CreateText(log), talks: true), name);
         try
         {
             await child.WaitUntilReadyAsync(cancellationToken);

@@ -1,10 +1,12 @@
 using System.Text.Json;
 using Grid.Harness.Processes;
-using Grid.Server;
 
 namespace Grid.Harness.Bench.Peers;
 
-/// <summary>Generates load in <see cref="BenchApplication"/> processes, each with an equal share of the calls in flight.</summary>
+/// <summary>
+/// Generates load in <see cref="BenchApplication"/> processes. A row uses one for each of its clients, as far as there are enough, and each
+/// has an equal share of the calls in flight.
+/// </summary>
 internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
 {
     /// <summary>How long an application can take beyond the duration of its workload. It includes the preload.</summary>
@@ -15,10 +17,10 @@ internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
     /// <summary>Starts another application and waits until it is ready. Several can start concurrently.</summary>
     /// <param name="arguments">One of the commands of <see cref="BenchApplication"/>, and its arguments.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <exception cref="CommandException">The application did not start.</exception>
+    /// <exception cref="InvalidOperationException">The application did not start.</exception>
     public async Task AddAsync(IEnumerable<string> arguments, CancellationToken cancellation)
     {
-        AnsweringProcess application = await GuardAsync(AnsweringProcess.StartAsync("An application", arguments, [], log: null, cancellation));
+        AnsweringProcess application = await AnsweringProcess.StartAsync("An application", arguments, [], log: null, cancellation);
         lock (_applications)
             _applications.Add(application);
     }
@@ -29,9 +31,9 @@ internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
     public async Task<LoadSample> RunAsync(PeersRow row, LoadBenchOptions load, CancellationToken cancellation)
     {
         TimeSpan before = CpuTime();
-        int count = _applications.Count;
-        LoadResult[] results = await Task.WhenAll(_applications.Select((application, i) =>
-            RunAsync(application, load with { Outstanding = load.Outstanding / count, Seed = (load.Seed * count) + i }, cancellation)));
+        int count = Math.Min(row.Clients, _applications.Count);
+        LoadResult[] results = await Task.WhenAll(_applications.Take(count).Select((application, i) =>
+            RunAsync(application, load with { Outstanding = (load.Outstanding + i) / count, Seed = (load.Seed * count) + i }, cancellation)));
         return LoadSample.Of(results, CpuTime() - before);
     }
 
@@ -41,19 +43,7 @@ internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
     private static async Task<LoadResult> RunAsync(AnsweringProcess application, LoadBenchOptions load, CancellationToken cancellation)
     {
         Task<string> response = application.AskAsync(JsonSerializer.Serialize(load), load.Duration + ResponseTimeout, cancellation);
-        return JsonSerializer.Deserialize<LoadResult>(await GuardAsync(response))!;
-    }
-
-    private static async Task<T> GuardAsync<T>(Task<T> work)
-    {
-        try
-        {
-            return await work;
-        }
-        catch (InvalidOperationException failure)
-        {
-            throw new CommandException(ExitCode.Failed, failure.Message, failure);
-        }
+        return JsonSerializer.Deserialize<LoadResult>(await response)!;
     }
 
     private TimeSpan CpuTime() => _applications.Aggregate(TimeSpan.Zero, static (sum, application) => sum + ProcessCpuTime.Of(application.Id));

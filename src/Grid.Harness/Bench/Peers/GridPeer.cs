@@ -12,6 +12,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
 
     private readonly List<HarnessClient> _clients = [];
     private readonly ApplicationDriver _applications = new();
+    private BullMqDriver? _jobs;
 
     public string Version => SiloExaminer.Version;
 
@@ -23,6 +24,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
     {
         PeersLoad.RespBenchmark => field ??= new RespBenchmarkDriver(RespPort),
         PeersLoad.Applications => _applications,
+        PeersLoad.BullMq => _jobs ??= new BullMqDriver(RespPort),
         _ => null,
     };
 
@@ -52,6 +54,8 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
     {
         await Task.WhenAll(_clients.Select(static client => client.DisposeAsync().AsTask()));
         await _applications.DisposeAsync();
+        if (_jobs is not null)
+            await _jobs.DisposeAsync();
         await silos.DisposeAsync();
     }
 
@@ -66,7 +70,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
         ServedSilos silos = new(setup.Servers, folder, settings)
         {
             Keepers = setup.IsProduction ? setup.Servers : 1,
-            HasRespPorts = setup.Load == PeersLoad.RespBenchmark,
+            HasRespPorts = setup is { Load: PeersLoad.RespBenchmark } or { IsProduction: true, Load: not PeersLoad.Applications },
         };
         GridPeer peer = new(silos, setup);
         try

@@ -12,7 +12,7 @@ internal interface IPeerServer : IAsyncDisposable
     /// <summary>The IDs of the server's processes.</summary>
     IReadOnlyList<int> Processes { get; }
 
-    /// <summary>The endpoint for Redis clients. Grid opens it only in a setup for <see cref="PeersLoad.RespBenchmark"/>.</summary>
+    /// <summary>The endpoint for Redis clients. Grid opens it only in the setups that use it.</summary>
     IPEndPoint RespPort => throw new NotSupportedException("This server has no Redis port.");
 
     /// <summary>The load generator of the server's setup, or null if the clients are in this process.</summary>

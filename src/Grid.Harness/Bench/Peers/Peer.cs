@@ -23,6 +23,9 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     /// <summary>The name of the server that the others are compared with.</summary>
     public const string Ours = "grid";
 
+    /// <summary>The names of Grid with its other kinds of clients. They do not count as competitors of <see cref="Ours"/>.</summary>
+    public const string OursEmbedded = "grid-embedded", OursThroughResp = "grid-resp";
+
     /// <summary>All servers, in report order.</summary>
     public static IReadOnlyList<Peer> All { get; } =
     [
@@ -30,17 +33,23 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
             [
                 PeersSetup.One, PeersSetup.Three, PeersSetup.Replicated, PeersSetup.ReplicatedOnDisk, PeersSetup.Persisted,
                 PeersSetup.Collections, PeersSetup.Resp, PeersSetup.RespThree, PeersSetup.Embedded, PeersSetup.EmbeddedThree,
-                PeersSetup.Production, PeersSetup.ProductionResp, PeersSetup.ProductionEmbedded,
+                PeersSetup.Production, PeersSetup.ProductionJobs,
             ],
             GridPeer.StartAsync),
+
+        // The calls of the production rows from applications that host the silos.
+        new(OursEmbedded, null, [PeersSetup.Production],
+            static (setup, folder, cancellation) => GridPeer.StartAsync(setup with { Load = PeersLoad.Applications }, folder, cancellation)),
+
+        // The same calls from Redis clients.
+        new(OursThroughResp, null, [PeersSetup.Production], GridPeer.StartAsync) { ThroughRespOf = Ours },
 
         // The baseline that shows the cost of a data directory.
         new("grid-in-memory", null, [PeersSetup.ReplicatedOnDisk],
             static (_, folder, cancellation) => GridPeer.StartAsync(PeersSetup.Replicated, folder, cancellation)),
 
         // The baseline for embedded silos: the same application as a client of standalone silos.
-        new("grid-external", null, [PeersSetup.Embedded, PeersSetup.EmbeddedThree, PeersSetup.ProductionEmbedded],
-            GridPeer.StartStandaloneAsync),
+        new("grid-external", null, [PeersSetup.Embedded, PeersSetup.EmbeddedThree], GridPeer.StartStandaloneAsync),
         Redis("redis", "redis-server"),
         Redis("valkey", "valkey-server"),
 
@@ -62,6 +71,12 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     /// <summary>Whether the server differs from another one only in how it acknowledges sets.</summary>
     public bool IsOnlyForSets { get; init; }
 
+    /// <summary>
+    /// The name of an earlier peer whose processes this one calls through their Redis port, or null. Sharing them avoids an idle cluster
+    /// that would take CPU time from the other servers. If that peer is not selected, this one starts the processes.
+    /// </summary>
+    public string? ThroughRespOf { get; init; }
+
     /// <summary>Returns whether the server takes part in a row.</summary>
     public bool Supports(PeersRow row) => Setups.Contains(row.Setup) && (row.IsSet || !IsOnlyForSets);
 
@@ -70,10 +85,15 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
         program,
         [
             PeersSetup.One, PeersSetup.Replicated, PeersSetup.Persisted, PeersSetup.Collections, PeersSetup.Resp,
-            PeersSetup.Production, PeersSetup.ProductionResp,
+            PeersSetup.Production, PeersSetup.ProductionJobs,
         ],
         (setup, folder, cancellation) => RedisPeer.StartAsync(
-            program, RedisArguments, setup, awaitedReplicas: setup == PeersSetup.Replicated ? 1 : 0, folder, cancellation),
+            program,
+            RedisArguments,
+            setup == PeersSetup.ProductionJobs ? setup with { Servers = 2 } : setup,
+            awaitedReplicas: setup == PeersSetup.Replicated ? 1 : 0,
+            folder,
+            cancellation),
         UsesJit: false);
 
     private static string[] RedisArguments(IPEndPoint at, string folder, PeersSetup setup) =>

@@ -7,13 +7,19 @@ using StackExchange.Redis;
 namespace Grid.Harness.Bench.Peers;
 
 /// <summary>Owns one server under test and runs workloads against it.</summary>
-internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDisposable
+/// <param name="options">The options of the run.</param>
+/// <param name="peer">The server.</param>
+/// <param name="shared">The running processes of <see cref="Peer.ThroughRespOf"/>, or null to start new ones.</param>
+internal sealed class PeerRunner(PeersOptions options, Peer peer, IPeerServer? shared = null) : IAsyncDisposable
 {
     /// <summary>The length of a .NET server's JIT warm-up, in multiples of <see cref="PeersOptions.WarmUp"/>: per row, and at least in total.</summary>
     private const int JitWarmUpsPerRow = 2, MinJitWarmUps = 10;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("grid-bench-").FullName;
     private IPeerServer? _server;
+
+    /// <summary>The processes that this runner started for a <see cref="_server"/> that only has clients.</summary>
+    private IPeerServer? _host;
 
     /// <summary>The seed of the latest workload. Each has a new one, so that it does not find its keys in the CPU caches.</summary>
     private int _seed;
@@ -27,12 +33,21 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
     /// <summary>Starts the server and writes all keys. A .NET server then runs every row's operations, so that they get compiled.</summary>
     public Task StartAsync(PeersSetup setup, IReadOnlyList<PeersRow> rows, CancellationToken cancellation) => GuardAsync(async () =>
     {
-        _server = await peer.StartAsync(setup, _folder, cancellation);
+        if (peer.ThroughRespOf is null)
+        {
+            _server = await peer.StartAsync(setup, _folder, cancellation);
+        }
+        else
+        {
+            _host = shared is null ? await peer.StartAsync(setup, _folder, cancellation) : null;
+            _server = RedisPeer.ClientsOf(shared ?? _host!);
+        }
+
         await Driver.PreloadAsync(rows[0], setup.HasCollections ? CollectionData.Count : options.Keys, cancellation);
 
-        // Applications and their silos share the CPUs while each of them compiles.
-        bool isInProcess = setup.Load == PeersLoad.InProcess;
-        double warmUps = MinJitWarmUps * (isInProcess ? 1 : setup.Servers);
+        // Applications and silos share the CPUs while each of them compiles. Only the default rows have a warm-up that covers this.
+        bool isInProcess = Driver is InProcessDriver;
+        double warmUps = MinJitWarmUps * (isInProcess && !setup.IsProduction ? 1 : setup.Servers);
         TimeSpan perRow = options.WarmUp * Math.Max(JitWarmUpsPerRow, warmUps / rows.Count);
 
         // One client in this process makes all the calls, so that the other clients stay disconnected until a row needs them.
@@ -54,6 +69,8 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
     {
         if (_server is not null)
             await _server.DisposeAsync();
+        if (_host is not null)
+            await _host.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
 
@@ -81,7 +98,10 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
             result.P99Us,
             servers.TotalMicroseconds / operations,
             result.ClientCpu.TotalMicroseconds / operations,
-            result.Failed);
+            result.Failed)
+        {
+            P50Us = result.P50Us,
+        };
     }
 
     private async Task<PeersMeasurement> MeasureIdleAsync(PeersRow row, TimeSpan duration, CancellationToken cancellation)
@@ -104,6 +124,11 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
         catch (Exception failure) when (failure is RedisException or OrleansException or TimeoutException)
         {
             throw new CommandException(ExitCode.Failed, $"{peer.Name} stopped responding: {failure.Message}", failure);
+        }
+        catch (InvalidOperationException failure)
+        {
+            // A child process that generates the load has failed. The message contains its output.
+            throw new CommandException(ExitCode.Failed, failure.Message, failure);
         }
     }
 }

@@ -15,16 +15,16 @@ internal static class PeersBenchCommand
         Option<int> rounds = new("--rounds") { Description = "The number of rounds. The report shows their median and range.", DefaultValueFactory = _ => defaults.Rounds };
         Option<double> seconds = new("--seconds", "-t")
         {
-            Description = "The duration of each measurement, in seconds. Default: 3, or 0.6 for only resp and embedded rows.",
+            Description = "The duration of each measurement, in seconds. Default: 3, or 1 for production and 0.6 for resp and embedded rows.",
         };
         Option<double> warmUp = new("--warm-up")
         {
             Description = "The warm-up before each row, in seconds. Grid and Garnet also warm up at least ten times as long after they start. " +
-                "Default: 2, or 0.4 for only resp and embedded rows.",
+                "Default: 2, or 0.8 for production and 0.4 for resp and embedded rows.",
         };
         Option<int> keys = new("--keys")
         {
-            Description = "The number of keys to load into each server. Default: 1000000, or 100000 for only resp and embedded rows.",
+            Description = "The number of keys per server. Default: 1000000, or 200000 for production and 100000 for resp and embedded rows.",
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         Command bench = new("peers", "Compare Grid with redis-server, valkey-server and garnet-server in interleaved rounds on this machine.") { rows, peers, rounds, seconds, warmUp, keys, json };
@@ -34,7 +34,8 @@ internal static class PeersBenchCommand
         keys.Limit(1, 100_000_000);
         bench.SetAction((parsed, cancellation) => RunErrors.ReportedAsync(async () =>
         {
-            PeersOptions standard = PeersOptions.For(PeersRow.Choose(parsed.GetValue(rows)));
+            IReadOnlyList<PeersRow> wanted = PeersRow.Choose(parsed.GetValue(rows));
+            PeersOptions standard = PeersOptions.For(await BullMqDriver.KeepRunnableAsync(wanted));
             PeerSelection selection = PeerSelection.Choose(parsed.GetValue(peers), Peer.All);
             PeersOptions options = standard with
             {
@@ -48,7 +49,8 @@ internal static class PeersBenchCommand
                 throw new CommandException(ExitCode.Usage, "none of the selected servers supports any of the selected rows. Change --peers or --rows.");
             if (options.Rows.Any(static row => row.Command is not null))
                 _ = RespBenchmarkDriver.FindProgram();
-            PeersReport report = await new PeersBench(options, Console.Error.WriteLine).RunAsync(selection.Missing, cancellation);
+            IReadOnlyList<string> missing = options.Rows.Count < wanted.Count ? [.. selection.Missing, "bullmq"] : selection.Missing;
+            PeersReport report = await new PeersBench(options, Console.Error.WriteLine).RunAsync(missing, cancellation);
             if (parsed.GetValue(json))
                 Terminal.WriteJson(report);
             else

@@ -9,4 +9,8 @@ namespace Grid.Harness.Bench.Peers;
 /// <param name="ClientUs">The CPU time of the clients per operation, in microseconds. It includes embedded silos.</param>
 /// <param name="Failed">The number of failed calls plus reads that missed an existing key.</param>
 internal sealed record PeersMeasurement(
-    string Row, string Server, double Value, double? P99Us, double? ServersUs, double? ClientUs, long Failed);
+    string Row, string Server, double Value, double? P99Us, double? ServersUs, double? ClientUs, long Failed)
+{
+    /// <summary>The median call latency in microseconds, or null in an idle row.</summary>
+    public double? P50Us { get; init; }
+}

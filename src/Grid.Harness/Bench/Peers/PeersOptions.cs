@@ -26,10 +26,15 @@ internal sealed record PeersOptions
     /// <summary>The number of keys that each server is loaded with. Default: 1,000,000.</summary>
     public int Keys { get; init; } = 1_000_000;
 
-    /// <summary>Returns the defaults for some rows. Runs of only resp and embedded rows are shorter and have fewer keys.</summary>
-    public static PeersOptions For(IReadOnlyList<PeersRow> rows) => rows.Any(static row => row.Setup.Load == PeersLoad.InProcess)
-        ? new() { Rows = rows }
-        : new() { Rows = rows, Duration = TimeSpan.FromSeconds(0.6), WarmUp = TimeSpan.FromSeconds(0.4), Keys = 100_000 };
+    /// <summary>Returns the defaults for some rows. Runs of only production, resp and embedded rows are shorter and have fewer keys.</summary>
+    public static PeersOptions For(IReadOnlyList<PeersRow> rows)
+    {
+        if (rows.Any(static row => row.Setup is { Load: PeersLoad.InProcess, IsProduction: false }))
+            return new() { Rows = rows };
+        return rows.Any(static row => row.Setup.IsProduction)
+            ? new() { Rows = rows, Duration = TimeSpan.FromSeconds(1), WarmUp = TimeSpan.FromSeconds(0.8), Keys = 200_000 }
+            : new() { Rows = rows, Duration = TimeSpan.FromSeconds(0.6), WarmUp = TimeSpan.FromSeconds(0.4), Keys = 100_000 };
+    }
 
     /// <summary>Returns the items that a list of names selects.</summary>
     /// <param name="option">The option's name, for the error message.</param>

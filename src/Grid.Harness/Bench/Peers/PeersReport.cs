@@ -32,6 +32,9 @@ internal sealed record PeersServerReport(
 {
     /// <summary>The CPU time of servers and clients together per operation, in microseconds.</summary>
     public double? TotalUs => ServersUs + ClientUs;
+
+    /// <summary>The median call latency in microseconds, or null in an idle row.</summary>
+    public double? P50Us { get; init; }
 }
 
 /// <summary>The results of all servers in one row.</summary>
@@ -63,7 +66,8 @@ internal sealed record PeersRowReport(
         // If all calls of a server failed, its figure is 0, which must not count as the lowest latency.
         PeersServerReport[] known = [.. servers.Where(static server => server.Value > 0)];
         PeersServerReport? grid = known.FirstOrDefault(static server => server.Server == Peer.Ours);
-        IEnumerable<PeersServerReport> others = known.Where(static server => server.Server != Peer.Ours);
+        IEnumerable<PeersServerReport> others =
+            known.Where(static server => server.Server is not (Peer.Ours or Peer.OursEmbedded or Peer.OursThroughResp));
         PeersServerReport? best = row.MoreIsBetter ? others.MaxBy(static server => server.Value) : others.MinBy(static server => server.Value);
         double? ratio = grid?.Value / best?.Value;
         double[] ratios =
@@ -81,7 +85,10 @@ internal sealed record PeersRowReport(
         Median(rounds.Select(static round => round.ServersUs)),
         Median(rounds.Select(static round => round.ClientUs)),
         rounds.Sum(static round => round.Failed),
-        [.. rounds.Select(static round => round.Value)]);
+        [.. rounds.Select(static round => round.Value)])
+    {
+        P50Us = Median(rounds.Select(static round => round.P50Us)),
+    };
 
     /// <summary>Returns the median, or null if the values are null.</summary>
     private static double? Median(IEnumerable<double?> values)

@@ -69,10 +69,7 @@ internal sealed record PeersRow(
         InProduction("get", Gets, 1, 1),
         InProduction("get", Gets, 50, 1),
         InProduction("get", Gets, 10, 25),
-        new("production-resp-get", "three copies, Redis port GET, 50 x 16", PeersSetup.ProductionResp, Gets, 50, 16) { Command = "get" },
-        new("production-resp-set", "three copies, Redis port SET, 50 x 16", PeersSetup.ProductionResp, Sets, 50, 16) { Command = "set" },
-        new("production-embedded-get", "three copies, embedded get, 3 x 256", PeersSetup.ProductionEmbedded, Gets, 3, 256),
-        new("production-embedded-set", "three copies, embedded set, 3 x 256", PeersSetup.ProductionEmbedded, Sets, 3, 256),
+        new("production-bullmq", "three copies, BullMQ jobs", PeersSetup.ProductionJobs, Sets, 1, 10),
     ];
 
     /// <summary>The rows that run unless others are named.</summary>

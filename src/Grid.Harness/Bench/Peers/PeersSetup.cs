@@ -44,11 +44,8 @@ internal sealed record PeersSetup(int Servers, bool OnDisk, Durability Durabilit
     /// </summary>
     public static PeersSetup Production { get; } = new(3, true, Durability.Replicated) { IsProduction = true };
 
-    /// <summary>Like <see cref="Production"/>, but called through the Redis port of the first server.</summary>
-    public static PeersSetup ProductionResp { get; } = Production with { Load = PeersLoad.RespBenchmark };
-
-    /// <summary>Like <see cref="Production"/>, with three instances of an application.</summary>
-    public static PeersSetup ProductionEmbedded { get; } = Production with { Load = PeersLoad.Applications };
+    /// <summary>Like <see cref="Production"/>, but BullMQ calls the Redis port of the first server. A Redis server has one replica.</summary>
+    public static PeersSetup ProductionJobs { get; } = Production with { Load = PeersLoad.BullMq };
 
     /// <summary>Whether this is <see cref="Production"/> or one of its variants.</summary>
     public bool IsProduction { get; init; }
@@ -74,4 +71,7 @@ internal enum PeersLoad
 
     /// <summary>One application process for each silo; see <see cref="ApplicationDriver"/>.</summary>
     Applications,
+
+    /// <summary>A Node.js process with a job queue; see <see cref="BullMqDriver"/>.</summary>
+    BullMq,
 }

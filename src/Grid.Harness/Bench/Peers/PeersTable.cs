@@ -18,6 +18,7 @@ internal static class PeersTable
         foreach (string[] line in report.Rows.SelectMany(Lines))
             table.AddRow(line);
         Terminal.Out.Write(table);
+        ProductionTable.Show(report);
         Console.WriteLine(string.Join(", ", report.Versions.Select(static version => $"{version.Key} {version.Value}")));
         Console.WriteLine($"{report.Cpu}, {report.Cores} logical cores shared by servers and clients");
         foreach (PeersRowReport row in report.Rows)
@@ -52,7 +53,7 @@ internal static class PeersTable
     private static string Range(IReadOnlyList<double> rounds, Func<double, string> format) =>
         rounds.Count < 2 ? "" : $"{format(rounds.Min())}-{format(rounds.Max())}";
 
-    private static string Number(double value) => value.ToString(value switch { < 1 => "0.00", < 1000 => "0.0", _ => "N0" }, CultureInfo.InvariantCulture);
+    public static string Number(double value) => value.ToString(value switch { < 1 => "0.00", < 1000 => "0.0", _ => "N0" }, CultureInfo.InvariantCulture);
 
-    private static string Ratio(double value) => value.ToString("0.00", CultureInfo.InvariantCulture);
+    public static string Ratio(double value) => value.ToString("0.00", CultureInfo.InvariantCulture);
 }

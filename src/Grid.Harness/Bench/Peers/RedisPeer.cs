@@ -32,7 +32,11 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeer
 
     public ILoadDriver? Driver { get; private init; }
 
-    public IReadOnlyList<int> Processes => [.. _servers.Select(static server => server.Id)];
+    public IReadOnlyList<int> Processes { get => field ?? [.. _servers.Select(static server => server.Id)]; private init; }
+
+    /// <summary>Returns Redis clients of a server that is already running. Disposing them leaves the server running.</summary>
+    public static IPeerServer ClientsOf(IPeerServer server) =>
+        new RedisPeer(server.RespPort, awaitedReplicas: 0) { Version = server.Version, Processes = server.Processes };
 
     /// <summary>Starts the server. If the setup has replicas, also starts them and waits until they are in sync.</summary>
     /// <param name="program">The name of the executable.</param>
@@ -53,7 +57,12 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeer
         IPEndPoint[] endpoints = [.. FreePorts.Find(setup.Servers).Select(static port => new IPEndPoint(IPAddress.Loopback, port))];
         RedisPeer peer = new(endpoints[0], awaitedReplicas)
         {
-            Driver = setup.Load == PeersLoad.RespBenchmark ? new RespBenchmarkDriver(endpoints[0]) : null,
+            Driver = setup.Load switch
+            {
+                PeersLoad.RespBenchmark => new RespBenchmarkDriver(endpoints[0]),
+                PeersLoad.BullMq => new BullMqDriver(endpoints[0]),
+                _ => null,
+            },
         };
         try
         {
@@ -99,6 +108,8 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeer
 
     public async ValueTask DisposeAsync()
     {
+        if (Driver is IAsyncDisposable driver)
+            await driver.DisposeAsync();
         foreach (ConnectionMultiplexer connection in _connections)
             await connection.DisposeAsync();
         foreach (RedisServer server in _servers)
