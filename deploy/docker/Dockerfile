@@ -15,6 +15,7 @@ COPY src/Grid.Client/Grid.Client.csproj src/Grid.Client/packages.lock.json src/G
 COPY src/Grid.Streams/Grid.Streams.csproj src/Grid.Streams/packages.lock.json src/Grid.Streams/
 COPY src/Grid.Commands/Grid.Commands.csproj src/Grid.Commands/packages.lock.json src/Grid.Commands/
 COPY src/Grid.Transport/Grid.Transport.csproj src/Grid.Transport/packages.lock.json src/Grid.Transport/
+COPY src/Grid.Node/Grid.Node.csproj src/Grid.Node/packages.lock.json src/Grid.Node/
 COPY src/Grid.Resp/Grid.Resp.csproj src/Grid.Resp/packages.lock.json src/Grid.Resp/
 COPY src/Grid.Silo/Grid.Silo.csproj src/Grid.Silo/packages.lock.json src/Grid.Silo/
 COPY src/Grid.OrleansProviders/Grid.OrleansProviders.csproj src/Grid.OrleansProviders/packages.lock.json src/Grid.OrleansProviders/

@@ -1,5 +1,5 @@
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
 using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;

@@ -1,4 +1,5 @@
 using Grid.Formats.Operations;
+using Grid.Node.Settings;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Silo.Hosting;
@@ -11,7 +12,7 @@ namespace Grid.Silo;
 /// renegotiates only the affected agreements with other silos.
 /// </summary>
 /// <remarks>Thread-safe. Resolve it from the host's services.</remarks>
-public sealed class GridSettings
+public sealed class GridSettings : INodeSettings
 {
     private static readonly GridOptionsValidator Validator = new();
 
@@ -29,16 +30,26 @@ public sealed class GridSettings
     /// <summary>Raised for every change, on the thread that made it. A failing handler does not prevent the others from running.</summary>
     internal event Action<GridOptions>? Changed;
 
+    event Action? INodeSettings.Changed
+    {
+        add => NodeChanged += value;
+        remove => NodeChanged -= value;
+    }
+
+    private event Action? NodeChanged;
+
     /// <summary>Gets the current settings. Do not modify the returned instance.</summary>
     public GridOptions Current => Volatile.Read(ref _current);
 
     /// <summary>The current settings of primaries. All shards share the instance, so that it stays in the CPU's cache.</summary>
-    internal PrimaryOptions PrimaryOptions => Engine.Primary;
+    internal PrimaryOptions PrimaryOptions => NodeOptions.Primary;
 
     /// <summary>The current settings of replicas, which all shards share too.</summary>
-    internal ReplicaOptions ReplicaOptions => Engine.Replica;
+    internal ReplicaOptions ReplicaOptions => NodeOptions.Replica;
 
-    private EngineOptions Engine
+    NodeOptions INodeSettings.Current => NodeOptions;
+
+    private NodeOptions NodeOptions
     {
         get
         {
@@ -46,11 +57,11 @@ public sealed class GridSettings
             EngineOptions? engine = Volatile.Read(ref _engine);
             if (engine?.Source != current)
             {
-                engine = new EngineOptions(current, current.ToPrimaryOptions(), current.ToReplicaOptions());
+                engine = new EngineOptions(current, current.ToNodeOptions());
                 Volatile.Write(ref _engine, engine);
             }
 
-            return engine;
+            return engine.Node;
         }
     }
 
@@ -103,20 +114,24 @@ public sealed class GridSettings
     {
         List<Exception> failures = [];
         foreach (Action<GridOptions> listener in Delegate.EnumerateInvocationList(Changed))
+            Notify(() => listener(next));
+        foreach (Action listener in Delegate.EnumerateInvocationList(NodeChanged))
+            Notify(listener);
+        if (failures.Count > 0)
+            throw new AggregateException("The settings were changed, but some components of the silo failed to apply them.", failures);
+
+        void Notify(Action listener)
         {
             try
             {
-                listener(next);
+                listener();
             }
             catch (Exception failure)
             {
                 failures.Add(failure);
             }
         }
-
-        if (failures.Count > 0)
-            throw new AggregateException("The settings were changed, but some components of the silo failed to apply them.", failures);
     }
 
-    private sealed record EngineOptions(GridOptions Source, PrimaryOptions Primary, ReplicaOptions Replica);
+    private sealed record EngineOptions(GridOptions Source, NodeOptions Node);
 }

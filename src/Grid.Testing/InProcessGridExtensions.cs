@@ -1,8 +1,8 @@
 using System.Reflection;
 using Grid.Client;
 using Grid.Client.Hosting;
+using Grid.Node.Copies;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

@@ -3,6 +3,7 @@ using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Queries;
+using Grid.Node.Time;
 using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
@@ -10,7 +11,6 @@ using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Silo;
-using Grid.Silo.Time;
 using Grid.Storage;
 
 namespace Grid.Testing;

@@ -11,6 +11,7 @@ using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Silo;
 using Grid.Storage;
+using Grid.Transport;
 
 namespace Grid.Testing;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using Grid.Client;
+using Grid.Node.Copies;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Telemetry;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,8 +1,9 @@
 using Grid.Client.Contracts;
 using Grid.Client.Feeds;
 using Grid.Client.Routes;
-using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
+using Grid.Transport;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Hosting;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Operations;
 

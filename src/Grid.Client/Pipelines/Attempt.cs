@@ -4,6 +4,7 @@ using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Transport;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Pipelines;
 

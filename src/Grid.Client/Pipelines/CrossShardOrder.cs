@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Grid.Client.Operations;
 using Grid.Formats.Operations;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Pipelines;
 
@@ -248,7 +249,7 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
         (CallKey home, int shard) = ChooseHome(operation.Keys!);
         Operation sent = data with { Key = home.Key, Scope = OperationScope.Independent };
         dispatcher.Capacity.Add(0, Batch.SizeOf(sent) - Batch.SizeOf(data));
-        operation.Span?.SetTag(Telemetry.GridAttributes.Shard, shard);
+        operation.Span?.SetTag(GridAttributes.Shard, shard);
         pipelines[shard].Enqueue(new CrossShardCall(operation, data.Scope, home.Keyspace, this, claim), 0, sent, mayRunInline);
     }
 

@@ -1,7 +1,7 @@
 using Grid.Client.Operations;
-using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
 using Grid.Transport;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Pipelines;
 

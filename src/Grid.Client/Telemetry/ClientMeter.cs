@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Grid.Formats.Operations;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Telemetry;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Telemetry;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using Grid.Client.Pipelines;
-using Grid.Client.Telemetry;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Transactions;
 

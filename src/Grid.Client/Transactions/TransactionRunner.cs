@@ -5,6 +5,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Transactions;
 

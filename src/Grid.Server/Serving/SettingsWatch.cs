@@ -1,6 +1,6 @@
+using Grid.Node.Time;
 using Grid.Server.Configuration;
 using Grid.Silo;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,5 @@
 using Grid.Formats.Buffers;
+using Grid.Node.Time;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;

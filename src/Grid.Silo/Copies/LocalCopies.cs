@@ -2,9 +2,10 @@ using System.Buffers;
 using Grid.Client.Local;
 using Grid.Client.Routing;
 using Grid.Formats.Mutations;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Time;
-using Grid.Silo.Time;
 using Grid.Storage;
 
 namespace Grid.Silo.Copies;

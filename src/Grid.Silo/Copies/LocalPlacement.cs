@@ -1,3 +1,4 @@
+using Grid.Node.Copies;
 using Grid.Silo.Contracts;
 
 namespace Grid.Silo.Copies;

@@ -1,3 +1,4 @@
+using Grid.Node.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;

@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;

@@ -1,11 +1,12 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Files;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
-using Grid.Silo.Files;
-using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;

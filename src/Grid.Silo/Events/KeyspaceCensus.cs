@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
+using Grid.Node.Telemetry;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
 

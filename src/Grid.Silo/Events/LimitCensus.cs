@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
+using Grid.Node.Telemetry;
 using Grid.Silo.Telemetry;
 
 namespace Grid.Silo.Events;

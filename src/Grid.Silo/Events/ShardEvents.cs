@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Telemetry;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Replication.Takeover;
-using Grid.Silo.Telemetry;
 
 namespace Grid.Silo.Events;
 

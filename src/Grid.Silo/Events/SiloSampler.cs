@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Primary;
-using Grid.Silo.Copies;
 using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;

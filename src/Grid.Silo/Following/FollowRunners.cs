@@ -4,6 +4,7 @@ using Grid.Client.Telemetry;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;
+using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Following;

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Files;
+using Grid.Node.Files;
 using Grid.Silo.Keyspaces;
 
 namespace Grid.Silo.Following;

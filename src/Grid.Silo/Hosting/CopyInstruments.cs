@@ -1,12 +1,13 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Primary;
-using Grid.Silo.Copies;
 using Grid.Silo.Metadata;
 using Grid.Silo.Shards;
 using Grid.Silo.Telemetry;
-using Grid.Silo.Time;
 using Grid.Storage;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Hosting;
 

@@ -1,7 +1,7 @@
+using Grid.Node.Copies;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
-using Grid.Silo.Copies;
 using Grid.Storage;
 
 namespace Grid.Silo.Hosting;

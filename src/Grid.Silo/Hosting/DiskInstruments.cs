@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
-using Grid.Silo.Disks;
+using Grid.Node.Disks;
 
 namespace Grid.Silo.Hosting;
 

@@ -1,8 +1,9 @@
+using Grid.Node.Snapshots;
+using Grid.Node.Telemetry;
 using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Requests;
 using Grid.Silo.Resp;
-using Grid.Silo.Snapshots;
 using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,3 +1,7 @@
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Pairs;
+using Grid.Node.Snapshots;
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
 using Grid.Silo.Copies;
@@ -27,6 +31,9 @@ internal static class LogNames
     public static void AddTo(IServiceCollection services)
     {
         Add<MembershipWaker>("Copies.ClusterBell");
+        Add<CopyClock>("Copies.CopyClock");
+        Add<CopyBases>("Disks.CopyBases");
+        Add<CopyWriter>("Disks.CopyWriter");
         Add<CopyCheck>("Elastic.CopyCheck");
         Add<Drainer>("Elastic.Drainer");
         Add<Rebalancer>("Elastic.Rebalancer");
@@ -65,6 +72,7 @@ internal static class LogNames
         Add<ShardPolls>("Services.ShardPolls");
         Add<PeerHeartbeat>("Services.SiloGreeter");
         Add<SiloLiveness>("Services.SiloPulse");
+        Add<SnapshotFiles>("Snapshots.SnapshotFiles");
         Add<ClusterUsers>("Users.UserKeeper");
 
         void Add<T>(string name) => services.AddSingleton<ILogger<T>>(provider => new Named<T>(provider.GetRequiredService<ILoggerFactory>().CreateLogger($"Grid.Silo.{name}")));

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Telemetry;
 using Grid.Silo.Metadata.Consensus;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Hosting;
 

@@ -1,5 +1,6 @@
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Services;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;

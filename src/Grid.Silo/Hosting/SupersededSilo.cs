@@ -1,5 +1,5 @@
 using Grid.Client.Hosting;
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata.Consensus;

@@ -1,10 +1,10 @@
-using Grid.Silo.Disks;
+using Grid.Node.Disks;
+using Grid.Node.Pairs;
 using Grid.Silo.Events;
 using Grid.Silo.Grains;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
 using Grid.Silo.Metadata.Consensus;
-using Grid.Silo.Pairs;
 using Grid.Silo.Rebalancing;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Shards;

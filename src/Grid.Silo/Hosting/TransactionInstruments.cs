@@ -1,8 +1,9 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Transactions;
-using Grid.Silo.Copies;
-using Grid.Silo.Time;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Hosting;
 

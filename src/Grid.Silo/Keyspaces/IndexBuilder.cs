@@ -1,6 +1,6 @@
 using Grid.Formats.Queries;
+using Grid.Node.Copies;
 using Grid.Replication.Copies;
-using Grid.Silo.Copies;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Grid.Silo.Files;
+using Grid.Node.Files;
 
 namespace Grid.Silo.Keyspaces;
 

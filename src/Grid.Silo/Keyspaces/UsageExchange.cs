@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Grid.Formats.Operations;
+using Grid.Node.Time;
 using Grid.Replication.Capacity;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;

@@ -1,13 +1,14 @@
 using System.Globalization;
 using System.Net;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Records;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Records;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

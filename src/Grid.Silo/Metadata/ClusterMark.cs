@@ -1,5 +1,5 @@
 using System.Globalization;
-using Grid.Silo.Files;
+using Grid.Node.Files;
 using Grid.Silo.Records;
 
 namespace Grid.Silo.Metadata;

@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata.Migration;

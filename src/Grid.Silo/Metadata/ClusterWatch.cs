@@ -1,11 +1,11 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Silo.Events;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Storage;

@@ -1,6 +1,6 @@
+using Grid.Node.Copies;
+using Grid.Node.Disks;
 using Grid.Replication.Copies;
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
 using Grid.Silo.Membership;
 
 namespace Grid.Silo.Metadata;

@@ -1,8 +1,8 @@
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Records;
-using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Metadata;

@@ -1,5 +1,5 @@
+using Grid.Node.Time;
 using Grid.Silo.Metadata.Consensus;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Metadata;

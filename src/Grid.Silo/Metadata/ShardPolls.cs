@@ -1,3 +1,4 @@
+using Grid.Node.Copies;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Silo.Contracts;

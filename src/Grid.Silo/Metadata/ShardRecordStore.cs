@@ -1,10 +1,11 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Records;
 using Grid.Silo.Events;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
 using Grid.Silo.Services;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -221,7 +222,7 @@ internal sealed partial class ShardRecordStore(
     /// <summary>
     /// Returns whether the write comes from a local primary, which keeps retrying until its silo reaches the others or its term ends.
     /// </summary>
-    private bool IsPrimaryHere(ShardRecord record) => services.GetService<Copies.CopyHost>()?.Find(record.Shard)?.Primary is { IsDown: false } primary && primary.Epoch == record.Epoch;
+    private bool IsPrimaryHere(ShardRecord record) => services.GetService<CopyHost>()?.Find(record.Shard)?.Primary is { IsDown: false } primary && primary.Epoch == record.Epoch;
 
     private static GrainId IdOf(int shard) => GrainId.Create("grid-shard-record", shard.ToString(System.Globalization.CultureInfo.InvariantCulture));
 

@@ -1,6 +1,6 @@
 using Grid.Formats.Journal;
 using Grid.Formats.Operations;
-using Grid.Silo.Files;
+using Grid.Node.Files;
 
 namespace Grid.Silo.Metadata;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Grid.Formats.Journal;
-using Grid.Silo.Disks;
+using Grid.Node.Disks;
 
 namespace Grid.Silo.Metadata;
 

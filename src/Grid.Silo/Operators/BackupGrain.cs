@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Snapshots;
 using Grid.Replication.Records;
-using Grid.Silo.Copies;
 using Grid.Silo.Metadata;
 using Grid.Silo.Security;
 using Grid.Silo.Shards;

@@ -1,13 +1,13 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
+using Grid.Node.Copies;
+using Grid.Node.Snapshots;
+using Grid.Node.Time;
 using Grid.Replication.Time;
-using Grid.Silo.Copies;
 using Grid.Silo.Operators;
 using Grid.Silo.Security;
 using Grid.Silo.Shards;
-using Grid.Silo.Snapshots;
-using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Options;
 using Orleans.Placement;

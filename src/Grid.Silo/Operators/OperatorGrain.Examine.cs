@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Grains;
 

@@ -4,9 +4,9 @@ using System.Runtime;
 using System.Runtime.InteropServices;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Silo.Security;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Operators;

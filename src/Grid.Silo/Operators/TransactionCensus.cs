@@ -1,11 +1,11 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Transactions;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Operators;
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Node.Time;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Silo.Time;

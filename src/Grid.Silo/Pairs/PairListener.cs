@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Node.Pairs;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Silo.Security;
@@ -17,10 +18,12 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 internal sealed partial class PairListener(
     PairReceiver replicas, SiloFront front, SiloTransport transport, ShardMessenger messenger, PairConnections connections,
-    SiloMembership membership, ILogger<PairListener> logger)
+    SiloMembership membership, ILogger<PairListener> logger) : ISiloRoutes
 {
     /// <summary>The handshake timeout.</summary>
     internal TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    IShardTransport ISiloRoutes.Elsewhere => transport.Plain;
 
     /// <summary>Adds the middleware to the silo port, after TLS.</summary>
     public static void AddTo(IServiceCollection services)
@@ -54,7 +57,11 @@ internal sealed partial class PairListener(
 
     /// <summary>Creates the handler of a silo's requests on a connection whose handshake is complete.</summary>
     internal ServedSilo Serve(string silo, ConnectionContext context, Action<ServedSilo>? onDuplex = null) =>
-        new(silo, context, replicas, front, transport, messenger, logger) { OnDuplex = onDuplex };
+        new(silo, context, ThreadPoolWorkQueue.Instance, replicas, front.Batches, this, logger) { OnDuplex = onDuplex };
+
+    void ISiloRoutes.ReceiveMessage(int shard, ReadOnlySpan<byte> message) => messenger.Receive(shard, message);
+
+    void ISiloRoutes.CountRead(int batches) => front.CountRead(batches);
 
     private async Task ReceiveAsync(ConnectionContext context, CancellationToken cancellation)
     {

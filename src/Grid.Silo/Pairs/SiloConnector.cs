@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Node.Pairs;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Transport;

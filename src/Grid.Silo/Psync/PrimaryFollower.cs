@@ -2,9 +2,9 @@ using System.IO.Hashing;
 using System.Text;
 using Grid.Client;
 using Grid.Formats.Following;
+using Grid.Node.Snapshots;
 using Grid.Replication.Following;
 using Grid.Silo.Following;
-using Grid.Silo.Snapshots;
 
 namespace Grid.Silo.Psync;
 

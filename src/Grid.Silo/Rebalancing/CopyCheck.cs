@@ -1,6 +1,7 @@
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;

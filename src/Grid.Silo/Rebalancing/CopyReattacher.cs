@@ -1,6 +1,7 @@
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Replica;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;

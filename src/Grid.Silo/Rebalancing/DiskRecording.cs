@@ -1,5 +1,5 @@
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
 
 namespace Grid.Silo.Rebalancing;
 

@@ -1,6 +1,6 @@
+using Grid.Node.Snapshots;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
-using Grid.Silo.Snapshots;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;

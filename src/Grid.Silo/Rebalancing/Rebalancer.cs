@@ -1,8 +1,9 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Layout;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;

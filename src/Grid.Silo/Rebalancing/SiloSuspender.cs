@@ -1,7 +1,8 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;

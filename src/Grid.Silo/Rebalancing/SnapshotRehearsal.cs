@@ -2,12 +2,12 @@ using System.Buffers.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Formats.Mutations;
+using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
-using Grid.Silo.Snapshots;
 using Grid.Storage;
 using Microsoft.Extensions.Options;
 

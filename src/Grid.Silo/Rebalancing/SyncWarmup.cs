@@ -1,6 +1,7 @@
+using Grid.Node.Pairs;
+using Grid.Node.Snapshots;
 using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
-using Grid.Silo.Snapshots;
 using Grid.Silo.Time;
 using Grid.Storage;
 using Grid.Transport;

@@ -1,12 +1,12 @@
 using Grid.Formats.Buffers;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Regions;
 using Grid.Replication.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Shards;
-using Grid.Silo.Time;
 using Orleans.Placement;
 
 namespace Grid.Silo.Regions;

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
 using Grid.Silo.Copies;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Requests;
 

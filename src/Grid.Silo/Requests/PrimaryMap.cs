@@ -1,8 +1,9 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Operations;
+using Grid.Node.Primaries;
+using Grid.Node.Time;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
-using Grid.Silo.Primaries;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;

@@ -1,8 +1,8 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Silo.Primaries;
+using Grid.Node.Primaries;
+using Grid.Node.Requests;
 using Grid.Silo.Security;
 using Grid.Transport;
 using Grid.Transport.Frames;

@@ -1,6 +1,6 @@
+using Grid.Node.Primaries;
 using Grid.Replication.Transactions;
 using Grid.Silo.Contracts;
-using Grid.Silo.Primaries;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;

@@ -1,8 +1,7 @@
 using Grid.Client.Contracts;
-using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Silo.Primaries;
+using Grid.Node.Primaries;
 using Grid.Transport;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;

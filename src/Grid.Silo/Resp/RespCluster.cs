@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
 using Grid.Resp.Hosting;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;

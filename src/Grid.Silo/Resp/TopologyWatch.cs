@@ -1,8 +1,8 @@
 using Grid.Commands.Transactions;
+using Grid.Node.Time;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 using Grid.Resp.Sessions;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Resp;
 

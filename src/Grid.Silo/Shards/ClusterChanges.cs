@@ -1,8 +1,8 @@
+using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Shards;
 

@@ -1,12 +1,12 @@
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Shards;
 

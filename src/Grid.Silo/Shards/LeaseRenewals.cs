@@ -1,11 +1,11 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Shards;

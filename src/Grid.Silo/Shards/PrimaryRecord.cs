@@ -1,7 +1,7 @@
+using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo.Metadata;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Shards;
 

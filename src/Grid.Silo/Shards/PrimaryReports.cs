@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Telemetry;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Silo.Events;
 using Grid.Silo.Grains;
-using Grid.Silo.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Shards;

@@ -1,8 +1,9 @@
 using Grid.Client.Local;
-using Grid.Silo.Primaries;
+using Grid.Client.Routing;
+using Grid.Node.Primaries;
+using Grid.Node.Time;
 using Grid.Silo.Requests;
 using Grid.Silo.Telemetry;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Shards;
@@ -25,6 +26,7 @@ internal static class PrimaryServices
         return new ReadExecutor(
             services.GetRequiredService<LocalShards>(),
             () => (settings.Current.ShardCount, settings.Current.Routing),
+            static (routing, keyspace, key, shardCount) => routing.ShardOf(keyspace, key, shardCount),
             services.GetRequiredService<OperationMeter>(),
             () => clock.Now);
     }

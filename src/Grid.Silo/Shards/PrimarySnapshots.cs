@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using System.Net;
-using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
+using Grid.Node.Pairs;
+using Grid.Node.Snapshots;
 using Grid.Replication.Delta;
 using Grid.Replication.Primary;
-using Grid.Silo.Pairs;
-using Grid.Silo.Snapshots;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Shards;
 
@@ -65,7 +65,7 @@ internal sealed class PrimarySnapshots(
             ChunkBytes = settings.Current.SnapshotChunkBytes - PairFrames.ShardBytes,
             StallTime = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs),
             RateLimiter = syncs.RateLimiter,
-            Effort = settings.Current.CompressionEffort,
+            CompressesFully = settings.Current.CompressionEffort == CompressionEffort.Full,
             Tuner = syncs.Tuner,
             IsWithinHost = plan.Transport == SyncTransport.Diskless && plan.Members.All(IsOnThisHost),
             Files = syncs.Files,

@@ -1,6 +1,6 @@
 using Grid.Formats.Buffers;
+using Grid.Node.Snapshots;
 using Grid.Replication.Replica;
-using Grid.Silo.Snapshots;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Grains;

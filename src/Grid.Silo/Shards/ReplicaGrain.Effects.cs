@@ -1,10 +1,10 @@
 using System.Diagnostics;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Grains;
@@ -25,7 +25,7 @@ internal sealed partial class ReplicaGrain
     void IReplicaOutput.Dismiss()
     {
         // A spare copy has no owner until it is offered again or a primary asks for it.
-        if (_hosted!.Spare.TryKeep(_hosted.Copy, settings.Current, time.NowMs))
+        if (_hosted!.Spare.TryKeep(_hosted.Copy, settings.Current.ToNodeOptions(), time.NowMs))
             _hosted.Replica = null;
         else
             _dismissed = true;

@@ -1,13 +1,13 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
 using Grid.Replication.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
-using Grid.Silo.Snapshots;
 
 namespace Grid.Silo.Grains;
 

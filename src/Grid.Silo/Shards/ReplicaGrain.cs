@@ -1,17 +1,17 @@
 using Grid.Formats.Buffers;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Snapshots;
+using Grid.Node.Telemetry;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
 using Grid.Replication.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
 using Grid.Silo.Shards;
-using Grid.Silo.Snapshots;
-using Grid.Silo.Telemetry;
-using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
@@ -210,10 +210,9 @@ internal sealed partial class ReplicaGrain(
         !hosted.IsFreed && hosted.Replica == replica && copy == replica.Copy && copy.IsOwnedBy(replica.OwnerToken);
 
     /// <inheritdoc/>
-    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out AcknowledgeCall? acknowledgement)
+    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement)
     {
-        (bool taken, Acknowledgement? pending) = Step(hosted, item, static (replica, item, now) => replica.OnCommand(item, now));
-        acknowledgement = pending is { } newest ? AcknowledgeCall.From(newest) with { Silo = "" } : null;
+        (bool taken, acknowledgement) = Step(hosted, item, static (replica, item, now) => replica.OnCommand(item, now));
         return taken;
     }
 

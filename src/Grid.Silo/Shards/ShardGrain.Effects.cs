@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using Grid.Formats.Buffers;
+using Grid.Node.Primaries;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Primaries;
 using Grid.Transport;
 
 namespace Grid.Silo.Grains;

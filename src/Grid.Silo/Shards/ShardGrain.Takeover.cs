@@ -1,12 +1,12 @@
 using Grid.Client.Routing;
+using Grid.Node.Copies;
+using Grid.Node.Primaries;
+using Grid.Node.Snapshots;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
-using Grid.Silo.Copies;
 using Grid.Silo.Metadata;
-using Grid.Silo.Primaries;
 using Grid.Silo.Shards;
-using Grid.Silo.Snapshots;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Grains;
 

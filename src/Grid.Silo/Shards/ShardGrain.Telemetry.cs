@@ -1,10 +1,9 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Node.Primaries;
+using Grid.Node.Telemetry;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
-using Grid.Silo.Contracts;
-using Grid.Silo.Primaries;
-using Grid.Silo.Telemetry;
 using Grid.Storage;
 
 namespace Grid.Silo.Grains;
@@ -37,7 +36,7 @@ internal sealed partial class ShardGrain
     void IShardOwner.OnAcknowledging(in Acknowledgement acknowledgement)
     {
         if (!_awaited.IsEmpty)
-            _awaited.OnAcknowledged(AcknowledgeCall.From(acknowledgement));
+            _awaited.OnAcknowledged(acknowledgement);
     }
 
     /// <summary>Caches the tally by keyspace ID, which is stable, so that each name is looked up once per activation.</summary>

@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;

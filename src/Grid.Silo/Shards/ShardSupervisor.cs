@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Silo.Contracts;
 using Grid.Silo.Keyspaces;

@@ -1,4 +1,5 @@
 using Grid.Formats.Buffers;
+using Grid.Node.Pairs;
 using Grid.Silo.Contracts;
 using Grid.Silo.Pairs;
 using Grid.Streams.Queues;

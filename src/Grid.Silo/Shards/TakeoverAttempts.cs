@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Grid.Node.Time;
 using Grid.Replication.Takeover;
 using Grid.Silo.Metadata;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Shards;
 

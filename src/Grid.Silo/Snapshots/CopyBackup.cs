@@ -3,11 +3,12 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
+using Grid.Node.Copies;
+using Grid.Node.Snapshots;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
-using Grid.Silo.Copies;
-using Grid.Silo.Time;
 
 namespace Grid.Silo.Snapshots;
 

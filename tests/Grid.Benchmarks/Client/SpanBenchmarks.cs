@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using BenchmarkDotNet.Attributes;
 using Grid.Client.Telemetry;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Benchmarks.Client;
 

@@ -2,12 +2,12 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Globalization;
 using Grid.Formats.Mutations;
+using Grid.Node.Disks;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
-using Grid.Silo.Disks;
 using Grid.Storage;
 using Grid.Tests.Disk.Simulated;
 

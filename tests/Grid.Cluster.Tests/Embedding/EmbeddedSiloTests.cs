@@ -1,8 +1,8 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Node.Copies;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Hosting;
 using Grid.Silo.Metadata.Consensus;
 using Microsoft.Extensions.Configuration;

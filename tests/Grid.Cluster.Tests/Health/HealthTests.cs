@@ -1,10 +1,10 @@
 using System.Net;
 using System.Reflection;
 using Grid.Cluster.Tests.Server;
+using Grid.Node.Copies;
 using Grid.Server.Health;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Hosting;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Services;

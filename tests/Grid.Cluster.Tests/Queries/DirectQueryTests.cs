@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Cluster.Tests.Replication;
 using Grid.Formats.Operations;
+using Grid.Node.Telemetry;
 using Grid.Silo.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

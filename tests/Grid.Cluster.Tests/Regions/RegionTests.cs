@@ -4,7 +4,7 @@ using Grid.Client.Routing;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Queries;
 using Grid.Formats.Mutations;
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

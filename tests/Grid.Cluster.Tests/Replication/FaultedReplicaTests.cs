@@ -1,9 +1,9 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
 using Grid.Replication.Replica;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using Xunit;

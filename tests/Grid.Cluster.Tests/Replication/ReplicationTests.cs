@@ -1,7 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;

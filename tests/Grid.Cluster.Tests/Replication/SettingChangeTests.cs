@@ -1,8 +1,8 @@
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
 using Grid.Replication.Replica;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

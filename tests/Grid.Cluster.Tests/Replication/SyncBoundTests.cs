@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Grid.Formats.Links;
+using Grid.Node.Snapshots;
 using Grid.Silo;
-using Grid.Silo.Snapshots;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;

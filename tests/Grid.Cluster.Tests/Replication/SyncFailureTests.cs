@@ -1,10 +1,10 @@
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
+using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Silo;
-using Grid.Silo.Copies;
-using Grid.Silo.Snapshots;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;

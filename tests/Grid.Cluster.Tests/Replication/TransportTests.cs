@@ -1,9 +1,9 @@
 using Grid.Formats.Operations;
+using Grid.Node.Time;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo;
-using Grid.Silo.Time;
 using Orleans.TestingHost;
 using Xunit;
 

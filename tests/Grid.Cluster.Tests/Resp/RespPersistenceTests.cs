@@ -1,6 +1,6 @@
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;

@@ -6,10 +6,12 @@ using Grid.Client.Hosting;
 using Grid.Client.Local;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
+using Grid.Client.Routing;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Node.Primaries;
 using Grid.Replication.Time;
-using Grid.Silo.Primaries;
+using Grid.Silo.Requests;
 using Grid.Silo.Telemetry;
 using Grid.Tests.Silo;
 using Grid.Tests.Transport;
@@ -169,6 +171,7 @@ public sealed class LocalPrimaryTests
             ReadExecutor reads = new(
                 Hosts,
                 static () => (1, KeyspaceRouting.Initial),
+                RoutingExtensions.ShardOf,
                 new OperationMeter(_services.GetRequiredService<IMeterFactory>()),
                 () => new Instant(Shard.NowMs, 1_700_000_000_000 + Shard.NowMs));
             ShardRouter router = new(this, local: new LocalChannel(new InProcessShards(Hosts, reads), this));

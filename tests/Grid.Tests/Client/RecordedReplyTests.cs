@@ -6,6 +6,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Tests.Replication.Rigs;
+using Grid.Transport;
 using Xunit;
 
 namespace Grid.Tests.Client;

@@ -1,10 +1,10 @@
 using Grid.Formats.Mutations;
+using Grid.Node.Disks;
+using Grid.Node.Files;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
-using Grid.Silo.Disks;
-using Grid.Silo.Files;
 using Grid.Storage;
 using Microsoft.Win32.SafeHandles;
 using Xunit;

@@ -1,10 +1,10 @@
 using Grid.Formats.Mutations;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Replica;
 using Grid.Silo;
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
 using Grid.Storage;
 using Grid.Tests.Disk.Simulated;
 using Grid.Tests.Silo;
@@ -44,7 +44,7 @@ public sealed class JournalCompactionTests
     {
         SimFolder folder = new(new SimRandom(1));
         FakeTimeProvider time = new();
-        using CopyHost host = new(new FakeSilo(), new PagePool());
+        using CopyHost host = new(new FakeSilo().Address, new PagePool());
         using CopyBases bases = new(host, new GridSettings(Options.Create(new GridOptions())), NullLogger<CopyBases>.Instance, time);
         using SemaphoreSlim completed = new(0);
         bases.Completed += () => completed.Release();

@@ -1,10 +1,10 @@
 using Grid.Formats.Buffers;
+using Grid.Node.Disks;
+using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
-using Grid.Silo.Disks;
-using Grid.Silo.Snapshots;
 using Grid.Storage;
 using Grid.Tests.Simulation;
 using Xunit;

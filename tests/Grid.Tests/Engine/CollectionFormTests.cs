@@ -115,14 +115,14 @@ public sealed class CollectionFormTests
         Assert.InRange(tree.Bytes, 0, (model.PayloadBytes * 3 / 2) + (8 * model.Items.Count) + 2048);
     }
 
-    private static long BytesUnder(NodeHeap heap, Node node)
+    private static long BytesUnder(NodeHeap heap, Grid.Storage.Collections.Node node)
     {
-        Assert.InRange(node.Count, 1, Node.MaxCells);
-        Assert.InRange(node.Length, Node.EmptyBytes, NodeSlots.CapacityOf(node));
+        Assert.InRange(node.Count, 1, Grid.Storage.Collections.Node.MaxCells);
+        Assert.InRange(node.Length, Grid.Storage.Collections.Node.EmptyBytes, NodeSlots.CapacityOf(node));
         long bytes = NodeSlots.BytesOf(node) + (node.IsLeaf ? heap.Blobs.BytesOf(node, 0, node.Count) : 0);
         for (int i = 0; !node.IsLeaf && i < node.Count; i++)
         {
-            Node child = heap[node.ChildAt(i)];
+            Grid.Storage.Collections.Node child = heap[node.ChildAt(i)];
             Assert.Equal(node.ItemsAt(i), child.Items);
             bytes += BytesUnder(heap, child);
         }

@@ -1,11 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Local;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
-using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;

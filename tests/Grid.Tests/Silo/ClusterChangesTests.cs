@@ -1,13 +1,14 @@
 using System.Net;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Primaries;
 using Grid.Replication.Primary;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
-using Grid.Silo.Primaries;
 using Grid.Silo.Shards;
 using Grid.Silo.Time;
 using Grid.Storage;
@@ -26,7 +27,7 @@ public sealed class ClusterChangesTests : IDisposable
     private static readonly SiloAddress Other = SiloAddress.New(new IPEndPoint(IPAddress.Loopback, 2), 1);
 
     private readonly FakeMembership _members = new();
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly SiloRole _role = new();
     private readonly NotedTurns _turns = new();
     private readonly SiloFactsCache _siloFacts;
@@ -41,7 +42,7 @@ public sealed class ClusterChangesTests : IDisposable
         SiloMembership membership = new(_members, new FakeSilo());
         GridSettings settings = new(Options.Create(new GridOptions { Replicas = 1, NodeLeftDelayMs = 60_000 }));
         AwaitedSilos awaited = new(membership, settings, NullLogger<AwaitedSilos>.Instance);
-        CopyDisk disk = new(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
+        CopyDisk disk = SiloDisk.Create(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
         _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, null!, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
         _siloFacts = new SiloFactsCache(

@@ -1,8 +1,8 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Journal;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;

@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;

@@ -1,7 +1,7 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Node.Snapshots;
 using Grid.Silo;
-using Grid.Silo.Snapshots;
 using Grid.Tests.Client;
 using Grid.Tests.Formats;
 using Grid.Tests.Streams;

@@ -1,4 +1,4 @@
-using Grid.Silo.Snapshots;
+using Grid.Node.Snapshots;
 using Grid.Tests.Client;
 using Xunit;
 

@@ -1,8 +1,9 @@
 using Grid.Formats.Mutations;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Storage;
@@ -20,7 +21,7 @@ public sealed class CopyBasesTests : IAsyncLifetime
     private const int ValueBytes = 32 << 10;
 
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("grid-bases-");
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly GridSettings _settings = new(Options.Create(new GridOptions { FlushMs = 10, BacklogBytesMax = 64 << 10, SyncPinBytes = 1 << 20 }));
     private readonly FileFolder _folder;
     private readonly CopyBases _bases;
@@ -31,7 +32,7 @@ public sealed class CopyBasesTests : IAsyncLifetime
     {
         _folder = FileFolder.Open(_home.FullName);
         _bases = new CopyBases(_host, _settings, NullLogger<CopyBases>.Instance, TimeProvider.System) { RetryMs = 10 };
-        CopyDisk disk = new(new FakeSilo(), _settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
+        CopyDisk disk = SiloDisk.Create(new FakeSilo(), _settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, _settings, NullLogger<CopyWriter>.Instance);
     }
 

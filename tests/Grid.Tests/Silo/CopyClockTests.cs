@@ -1,5 +1,5 @@
+using Grid.Node.Copies;
 using Grid.Replication.Time;
-using Grid.Silo.Copies;
 using Grid.Tests.Client;
 using Microsoft.Extensions.Logging;
 using Xunit;

@@ -1,8 +1,8 @@
 using Grid.Formats.Mutations;
+using Grid.Node.Copies;
+using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Records;
-using Grid.Silo.Copies;
-using Grid.Silo.Snapshots;
 using Grid.Storage;
 using Xunit;
 

@@ -1,11 +1,12 @@
 using Grid.Formats.Mutations;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Storage;
@@ -23,7 +24,7 @@ public sealed class CopyWriterTests : IDisposable
 {
     private const int Shard = 3;
 
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly SimFolder _folder = new(new SimRandom(1));
     private readonly CopyBases _bases;
     private readonly CopyWriter _writer;
@@ -32,7 +33,7 @@ public sealed class CopyWriterTests : IDisposable
     {
         // After the first round the next one is half a minute away. The memory limit leaves a backlog of 64 KiB for each of 64 shards.
         GridSettings settings = new(Options.Create(new GridOptions { FlushMs = 60_000, MemoryMax = "32MiB", ShardCount = 64 }));
-        CopyDisk disk = new(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
+        CopyDisk disk = SiloDisk.Create(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _bases = new CopyBases(_host, settings, NullLogger<CopyBases>.Instance, TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, settings, NullLogger<CopyWriter>.Instance);
     }

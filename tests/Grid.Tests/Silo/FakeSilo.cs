@@ -13,5 +13,8 @@ internal sealed class FakeSilo(int port = 1) : ILocalSiloDetails
 
     public SiloAddress SiloAddress { get; } = SiloAddress.New(new IPEndPoint(IPAddress.Loopback, port), 1);
 
+    /// <summary>The name under which copies and other silos know this silo.</summary>
+    public string Address => SiloAddress.ToParsableString();
+
     public SiloAddress GatewayAddress => SiloAddress;
 }

@@ -1,7 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Silo.Primaries;
+using Grid.Node.Primaries;
 using Grid.Silo.Requests;
 using Grid.Tests.Client;
 using Xunit;

@@ -1,11 +1,11 @@
 using Grid.Commands;
 using Grid.Formats.Buffers;
+using Grid.Node.Primaries;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
-using Grid.Silo.Primaries;
 using Grid.Storage;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Simulation;

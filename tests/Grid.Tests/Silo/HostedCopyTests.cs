@@ -1,5 +1,5 @@
+using Grid.Node.Copies;
 using Grid.Replication.Copies;
-using Grid.Silo.Copies;
 using Grid.Storage;
 using Xunit;
 
@@ -8,7 +8,7 @@ namespace Grid.Tests.Silo;
 /// <summary>Checks that the owner of a silo's copy has exclusive access to it, and to any copy that it installs as a replacement.</summary>
 public sealed class HostedCopyTests : IDisposable
 {
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 

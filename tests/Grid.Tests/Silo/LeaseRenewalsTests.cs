@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Reflection;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Services;
 using Grid.Silo.Shards;
@@ -23,7 +23,7 @@ public sealed class LeaseRenewalsTests : IDisposable
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
     private static readonly string Other = SiloAddress.New(IPAddress.Loopback, 2, 1).ToParsableString();
 
-    private readonly CopyHost _host = new(new LocalSilo(Local), new PagePool());
+    private readonly CopyHost _host = new(Local.ToParsableString(), new PagePool());
     private readonly FakeSilos _silos = new();
     private readonly CountingLog _log = new();
     private readonly EventRing _events = new(Local.ToParsableString(), TimeProvider.System);
@@ -120,6 +120,9 @@ public sealed class LeaseRenewalsTests : IDisposable
         public string DnsHostName => "localhost";
 
         public SiloAddress SiloAddress => address;
+
+    /// <summary>The name under which copies and other silos know this silo.</summary>
+    public string Address => SiloAddress.ToParsableString();
 
         public SiloAddress GatewayAddress => address;
     }

@@ -4,12 +4,13 @@ using Grid.Client.Local;
 using Grid.Client.Routing;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
 using Grid.Silo;
 using Grid.Silo.Copies;
-using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Options;
 using Xunit;
@@ -24,7 +25,7 @@ public sealed class LocalCopiesTests : IDisposable
     private const long BoundMs = 60_000;
     private const int Shards = 4;
 
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly LocalReadCounters _counters = new();
     private readonly LocalCopies _copies;
     private long _answered;

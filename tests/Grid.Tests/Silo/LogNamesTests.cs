@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Node.Copies;
 using Grid.Silo;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -27,12 +28,14 @@ public sealed class LogNamesTests
         services.AddLogging(logging => logging.AddProvider(names));
         LogNames.AddTo(services);
         using ServiceProvider provider = services.BuildServiceProvider();
-        IEnumerable<Type> loggers = typeof(GridOptions).Assembly.GetTypes().SelectMany(type => type.GetConstructors()).SelectMany(constructor => constructor.GetParameters())
+        Type[] types = [.. typeof(GridOptions).Assembly.GetTypes(), .. typeof(CopyHost).Assembly.GetTypes()];
+        IEnumerable<Type> loggers = types.SelectMany(type => type.GetConstructors()).SelectMany(constructor => constructor.GetParameters())
             .Select(parameter => parameter.ParameterType).Where(type => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ILogger<>));
         foreach (Type logger in loggers)
             Assert.NotNull(provider.GetService(logger));
 
         Assert.Empty(Known.Select(name => $"Grid.Silo.{name}").Except(names.Asked.Keys));
+        Assert.All(names.Asked.Keys, static name => Assert.StartsWith("Grid.Silo.", name, StringComparison.Ordinal));
     }
 
     private sealed class Names : ILoggerProvider

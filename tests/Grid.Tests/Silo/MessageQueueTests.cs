@@ -1,5 +1,5 @@
 using System.Text;
-using Grid.Silo.Primaries;
+using Grid.Node.Primaries;
 using Grid.Transport;
 using Xunit;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
+using Grid.Node.Telemetry;
 using Grid.Silo.Telemetry;
 using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using Grid.Formats.Buffers;
+using Grid.Node.Pairs;
 using Grid.Replication.Pairs;
 using Grid.Silo.Contracts;
-using Grid.Silo.Pairs;
 using Grid.Transport.Frames;
 using Xunit;
 
@@ -32,7 +32,7 @@ internal static class PairCodec
     {
         PairResults results = new();
         foreach (AcknowledgeCall acknowledgement in acknowledgements)
-            results.Add(acknowledgement);
+            results.Add(acknowledgement.ToAcknowledgement());
         foreach (int shard in absent)
             results.AddAbsent(shard);
         PooledBuffer bytes = PooledBuffer.Rent(1);

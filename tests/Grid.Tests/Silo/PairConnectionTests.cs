@@ -4,15 +4,17 @@ using Grid.Client.Contracts;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
+using Grid.Node.Pairs;
+using Grid.Node.Primaries;
+using Grid.Node.Telemetry;
+using Grid.Replication.Links;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
-using Grid.Silo.Primaries;
 using Grid.Silo.Requests;
 using Grid.Silo.Shards;
-using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Streams.Queues;
 using Grid.Tests.Streams;
@@ -53,9 +55,15 @@ public sealed class PairConnectionTests : IDisposable
         _connections = PairPeers.Connections(_services, _members);
         LocalShards shards = new();
         _sender = new PairSender(
-            _services, _silo, _connections, new PairFlush(TimeProvider.System), shards, new ReplicationInstruments(_services.GetRequiredService<IMeterFactory>()), TimeProvider.System, NullLogger<PairSender>.Instance);
+            new SiloPeers(_services, _silo, _connections).Reach,
+            new PairFlush(TimeProvider.System),
+            shards,
+            new ReplicationInstruments(_services.GetRequiredService<IMeterFactory>()),
+            TimeProvider.System,
+            ThreadPoolWorkQueue.Instance,
+            NullLogger<PairSender>.Instance);
 
-        _host = new CopyHost(There, _pages);
+        _host = new CopyHost(There.Address, _pages);
         _farConnections = PairPeers.Connections(_services, _members);
         LocalShards farShards = new();
         PairListener listener = new(
@@ -241,7 +249,7 @@ public sealed class PairConnectionTests : IDisposable
         PairResults answer = new();
         answer.AddAbsent(9);
         PairFrames.ReadAnswer(PairCodec.WriteAnswer([reported, reported with { Shard = 0 }], [5, 300]), answer);
-        Assert.Equal([reported, reported with { Shard = 0 }], answer.Acknowledgements.ToArray());
+        Assert.Equal([reported, reported with { Shard = 0 }], answer.Acknowledgements.ToArray().Select(one => AcknowledgeCall.From(one)));
         Assert.Equal([5, 300], answer.Absent.ToArray());
 
         byte[] bytes = PairCodec.WriteAnswer([reported], [5]);
@@ -311,9 +319,9 @@ public sealed class PairConnectionTests : IDisposable
     {
         private long _items;
 
-        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out AcknowledgeCall? acknowledgement)
+        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement)
         {
-            acknowledgement = new AcknowledgeCall { Shard = hosted.Shard, Offset = ++_items };
+            acknowledgement = new Acknowledgement { Shard = hosted.Shard, Offset = ++_items };
             return true;
         }
 
@@ -324,7 +332,7 @@ public sealed class PairConnectionTests : IDisposable
     {
         public List<(int First, int Length)> Items { get; } = [];
 
-        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out AcknowledgeCall? acknowledgement) =>
+        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement) =>
             throw new NotSupportedException();
 
         public Task<bool> TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start)

@@ -4,14 +4,16 @@ using System.Reflection;
 using System.Threading.Channels;
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
+using Grid.Node.Pairs;
+using Grid.Node.Primaries;
+using Grid.Node.Telemetry;
 using Grid.Replication.Pairs;
 using Grid.Silo.Contracts;
 using Grid.Silo.Pairs;
-using Grid.Silo.Primaries;
 using Grid.Silo.Services;
 using Grid.Silo.Shards;
-using Grid.Silo.Telemetry;
 using Grid.Tests.Streams;
+using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -40,7 +42,13 @@ public sealed class PairSenderTests : IDisposable
         _flush = new PairFlush(_time);
         _connections = PairPeers.Connections(_services, new FakeMembership());
         _sender = new PairSender(
-            _services, _silo, _connections, _flush, _shards, new ReplicationInstruments(_services.GetRequiredService<IMeterFactory>()), TimeProvider.System, NullLogger<PairSender>.Instance);
+            new SiloPeers(_services, _silo, _connections).Reach,
+            _flush,
+            _shards,
+            new ReplicationInstruments(_services.GetRequiredService<IMeterFactory>()),
+            TimeProvider.System,
+            ThreadPoolWorkQueue.Instance,
+            NullLogger<PairSender>.Instance);
     }
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;

@@ -1,13 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Reflection;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Services;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;

@@ -1,8 +1,8 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo.Shards;
-using Grid.Silo.Time;
 using Grid.Tests.Replication.Rigs;
 using Xunit;
 

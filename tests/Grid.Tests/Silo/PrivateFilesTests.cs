@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
+using Grid.Node.Disks;
+using Grid.Node.Files;
 using Grid.Server.Commands.Transfer;
-using Grid.Silo.Disks;
-using Grid.Silo.Files;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Tests.Formats.Oracles;
 using Microsoft.Win32.SafeHandles;

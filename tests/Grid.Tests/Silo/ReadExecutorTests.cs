@@ -5,10 +5,10 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Node.Primaries;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
-using Grid.Silo.Primaries;
 using Grid.Silo.Telemetry;
-using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
@@ -33,7 +33,7 @@ public sealed class ReadExecutorTests : IDisposable
     {
         LocalShards shards = new();
         OperationMeter meter = new(_services.GetRequiredService<IMeterFactory>());
-        _executor = new ReadExecutor(shards, static () => (Shards, KeyspaceRouting.Initial), meter, () => _time.Now);
+        _executor = new ReadExecutor(shards, static () => (Shards, KeyspaceRouting.Initial), RoutingExtensions.ShardOf, meter, () => _time.Now);
         foreach (HostRig rig in _rigs)
         {
             rig.Copy.FreshUntilMs = _time.NowMs + LeaseMs;

@@ -1,7 +1,8 @@
 using Grid.Client.Local;
 using Grid.Formats.Operations;
+using Grid.Node.Primaries;
 using Grid.Replication.Primary;
-using Grid.Silo.Primaries;
+using Grid.Silo.Requests;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Transport;
 using Grid.Transport;

@@ -1,11 +1,11 @@
 using Grid.Formats.Mutations;
+using Grid.Node.Copies;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
@@ -34,7 +34,7 @@ public sealed class ShardPollsTests : IDisposable
 
     private readonly Store _store = new();
     private readonly FakeMembership _seen = new();
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly EventRing _events;
     private readonly ClusterBootstrap _bootstrap;
     private readonly ShardPolls _polls;

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Grid.Node.Telemetry;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
@@ -8,7 +9,6 @@ using Grid.Silo.Grains;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Grid.Silo.Shards;
-using Grid.Silo.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;

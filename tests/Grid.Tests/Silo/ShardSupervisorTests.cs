@@ -1,7 +1,7 @@
 using System.Reflection;
+using Grid.Node.Copies;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;

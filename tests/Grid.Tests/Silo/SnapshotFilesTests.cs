@@ -1,7 +1,5 @@
-using Grid.Silo;
-using Grid.Silo.Snapshots;
+using Grid.Node.Snapshots;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -32,5 +30,6 @@ public sealed class SnapshotFilesTests : IDisposable
         Assert.False(Directory.Exists(kept));
     }
 
-    private SnapshotFiles Files(int port) => new(new FakeSilo(port), Options.Create(new GridOptions { SnapshotDirectory = _root }), NullLogger<SnapshotFiles>.Instance);
+    private SnapshotFiles Files(int port) =>
+        new(_root, new FakeSilo(port).SiloAddress.Endpoint, generation: 1, NullLogger<SnapshotFiles>.Instance);
 }

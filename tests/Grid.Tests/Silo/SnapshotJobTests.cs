@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
+using Grid.Node.Snapshots;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Silo;
-using Grid.Silo.Snapshots;
 using Grid.Tests.Client;
 using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,7 +23,7 @@ public sealed class SnapshotJobTests : IDisposable
     private readonly GridSettings _settings = new(Options.Create(new GridOptions()));
     private readonly SyncSlots _places;
     private readonly CompressionTuner _tuner;
-    private readonly SnapshotFiles _files = new(new FakeSilo(), Options.Create(new GridOptions()), NullLogger<SnapshotFiles>.Instance);
+    private readonly SnapshotFiles _files = new(directory: null, new FakeSilo().SiloAddress.Endpoint, generation: 1, NullLogger<SnapshotFiles>.Instance);
     private readonly Dictionary<string, Taker> _takers = [];
     private readonly List<string> _failed = [];
     private readonly Queue<Action> _heldSlices = new();
@@ -198,7 +198,7 @@ public sealed class SnapshotJobTests : IDisposable
             ChunkBytes = 128 << 10,
             StallTime = TimeSpan.FromMilliseconds(StallMs),
             RateLimiter = new SyncRateLimiter(_settings, _time),
-            Effort = _effort,
+            CompressesFully = _effort == CompressionEffort.Full,
             Tuner = _tuner,
             Files = _files,
             Instruments = new SyncInstruments(_services.GetRequiredService<IMeterFactory>(), _places),

@@ -1,5 +1,5 @@
+using Grid.Node.Snapshots;
 using Grid.Silo;
-using Grid.Silo.Snapshots;
 using Grid.Tests.Client;
 using Microsoft.Extensions.Options;
 using Xunit;

@@ -1,6 +1,6 @@
 using Grid.Formats.Links;
+using Grid.Node.Primaries;
 using Grid.Replication.Primary;
-using Grid.Silo.Primaries;
 using Grid.Tests.Replication.Rigs;
 using Xunit;
 

@@ -1,10 +1,10 @@
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Records;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Grid.Silo.Shards;
-using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -18,7 +18,7 @@ public sealed class TakeoverAttemptsTests : IDisposable
 
     private readonly ShardServices _services = new();
     private readonly FakeMembership _members = new();
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly CancellationTokenSource _siloEnds = new();
     private readonly List<TakenCopy> _taken = [];
     private readonly TakeoverAttempts _attempts;

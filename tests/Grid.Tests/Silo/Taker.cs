@@ -1,7 +1,7 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Node.Snapshots;
 using Grid.Replication.Primary;
-using Grid.Silo.Snapshots;
 using Grid.Tests.Client;
 
 namespace Grid.Tests.Silo;

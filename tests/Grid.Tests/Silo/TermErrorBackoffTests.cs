@@ -1,4 +1,4 @@
-using Grid.Silo.Copies;
+using Grid.Node.Copies;
 using Xunit;
 
 namespace Grid.Tests.Silo;

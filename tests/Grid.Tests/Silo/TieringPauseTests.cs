@@ -1,7 +1,7 @@
 using Grid.Formats.Vcs;
+using Grid.Node.Snapshots;
 using Grid.Replication.Links;
 using Grid.Silo;
-using Grid.Silo.Snapshots;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using Grid.Formats.Buffers;
 using Grid.Formats.Journal;
+using Grid.Node.Disks;
 using Grid.Silo;
-using Grid.Silo.Disks;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Xunit;

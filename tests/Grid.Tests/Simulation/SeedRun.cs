@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Grid.Silo.Snapshots;
+using Grid.Node.Snapshots;
 using Grid.Storage;
 
 namespace Grid.Tests.Simulation;

@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using Grid.Silo.Requests;
+using Grid.Node.Requests;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;

@@ -3,7 +3,7 @@ using Grid.Client.Routing;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Silo.Primaries;
+using Grid.Node.Primaries;
 using Grid.Silo.Telemetry;
 
 namespace Grid.Tests.Simulation;
@@ -20,7 +20,8 @@ internal sealed class SimFront(SimSilo silo)
 
     public BatchDispatcher Batches => field ??= new(Shards, Reads, () => silo.World.Plan.Shards, static (_, _) => { });
 
-    public ReadExecutor Reads => field ??= new(Shards, () => (silo.World.Plan.Shards, KeyspaceRouting.Initial), Meter, () => silo.World.Now(silo));
+    public ReadExecutor Reads => field ??= new(
+        Shards, () => (silo.World.Plan.Shards, KeyspaceRouting.Initial), RoutingExtensions.ShardOf, Meter, () => silo.World.Now(silo));
 
     public static PooledBuffer HandOver(ReadOnlySpan<byte> bytes)
     {

@@ -1,6 +1,6 @@
-using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Transport;
 
 namespace Grid.Tests.Simulation;
 

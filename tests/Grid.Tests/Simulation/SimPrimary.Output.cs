@@ -1,11 +1,11 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Node.Primaries;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Replication.Time;
-using Grid.Silo.Primaries;
 using Grid.Transport;
 
 namespace Grid.Tests.Simulation;

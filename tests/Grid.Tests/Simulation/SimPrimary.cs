@@ -1,11 +1,11 @@
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
+using Grid.Node.Primaries;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
-using Grid.Silo.Primaries;
 using Grid.Transport;
 
 namespace Grid.Tests.Simulation;

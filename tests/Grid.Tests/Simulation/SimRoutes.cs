@@ -1,6 +1,6 @@
 using Grid.Client.Local;
 using Grid.Client.Routes;
-using Grid.Silo.Primaries;
+using Grid.Silo.Requests;
 using Grid.Transport.Connections;
 
 namespace Grid.Tests.Simulation;

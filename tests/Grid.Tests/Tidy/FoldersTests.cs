@@ -38,11 +38,14 @@ public sealed partial class FoldersTests
 
         // These types are public.
         ["ClusterState"] = "Grid.Silo.Records",
+        ["DurationCounts"] = "Grid.Silo.Telemetry",
+        ["OperationMeter"] = "Grid.Silo.Telemetry",
+        ["OperationSnapshot"] = "Grid.Silo.Telemetry",
         ["ShardRecordState"] = "Grid.Silo.Records",
         ["GridRecordMissingException"] = "Grid.Silo.Services",
     };
 
-    private static readonly string[] Projects = ["Grid.Client", "Grid.Resp", "Grid.Silo"];
+    private static readonly string[] Projects = ["Grid.Client", "Grid.Node", "Grid.Resp", "Grid.Silo"];
 
     public static TheoryData<string> Names => [.. Projects];
 

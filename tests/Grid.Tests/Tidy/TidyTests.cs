@@ -34,7 +34,7 @@ public sealed partial class TidyTests
     [Fact]
     public void Files_with_data_are_created_only_through_PrivateFiles()
     {
-        string[] folders = ["src/Grid.Silo/", "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/"];
+        string[] folders = ["src/Grid.Node/", "src/Grid.Silo/", "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/"];
         IEnumerable<string> creations = Sources()
             .Where(file => folders.Any(folder => Shown(file).StartsWith(folder, StringComparison.Ordinal)))
             .Where(static file => Path.GetFileName(file) != "PrivateFiles.cs")
@@ -72,7 +72,7 @@ public sealed partial class TidyTests
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()
-            .Where(file => Shown(file).Split('/') is ["src", "Grid.Silo" or "Grid.Resp", ..])
+            .Where(file => Shown(file).Split('/') is ["src", "Grid.Node" or "Grid.Silo" or "Grid.Resp", ..])
             .Where(file => File.ReadLines(file).Any(line => clocks.Any(WithoutComment(line).Contains)))
             .Select(Path.GetFileNameWithoutExtension)
             .Order(StringComparer.Ordinal));
@@ -85,7 +85,7 @@ public sealed partial class TidyTests
         string[] calls = ["Flush(true)", "flushToDisk", "FlushToDisk"];
         IEnumerable<string> callers = Sources().Where(file => Shown(file).StartsWith("src/", StringComparison.Ordinal))
             .Where(file => File.ReadLines(file).Any(line => calls.Any(call => line.Contains(call, StringComparison.Ordinal))));
-        Assert.Equal(["src/Grid.Silo/Files/DiskFlush.cs"], callers.Select(Shown));
+        Assert.Equal(["src/Grid.Node/Files/DiskFlush.cs"], callers.Select(Shown));
     }
 
     [Fact]

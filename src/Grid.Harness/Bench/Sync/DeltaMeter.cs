@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Grid.Node.Copies;
 using Grid.Replication.Replica;
-using Grid.Silo.Copies;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Harness.Bench.Sync;

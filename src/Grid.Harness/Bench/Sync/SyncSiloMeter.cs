@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime;
+using Grid.Node.Copies;
+using Grid.Node.Snapshots;
 using Grid.Replication.Records;
 using Grid.Silo;
-using Grid.Silo.Copies;
-using Grid.Silo.Snapshots;
 using Grid.Storage;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Disks;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
 using Grid.Silo.Cuts;
-using Grid.Silo.Disks;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Commands.Backups;

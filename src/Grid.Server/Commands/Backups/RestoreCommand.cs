@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Node.Disks;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
-using Grid.Silo.Disks;
 
 namespace Grid.Server.Commands.Backups;
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Grid.Client.Security;
-using Grid.Silo.Files;
+using Grid.Node.Files;
 
 namespace Grid.Server.Commands.Certificates;
 

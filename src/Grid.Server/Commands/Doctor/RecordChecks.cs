@@ -1,8 +1,8 @@
 using System.Net;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Node.Files;
 using Grid.Server.Configuration;
-using Grid.Silo.Files;
 using Grid.Silo.Metadata.Consensus;
 
 namespace Grid.Server.Commands.Doctor;

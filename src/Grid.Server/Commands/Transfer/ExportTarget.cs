@@ -1,5 +1,5 @@
+using Grid.Node.Files;
 using Grid.Server.Terminals;
-using Grid.Silo.Files;
 
 namespace Grid.Server.Commands.Transfer;
 

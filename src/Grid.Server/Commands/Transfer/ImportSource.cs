@@ -1,8 +1,8 @@
 using System.Text;
 using Grid.Formats;
 using Grid.Formats.Aof;
+using Grid.Node.Files;
 using Grid.Server.Terminals;
-using Grid.Silo.Files;
 
 namespace Grid.Server.Commands.Transfer;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Time;
 using Grid.Replication.Time;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;

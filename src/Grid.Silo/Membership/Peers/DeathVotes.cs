@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Node.Time;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
+using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 

@@ -1,13 +1,15 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
+using Grid.Node.Disks;
+using Grid.Node.Primaries;
+using Grid.Node.Time;
 using Grid.Replication.Layout;
 using Grid.Replication.Replica;
 using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
-using Grid.Silo.Disks;
-using Grid.Silo.Primaries;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;

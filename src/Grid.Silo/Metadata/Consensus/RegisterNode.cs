@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Grid.Client.Hosting;
+using Grid.Node.Time;
 using Grid.Replication.Consensus;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Metadata.Consensus;

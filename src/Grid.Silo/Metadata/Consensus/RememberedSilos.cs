@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Grid.Client.Hosting;
-using Grid.Silo.Files;
+using Grid.Node.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Metadata.Consensus;

@@ -1,4 +1,4 @@
-using Grid.Silo.Files;
+using Grid.Node.Files;
 
 namespace Grid.Silo.Metadata.Consensus;
 

@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Checksums;
+using Grid.Node.Files;
 using Grid.Replication.Consensus;
-using Grid.Silo.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Grid.Silo.Metadata.Consensus;

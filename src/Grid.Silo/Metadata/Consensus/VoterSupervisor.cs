@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Grid.Client.Hosting;
+using Grid.Node.Time;
 using Grid.Replication.Consensus;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Grid.Client.Telemetry;
+using Grid.Node.Primaries;
 using Grid.Resp.Sessions;
-using Grid.Silo.Primaries;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Resp.Data;
 

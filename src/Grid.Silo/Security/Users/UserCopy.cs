@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Grid.Silo.Files;
+using Grid.Node.Files;
 using Grid.Silo.Users;
 
 namespace Grid.Silo.Security.Users;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Mutations;
-using Grid.Silo.Disks;
+using Grid.Node.Disks;
 using Grid.Tests.Engine;
 using Grid.Tests.Simulation;
 using Xunit;

@@ -7,13 +7,14 @@ using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
+using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Server.Commands.Backups;
 using Grid.Silo;
-using Grid.Silo.Copies;
 using Grid.Silo.Snapshots;
 using Grid.Storage;
 using Grid.Tests.Commands.Transfer;
@@ -31,7 +32,7 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
 {
     private const int MutationBytesMax = 100_000;
 
-    private readonly CopyHost _host = new(new FakeSilo(), new PagePool());
+    private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly BackgroundThreads _threads = new();
     private readonly SyncRateLimiter _rateLimiter = new(new GridSettings(Options.Create(new GridOptions())), TimeProvider.System);
 

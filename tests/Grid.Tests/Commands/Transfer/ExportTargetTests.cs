@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Text;
+using Grid.Node.Files;
 using Grid.Server;
 using Grid.Server.Commands.Transfer;
-using Grid.Silo.Files;
 using Grid.Tests.Formats.Oracles;
 using Xunit;
 

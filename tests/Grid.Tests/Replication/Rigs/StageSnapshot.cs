@@ -1,8 +1,8 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Node.Snapshots;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
-using Grid.Silo.Snapshots;
 
 namespace Grid.Tests.Replication.Rigs;
 

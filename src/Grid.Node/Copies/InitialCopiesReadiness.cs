@@ -1,0 +1,55 @@
+using Grid.Replication.Copies;
+using Grid.Replication.Replica;
+
+namespace Grid.Node.Copies;
+
+/// <summary>
+/// Tracks whether the copies that a silo receives on joining are serving. A rolling restart must wait until they are. The result is
+/// latched, because a later full sync of one copy does not make the silo unready.
+/// </summary>
+/// <remarks>Thread-safe. Evaluated every second and on request.</remarks>
+internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
+{
+    /// <summary>How long all copies must have been serving. Primaries assign copies to a new silo in less time.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a silo without copies waits to receive one.</summary>
+    private static readonly TimeSpan EmptyTime = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _lock = new();
+    private long _quietSince;
+    private bool _done;
+
+    /// <summary>Advances the state between probes, so that a late first probe does not have to wait for the settling time.</summary>
+    public void Poll() => _ = Obstacle();
+
+    /// <summary>Evaluates the state and returns the reason why the silo is not ready, or null.</summary>
+    public string? Obstacle()
+    {
+        lock (_lock)
+        {
+            if (_done)
+                return null;
+            int all = 0;
+            int serving = 0;
+            foreach (HostedCopy hosted in host.All)
+            {
+                all++;
+                if (hosted.Copy.State == CopyState.Complete && (hosted.Primary is { IsDown: false } || hosted.Replica is { Phase: ReplicaPhase.Following }))
+                    serving++;
+            }
+
+            if (serving < all)
+            {
+                _quietSince = 0;
+                return $"{all - serving} of the silo's {all} copies are not serving yet";
+            }
+
+            long now = time.GetTimestamp();
+            if (_quietSince == 0)
+                _quietSince = now;
+            _done = time.GetElapsedTime(_quietSince, now) >= (all == 0 ? EmptyTime : QuietTime);
+            return _done ? null : "the silo is waiting for its initial copies";
+        }
+    }
+}

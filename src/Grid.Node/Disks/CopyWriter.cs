@@ -1,0 +1,326 @@
+using System.Diagnostics;
+using Grid.Node.Copies;
+using Grid.Node.Settings;
+using Grid.Replication.Copies;
+using Grid.Replication.Disk;
+using Grid.Replication.Replica;
+using Grid.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Node.Disks;
+
+/// <summary>
+/// Writes the silo's copies to the journal with group commit. It collects each copy's new mutations under the copy's lock, writes them
+/// together, flushes once and notifies the waiters. The next batch accumulates during the flush, so batches grow with the load.
+/// </summary>
+/// <remarks>
+/// Runs on a dedicated thread, so a stalled disk blocks only writes that require persistence. After a failure, it retries until the disk
+/// works. Copies continue in memory meanwhile, and those whose log has advanced too far get a new checkpoint.
+/// </remarks>
+internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases bases, INodeSettings settings, ILogger<CopyWriter> logger)
+    : IFlushable, IDisposable
+{
+    /// <summary>Limits a round, so that continuously written copies cannot delay the flush for the others.</summary>
+    private const int PartsMax = 16;
+
+    /// <summary>A copy whose lock is held for longer, such as by a script, is left to the next round, so that the others can be flushed.</summary>
+    private static readonly TimeSpan MaxLockWait = TimeSpan.FromMilliseconds(20);
+
+    private static readonly TimeSpan FailureDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FileCheckPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(30);
+
+    private readonly ManualResetEventSlim _wake = new();
+    private readonly Dictionary<int, Guid> _kept = [];
+    private readonly List<HostedCopy> _copies = [];
+    private readonly List<HostedCopy> _reported = [];
+    private CopyJournal? _journal;
+    private Thread? _thread;
+    private long _wroteAllAt;
+    private long _checkedFilesAt;
+    private long _backlogBytes;
+    private bool _isComplete;
+    private volatile bool _ends;
+    private volatile bool _isLate;
+
+    /// <summary>Starts the writer thread.</summary>
+    public void Start(CopyJournal journal)
+    {
+        _journal = journal;
+        _backlogBytes = settings.Current.BacklogBytes;
+
+        foreach (JournaledCopy found in journal.Found)
+            _kept[found.Shard] = found.CopyId;
+        disk.Counts = journal.Counts;
+        disk.Poll();
+        disk.NoteSafe(Stopwatch.GetTimestamp());
+        host.KeepsOnDisk = true;
+        bases.Completed += _wake.Set;
+        _thread = new Thread(Run) { IsBackground = true, Name = "grid disk" };
+        _thread.Start();
+    }
+
+    /// <summary>
+    /// Requests that a copy's current log be flushed. Callable from any thread, including under the copy's lock. Does nothing without a
+    /// disk. The requests within a <see cref="FlushScope"/> share one flush, which starts when the scope ends.
+    /// </summary>
+    public void Persist(HostedCopy hosted)
+    {
+        if (_thread is null)
+            return;
+        hosted.AwaitDisk();
+        if (!FlushScope.TryDefer(this))
+            Wake();
+    }
+
+    void IFlushable.Flush() => Wake();
+
+    /// <summary>
+    /// Writes a copy early if its log is about to drop mutations that are not on disk, which would require a new checkpoint. The copy's
+    /// owner calls this on every tick.
+    /// </summary>
+    public void KeepUp(HostedCopy hosted)
+    {
+        if (_thread is null)
+            return;
+        long bytesMax = Volatile.Read(ref _backlogBytes) / 2;
+        ShardCopy copy = hosted.Copy;
+
+        // The size is only a hint without the lock, which most ticks then do not need.
+        if (copy.Log.Bytes <= bytesMax)
+            return;
+        bool isFarBehind;
+        lock (copy.Gate)
+            isFarBehind = copy.Persisted > 0 && copy.Log.BytesFrom(copy.Persisted + 1) > bytesMax;
+        if (isFarBehind)
+            Persist(hosted);
+    }
+
+    /// <summary>Writes the remaining data and stops. Only the first call waits; later calls return the current state.</summary>
+    /// <returns>False if the writer is still blocked on the disk, so that the directory and the journal are still in use.</returns>
+    public bool End()
+    {
+        if (_thread is null)
+            return true;
+        if (_ends)
+            return !_thread.IsAlive;
+        _ends = true;
+        _wake.Set();
+        if (_thread.Join(EndTime))
+            return true;
+        _isLate = true;
+        LogEndsLate(EndTime.TotalSeconds);
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        if (_thread is not { IsAlive: true })
+            _wake.Dispose();
+    }
+
+    private void Wake()
+    {
+        if (!_wake.IsSet)
+            _wake.Set();
+    }
+
+    private void Run()
+    {
+        while (!_ends)
+        {
+            // Use half the interval, because a mutation applied just after one round must wait for the next round and its flush.
+            TimeSpan period = TimeSpan.FromMilliseconds(settings.Current.FlushMs / 2.0);
+            TimeSpan left = period - Stopwatch.GetElapsedTime(_wroteAllAt);
+            if (left > TimeSpan.Zero)
+                _wake.Wait(left);
+            _wake.Reset();
+            disk.Poll();
+
+            // Checkpoints follow each other without a pause during a compaction, and while copies are not on disk, as after delta syncs.
+            bool isNextBaseDue = bases.HasCompleted && (disk.CopiesMissing > 0 || _journal!.IsCompacting);
+            bool isDue = Stopwatch.GetElapsedTime(_wroteAllAt) >= period || isNextBaseDue;
+            if (!TryWrite(all: isDue) && !_ends)
+                Thread.Sleep(FailureDelay);
+        }
+
+        // Each round writes a limited amount per copy. Stop after the shutdown timeout, because the copies may be freed by then.
+        bool goesOn = true;
+        while (goesOn && !_isLate)
+            goesOn = TryWrite(all: true) && !_isComplete;
+    }
+
+    private bool TryWrite(bool all)
+    {
+        long began = Stopwatch.GetTimestamp();
+        _copies.Clear();
+        _reported.Clear();
+        host.CopyTo(_copies);
+        try
+        {
+            _isComplete = Write(all);
+            host.KeepsOnDisk = true;
+
+            // If the copies had more data than one round writes, the next round starts immediately.
+            if (all && _isComplete)
+            {
+                _wroteAllAt = began;
+                disk.NoteSafe(began);
+            }
+
+            if (disk.Works())
+                LogWorks();
+        }
+        catch (Exception failure)
+        {
+            // The next round writes all copies and also notifies the current waiters.
+            _journal!.Abandon();
+            _wroteAllAt = _checkedFilesAt = 0;
+            host.KeepsOnDisk = false;
+            _reported.Clear();
+            host.CopyTo(_reported);
+            foreach (HostedCopy hosted in _reported)
+                hosted.Use(static copy => copy.Persisted = -1);
+            if (disk.Failed(failure.Message))
+                LogFailed(failure);
+            return false;
+        }
+        finally
+        {
+            disk.Counts = _journal!.Counts;
+            foreach (HostedCopy hosted in _reported)
+                hosted.Persisted?.Invoke();
+        }
+
+        return true;
+    }
+
+    /// <returns>False if the copies had more data than one round writes, or one was skipped.</returns>
+    private bool Write(bool all)
+    {
+        if (Stopwatch.GetElapsedTime(_checkedFilesAt) >= FileCheckPeriod)
+        {
+            // The effective limit depends on the memory limit, and is too costly to compute for every copy on every tick.
+            Volatile.Write(ref _backlogBytes, settings.Current.BacklogBytes);
+            _journal!.CheckFiles();
+            _checkedFilesAt = Stopwatch.GetTimestamp();
+        }
+
+        if (all)
+        {
+            // Shutdown frees the copies without waiting for a slow disk. Do not treat them as dropped.
+            if (!_ends)
+                EndDropped();
+            bases.Tend(_journal!, _copies);
+        }
+        else
+        {
+            _copies.RemoveAll(static hosted => !hosted.IsAwaitingDisk);
+        }
+
+        foreach (HostedCopy hosted in _copies)
+        {
+            if (hosted.TakeAwaited())
+                _reported.Add(hosted);
+        }
+
+        int missing;
+        bool more, hasSkipped = false;
+        int part = 0;
+        do
+        {
+            missing = 0;
+            foreach (HostedCopy hosted in _copies)
+            {
+                if (_journal!.IsFull)
+                    _journal.Write(flush: false);
+                missing += UseOrSkip(hosted, copy => Take(hosted, copy)) == false ? 1 : 0;
+            }
+
+            more = _journal!.HasMore;
+            _journal.Write(flush: !more || ++part == PartsMax);
+        }
+        while (more && part < PartsMax);
+
+        foreach (HostedCopy hosted in _copies)
+        {
+            if (UseOrSkip(hosted, copy => !hosted.IsFreed && Confirm(copy)) == true && !_reported.Contains(hosted))
+                _reported.Add(hosted);
+        }
+
+        if (all && !hasSkipped)
+            disk.CopiesMissing = missing;
+        return !more && !hasSkipped;
+
+        bool? UseOrSkip(HostedCopy hosted, Func<ShardCopy, bool> use)
+        {
+            if (hosted.TryUse(use, MaxLockWait) is { } result)
+                return result;
+            hasSkipped = true;
+            if (_reported.Remove(hosted))
+                Persist(hosted);
+            return null;
+        }
+    }
+
+    /// <returns>False if the copy needs a checkpoint before the journal can continue.</returns>
+    private bool Take(HostedCopy hosted, ShardCopy copy)
+    {
+        if (hosted.IsFreed || copy.State != CopyState.Complete)
+            return true;
+        if (StaysAsFound(hosted, copy) || !_journal!.Take(copy))
+            return false;
+        _kept[copy.Shard] = copy.Name.CopyId;
+        return true;
+    }
+
+    /// <summary>
+    /// Keeps a corrupt copy unchanged on disk until the shard has a primary again. If it were rewritten under its new ID, the next start
+    /// would not recognize it, and a shard recovering from disk would wait for the corrupt copy forever.
+    /// </summary>
+    private bool StaysAsFound(HostedCopy hosted, ShardCopy copy) =>
+        copy.RestoredFrom is { IsWhole: false } found
+        && _kept.GetValueOrDefault(copy.Shard) == found.CopyId
+        && hosted is not ({ Primary.IsDown: false } or { Replica.Phase: ReplicaPhase.Following });
+
+    /// <returns>True if the copy is on disk for the first time.</returns>
+    private bool Confirm(ShardCopy copy)
+    {
+        long before = copy.Persisted;
+        _journal!.Confirm(copy);
+        if (copy.Persisted < 0)
+            copy.Persisted = 0;
+        return before <= 0 && copy.Persisted > 0;
+    }
+
+    /// <summary>Ends dropped copies in the journal so that they are not restored.</summary>
+    private void EndDropped()
+    {
+        foreach ((int shard, Guid copyId) in _kept)
+        {
+            if (host.Find(shard) is not null)
+                continue;
+            _journal!.End(shard, copyId);
+            _kept.Remove(shard);
+        }
+
+        foreach (int shard in _journal!.EndUnusable())
+            LogUnusable(shard);
+    }
+
+    [LoggerMessage(EventId = 1710, Level = LogLevel.Error,
+        Message = "The silo cannot write its data to disk and keeps it in memory only until the disk recovers. Writes that require persistence are rejected; other writes continue")]
+    private partial void LogFailed(Exception failure);
+
+    [LoggerMessage(EventId = 1711, Level = LogLevel.Warning,
+        Message = "Shard {Shard}: deleted the unrecoverable copy on disk to free space for other copies")]
+    private partial void LogUnusable(int shard);
+
+    [LoggerMessage(EventId = 1712, Level = LogLevel.Information, Message = "The silo is writing its data to disk again")]
+    private partial void LogWorks();
+
+    [LoggerMessage(EventId = 1713, Level = LogLevel.Error,
+        Message = "The silo's last writes did not reach the disk within {Seconds} s; stopping without them")]
+    private partial void LogEndsLate(double seconds);
+}

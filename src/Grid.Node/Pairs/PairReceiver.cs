@@ -1,0 +1,39 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Node.Copies;
+using Grid.Replication.Links;
+
+namespace Grid.Node.Pairs;
+
+/// <summary>Delivers the items of one call to this silo's replicas and collects their acknowledgements.</summary>
+internal sealed class PairReceiver(CopyHost host)
+{
+    /// <summary>
+    /// The largest call that is processed inline, in bytes: a few tenths of a millisecond of work. Larger calls run on the thread pool, so
+    /// that they do not delay later calls.
+    /// </summary>
+    public const int MaxInlineBytes = 256 << 10;
+
+    /// <summary>Processes the items of a frame where they were received, and replaces the contents of <paramref name="results"/>.</summary>
+    /// <exception cref="MalformedException">The payload is malformed. The items before the error have been processed.</exception>
+    public void Take(ReadOnlySpan<byte> payload, PairResults results)
+    {
+        results.Clear();
+        PairItemReader reader = new(payload);
+        while (reader.TryRead(out int shard, out ReadOnlySpan<byte> item))
+            Deliver(shard, item, results);
+    }
+
+    /// <inheritdoc cref="ICommandReceiver.TakeSnapshotItemAsync"/>
+    public Task<bool> TakeSnapshotItemAsync(int shard, PooledBuffer buffer, int start) =>
+        host.Find(shard) is { Commands: { } replica } hosted ? replica.TakeSnapshotItemAsync(hosted, buffer, start) : Task.FromResult(false);
+
+    /// <summary>Processes one item, and adds its outcome to <paramref name="results"/>.</summary>
+    public void Deliver(int shard, ReadOnlySpan<byte> item, PairResults results)
+    {
+        if (host.Find(shard) is not { Commands: { } replica } hosted || !replica.TryTake(hosted, item, out Acknowledgement? reported))
+            results.AddAbsent(shard);
+        else if (reported is { } acknowledgement)
+            results.Add(acknowledgement);
+    }
+}

@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using Grid.Node.Primaries;
+using Grid.Node.Telemetry;
+using Grid.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Node.Pairs;
+
+/// <summary>
+/// Sends the items of this silo's primaries to their replicas. All shards share the calls to a silo, and the responses carry the
+/// acknowledgements.
+/// </summary>
+/// <remarks>Thread-safe. Keeps one line to each silo that has links.</remarks>
+internal sealed class PairSender(
+    Func<string, IPairPeer> reach,
+    PairFlush flush,
+    LocalShards shards,
+    ReplicationInstruments instruments,
+    TimeProvider time,
+    IWorkQueue work,
+    ILogger<PairSender> logger) : IDisposable
+{
+    private readonly ConcurrentDictionary<string, PairLine> _lines = new(StringComparer.Ordinal);
+    private volatile bool _isOver;
+
+    /// <summary>Opens a link's command stream.</summary>
+    /// <param name="silo">The replica's silo.</param>
+    /// <param name="shard">The shard.</param>
+    /// <param name="refused">Called on any thread with the reason when the other silo rejects the link's items.</param>
+    public CommandLink Open(string silo, int shard, Action<string> refused)
+    {
+        PairLine line = _lines.GetOrAdd(silo, static (silo, sender) => sender.OpenLine(silo), this);
+        line.Open();
+        flush.Note(line);
+        return new CommandLink(silo, line, shard, refused);
+    }
+
+    /// <summary>Closes a link and discards its queued items.</summary>
+    public void Close(CommandLink link)
+    {
+        // A link that opens concurrently keeps the removed line while later links get a new one. This is safe because links are not ordered
+        // relative to each other.
+        bool isLast = link.Line.Close(link);
+        flush.Note(link.Line);
+        if (isLast)
+            _lines.TryRemove(KeyValuePair.Create(link.Silo, link.Line));
+    }
+
+    /// <summary>Stops retries at shutdown.</summary>
+    public void Dispose() => _isOver = true;
+
+    private PairLine OpenLine(string silo)
+    {
+        PairCarrier carrier = new(silo, reach(silo), work, shards, instruments, logger);
+        return new PairLine(carrier, time, work, () => _isOver, flush);
+    }
+}

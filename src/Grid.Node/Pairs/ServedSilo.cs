@@ -1,0 +1,100 @@
+using Grid.Formats.Buffers;
+using Grid.Node.Primaries;
+using Grid.Node.Requests;
+using Grid.Transport;
+using Grid.Transport.Frames;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Node.Pairs;
+
+/// <summary>Handles the requests of another silo. They are items for replicas, forwarded batches and transactions' messages.</summary>
+/// <param name="silo">The other silo.</param>
+/// <param name="context">The connection.</param>
+/// <param name="work">Writes the replies that become ready later.</param>
+/// <param name="replicas">Applies the items.</param>
+/// <param name="dispatcher">Executes the batches.</param>
+/// <param name="routes">Receives what the node does not handle itself.</param>
+/// <param name="logger">Logs internal errors.</param>
+internal sealed partial class ServedSilo(
+    string silo, ConnectionContext context, IWorkQueue work, PairReceiver replicas, BatchDispatcher dispatcher, ISiloRoutes routes,
+    ILogger logger)
+    : ServedBatches(context, work, dispatcher, routes.Elsewhere)
+{
+    private const int AnswerBytes = 4096;
+
+    // Used by the reading thread only.
+    private readonly PairResults _results = new();
+    private readonly PooledBuffer _answer = PooledBuffer.Rent(AnswerBytes);
+
+    /// <summary>Called when the other silo, which opened the connection, starts to accept requests on it. Null if this silo opened it.</summary>
+    public Action<ServedSilo>? OnDuplex { get; init; }
+
+    protected override void Handle(in Frame request)
+    {
+        if (request.Kind == FrameKind.Replicate && request.Payload.Length <= PairReceiver.MaxInlineBytes)
+            Replicate(request.Id, request.Payload, _results, _answer);
+        else if (request.Kind == FrameKind.Replicate)
+            ReplicateOnPool(request.Id, request.Keep());
+        else if (request.Kind == FrameKind.SnapshotItem)
+            _ = TakeSnapshotItemAsync(request.Id, PairFrames.ReadShard(request.Payload), request.Keep());
+        else if (request.Kind == FrameKind.ShardMessage)
+            routes.ReceiveMessage(request.Id, request.Payload);
+        else if (request.Kind == FrameKind.Duplex && OnDuplex is not null)
+            OnDuplex(this);
+        else
+            base.Handle(request);
+    }
+
+    protected override void OnBatchesRead(int batches) => routes.CountRead(batches);
+
+    private void Replicate(int id, ReadOnlySpan<byte> payload, PairResults results, PooledBuffer answer)
+    {
+        try
+        {
+            replicas.Take(payload, results);
+            answer.Truncate(0);
+            PairFrames.WriteAnswer(results, answer);
+            Reply(id, answer.Span);
+        }
+        catch (Exception internalError)
+        {
+            LogInternalError(logger, internalError, silo);
+            Fail(id, internalError.Message);
+        }
+    }
+
+    /// <summary>The sender limits its calls in flight, so they need no limit here.</summary>
+    private void ReplicateOnPool(int id, PooledBuffer payload) => _ = Task.Run(() =>
+    {
+        PooledBuffer answer = PooledBuffer.Rent(AnswerBytes);
+        using (FlushScope.Begin())
+            Replicate(id, payload.Span, new PairResults(), answer);
+        answer.Release();
+        payload.ReleaseReceived();
+    });
+
+    /// <summary>The sender limits the items in flight for each shard.</summary>
+    private async Task TakeSnapshotItemAsync(int id, int shard, PooledBuffer payload)
+    {
+        try
+        {
+            bool isTaken = await replicas.TakeSnapshotItemAsync(shard, payload, PairFrames.ShardBytes).ConfigureAwait(false);
+            payload.ReleaseReceived();
+            using FlushScope scope = FlushScope.Begin();
+            if (isTaken)
+                Reply(id, []);
+            else
+                Fail(id, $"shard {shard} has no active replica");
+        }
+        catch (Exception internalError)
+        {
+            LogInternalError(logger, internalError, silo);
+            Fail(id, internalError.Message);
+        }
+    }
+
+    [LoggerMessage(EventId = 2407, Level = LogLevel.Warning,
+        Message = "An internal error occurred while applying replication items from silo {Silo}; they will be resent")]
+    private static partial void LogInternalError(ILogger logger, Exception internalError, string silo);
+}

@@ -1,0 +1,213 @@
+using System.Diagnostics;
+using System.Text;
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Node.Telemetry;
+using Grid.Replication.Time;
+using Grid.Silo.Telemetry;
+using Grid.Storage;
+
+namespace Grid.Node.Primaries;
+
+/// <summary>Executes the direct reads of a request across shards, without locks. A read that would have to wait is declined.</summary>
+/// <remarks>Thread-safe. It looks up several keys at a time, so that their cache misses overlap.</remarks>
+/// <param name="shards">The silo's primaries.</param>
+/// <param name="layout">Returns the current number of shards and the routing of keyspaces.</param>
+/// <param name="shardOf">Returns the shard of a key.</param>
+/// <param name="meter">Counts the reads.</param>
+/// <param name="clock">Returns the current time.</param>
+internal sealed class ReadExecutor(
+    LocalShards shards,
+    Func<(int ShardCount, KeyspaceRouting Routing)> layout,
+    ReadExecutor.ShardOfKey shardOf,
+    OperationMeter meter,
+    Func<Instant> clock)
+{
+    /// <summary>The reply size from which the remaining reads are declined.</summary>
+    private const int MaxReplyBytes = 4 << 20;
+
+    /// <summary>The number of reads that are prefetched together.</summary>
+    private const int WindowReads = 32;
+
+    [ThreadStatic]
+    private static Scratch? _scratch;
+
+    /// <summary>Decides whether a connection may read a keyspace, given its UTF-8 name.</summary>
+    public delegate bool MayRead(ReadOnlySpan<byte> keyspace);
+
+    /// <summary>Returns the shard of a key in a keyspace, as clients compute it.</summary>
+    public delegate int ShardOfKey(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, int shardCount);
+
+    /// <summary>Executes the direct queries on the same shards.</summary>
+    public QueryExecutor Queries => field ??= new(shards, layout, meter, clock);
+
+    /// <summary>Returns whether a request was routed as the silo would route it.</summary>
+    public static bool IsCurrent(KeyspaceRouting routing, long version, string keyspace) =>
+        version == routing.Version && routing.AllowsDirectReads(keyspace);
+
+    /// <summary>Executes a request. Call this inside a <see cref="Transport.FlushScope"/>.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="mayRead">The connection's permissions.</param>
+    /// <param name="arrivedAt">The timestamp of the request's arrival.</param>
+    /// <param name="stopsAtDeclined">Whether the reply ends with the first read that is declined.</param>
+    /// <returns>The reply, which is valid until the thread's next call.</returns>
+    /// <exception cref="Formats.Binary.MalformedException">The request is corrupt.</exception>
+    public ReadOnlySpan<byte> Execute(ReadOnlySpan<byte> request, MayRead mayRead, long arrivedAt, bool stopsAtDeclined = false)
+    {
+        Scratch scratch = _scratch ??= new Scratch();
+        PooledBuffer reply = scratch.ClearReply();
+        DirectReadReader reader = new(request);
+        (int shardCount, KeyspaceRouting routing) = layout();
+        Instant now = clock();
+        BatchTally tally = new(arrivedAt);
+        string? keyspace = null;
+        for (int count = WindowReads; count == WindowReads;)
+        {
+            for (count = 0; count < WindowReads && reader.MoveNext(); count++)
+            {
+                if (reader.StartsKeyspace)
+                    keyspace = Admit(scratch.NameOf(reader.Keyspace), reader, routing, mayRead);
+                Locate(ref scratch.Window[count], reader, keyspace, routing, shardCount, now);
+            }
+
+            if (!Execute(scratch.Window.AsSpan(0, count), request, now, reply, stopsAtDeclined, ref tally))
+                break;
+        }
+
+        if (tally.Count > 0 && !MergedTally.TryAdd(meter, tally, Environment.CurrentManagedThreadId))
+            meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
+        return reply.Span;
+    }
+
+    /// <summary>Executes one read for a caller in this process. Returns false if it is declined, and then appends no result.</summary>
+    public bool TryRead(int shard, string name, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result)
+    {
+        if (shards.Find(shard) is not { } host)
+            return false;
+        BatchTally tally = new(Stopwatch.GetTimestamp());
+        Instant now = clock();
+        if (!IsCurrent(layout().Routing, routingVersion, name) || !host.TryBeginRead(name, now, out Keyspace? keyspace))
+            return false;
+        ulong hash = KeyHash.Compute(key);
+        OperationStatus status = host.Read(keyspace, kind, key, hash, now, result);
+        if (status == DirectReadReader.Declined)
+            return false;
+        keyspace?.CountSharedRead(hash, status == OperationStatus.Ok);
+        tally.Add(new BatchTally.Group(meter.TallyOf(keyspace?.Name ?? ""), kind, status, 1));
+        meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
+        return true;
+    }
+
+    /// <summary>Returns the name of the keyspace, or null if its reads are declined. The batch that follows then reports the cause.</summary>
+    private static string? Admit(string name, in DirectReadReader reader, KeyspaceRouting routing, MayRead mayRead) =>
+        IsCurrent(routing, reader.RoutingVersion, name) && mayRead(reader.Keyspace) ? name : null;
+
+    private void Locate(ref Read read, in DirectReadReader reader, string? keyspace, KeyspaceRouting routing, int shardCount, Instant now)
+    {
+        read.Kind = reader.Kind;
+        read.KeyStart = reader.KeyStart;
+        read.KeyLength = reader.Key.Length;
+        read.Hash = KeyHash.Compute(reader.Key);
+        ShardHost? host = keyspace is null ? null : shards.Find(shardOf(routing, keyspace, reader.Key, shardCount));
+        read.Host = host is not null && host.TryBeginRead(keyspace!, now, out read.Keyspace) ? host : null;
+    }
+
+    /// <returns>False if it stopped at a declined read.</returns>
+    private bool Execute(
+        Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, bool stopsAtDeclined, ref BatchTally tally)
+    {
+        if (reads.Length > 1)
+            Prefetch(reads);
+        (string Keyspace, OperationKind Kind, OperationStatus Status) run = ("", default, default);
+        int runLength = 0;
+        bool hasStopped = false;
+        foreach (ref readonly Read read in reads)
+        {
+            OperationStatus status = read.Host is null || reply.Length >= MaxReplyBytes
+                ? DirectReadReader.Declined
+                : read.Host.Read(read.Keyspace, read.Kind, request.Slice(read.KeyStart, read.KeyLength), read.Hash, now, reply);
+            if (status == DirectReadReader.Declined)
+            {
+                new OperationResult { Status = status }.Write(reply);
+                hasStopped = stopsAtDeclined;
+                if (hasStopped)
+                    break;
+                continue;
+            }
+
+            read.Keyspace?.CountSharedRead(read.Hash, status == OperationStatus.Ok);
+            (string, OperationKind, OperationStatus) outcome = (read.Keyspace?.Name ?? "", read.Kind, status);
+            if (runLength > 0 && outcome != run)
+            {
+                tally.Add(new BatchTally.Group(meter.TallyOf(run.Keyspace), run.Kind, run.Status, runLength));
+                runLength = 0;
+            }
+
+            run = outcome;
+            runLength++;
+        }
+
+        if (runLength > 0)
+            tally.Add(new BatchTally.Group(meter.TallyOf(run.Keyspace), run.Kind, run.Status, runLength));
+
+        // An idle thread must not keep a dropped copy alive.
+        reads.Clear();
+        return !hasStopped;
+    }
+
+    /// <summary>Keep these loops short: the CPU overlaps address translations only if their prefetches are close together.</summary>
+    private static void Prefetch(ReadOnlySpan<Read> reads)
+    {
+        foreach (ref readonly Read read in reads)
+            read.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in read.Hash));
+        foreach (ref readonly Read read in reads)
+            read.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in read.Hash));
+    }
+
+    private struct Read
+    {
+        /// <summary>The host of the key's shard, or null if the read is declined.</summary>
+        public ShardHost? Host;
+        public Keyspace? Keyspace;
+        public ulong Hash;
+        public int KeyStart;
+        public int KeyLength;
+        public OperationKind Kind;
+    }
+
+    /// <summary>The buffers of one thread. They stay in its CPU's cache, whichever connection it serves.</summary>
+    private sealed class Scratch
+    {
+        private const int ReplyBytes = 256 << 10;
+
+        private readonly string?[] _recentNames = new string?[16];
+        private PooledBuffer _reply = PooledBuffer.Rent(ReplyBytes);
+        private int _nextName;
+
+        public Read[] Window { get; } = new Read[WindowReads];
+
+        public PooledBuffer ClearReply()
+        {
+            if (_reply.Capacity > ReplyBytes)
+            {
+                _reply.Release();
+                _reply = PooledBuffer.Rent(ReplyBytes);
+            }
+
+            _reply.Truncate(0);
+            return _reply;
+        }
+
+        public string NameOf(ReadOnlySpan<byte> keyspace)
+        {
+            foreach (string? name in _recentNames)
+            {
+                if (name is not null && Ascii.Equals(keyspace, name))
+                    return name;
+            }
+
+            _nextName = (_nextName + 1) % _recentNames.Length;
+            return _recentNames[_nextName] = Encoding.UTF8.GetString(keyspace);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Grid.Node.Snapshots;
+
+/// <summary>
+/// A scheduler for long, low-priority work. Its tasks and their continuations run on a few dedicated threads rather than on the thread
+/// pool, which serves clients. On Linux, the threads get a smaller CPU share under contention.
+/// </summary>
+internal sealed class BackgroundThreads : TaskScheduler, IDisposable
+{
+    // A third of a normal thread's share, which is enough to make progress when clients saturate the CPU.
+    private const int BackgroundNiceness = 5;
+    private const int ThreadsMax = 16;
+
+    /// <summary>The scheduler that the current thread belongs to, if any.</summary>
+    [ThreadStatic]
+    private static BackgroundThreads? _owner;
+
+    /// <summary>Idle threads wait on the queue's monitor. A semaphore would spin first, and take CPU time from a sync.</summary>
+    private readonly Queue<Task> _queue = new();
+    private bool _isDisposed;
+
+    /// <summary>Starts one thread per CPU, up to a limit.</summary>
+    public BackgroundThreads()
+    {
+        for (int i = 0; i < Math.Min(Environment.ProcessorCount, ThreadsMax); i++)
+            new Thread(Run) { IsBackground = true, Name = "grid background", Priority = ThreadPriority.BelowNormal }.Start();
+    }
+
+    /// <summary>Runs an action on these threads.</summary>
+    public Task RunAsync(Action work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.DenyChildAttach, this);
+
+    /// <summary>Runs an asynchronous function and its continuations on these threads.</summary>
+    public Task<T> RunAsync<T>(Func<Task<T>> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.DenyChildAttach, this).Unwrap();
+
+    /// <summary>Stops the threads after the queued work. Later continuations of canceled work run on the thread pool.</summary>
+    public void Dispose()
+    {
+        lock (_queue)
+        {
+            _isDisposed = true;
+            Monitor.PulseAll(_queue);
+        }
+    }
+
+    protected override IEnumerable<Task> GetScheduledTasks()
+    {
+        lock (_queue)
+            return [.. _queue];
+    }
+
+    protected override void QueueTask(Task task)
+    {
+        lock (_queue)
+        {
+            if (!_isDisposed)
+            {
+                _queue.Enqueue(task);
+                Monitor.Pulse(_queue);
+                return;
+            }
+        }
+
+        ThreadPool.UnsafeQueueUserWorkItem(static late => late.Threads.TryExecuteTask(late.Task), (Threads: this, Task: task), preferLocal: false);
+    }
+
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
+        !taskWasPreviouslyQueued && _owner == this && TryExecuteTask(task);
+
+    private void Run()
+    {
+        _owner = this;
+        Niceness.OfThisThread(BackgroundNiceness);
+        while (TryTake(out Task? task))
+            TryExecuteTask(task);
+    }
+
+    private bool TryTake([NotNullWhen(true)] out Task? task)
+    {
+        lock (_queue)
+        {
+            while (!_queue.TryDequeue(out task) && !_isDisposed)
+                Monitor.Wait(_queue);
+            return task is not null;
+        }
+    }
+}

@@ -1,0 +1,104 @@
+using System.Diagnostics;
+using Grid.Formats.Mutations;
+using Grid.Formats.Snapshots;
+using Grid.Formats.Vcs;
+using Grid.Node.Copies;
+using Grid.Replication.Copies;
+using Grid.Replication.Links;
+using Grid.Replication.Primary;
+using Grid.Storage;
+
+namespace Grid.Node.Snapshots;
+
+/// <summary>A point-in-time read of a silo's copy. The data is read in short steps under the copy's lock while writes continue.</summary>
+/// <remarks>One caller at a time, on any thread.</remarks>
+internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytesMax) : IDisposable
+{
+    private static readonly TimeSpan CommitTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CommitPause = TimeSpan.FromMilliseconds(10);
+
+    private HostedCopy? _hosted;
+    private ShardCopy? _copy;
+    private ShardSnapshot? _scan;
+
+    /// <summary>Whether the copy is the primary.</summary>
+    public bool IsPrimary { get; private set; }
+
+    /// <summary>
+    /// Fixes the read point. <paramref name="fix"/> runs under the lock and captures what to read, or returns null to be called again
+    /// shortly. Only complete copies and committed data are read, so on a primary this waits for recent writes to commit.
+    /// </summary>
+    /// <param name="fix">Captures what to read.</param>
+    /// <param name="minOffset">The offset that the copy must have applied.</param>
+    /// <exception cref="InvalidOperationException">There is no complete copy, or the wait timed out.</exception>
+    public async Task<T> BeginAsync<T>(Func<ShardCopy, T?> fix, long minOffset = 0)
+        where T : class
+    {
+        _hosted = host.Find(shard) ?? throw Gone();
+        long began = Stopwatch.GetTimestamp();
+        (T? What, long Offset) at = default;
+        while (true)
+        {
+            if (at.What is null)
+                at = _hosted.Use(copy => Fix(copy, fix, minOffset));
+            if (at.What is not null && Use(copy => copy.CommittedSeen >= at.Offset))
+                return at.What;
+            if (Stopwatch.GetElapsedTime(began) > CommitTime)
+                throw new InvalidOperationException($"Shard {shard} on silo {host.Silo} {(at.What is null ? "was behind its primary or an earlier read" : "had uncommitted data")} for {CommitTime.TotalSeconds} s. Try again; an in-sync replica is read instead if there is one.");
+            await Task.Delay(CommitPause);
+        }
+    }
+
+    /// <summary>Starts a scan of the data. Call this only while fixing the read point.</summary>
+    public ShardSnapshot Scan(ShardCopy copy) => _scan = copy.Store.BeginSnapshot(copy.Store.LastVersion);
+
+    /// <summary>Starts a full snapshot for a <see cref="SnapshotProducer"/>. Call this only while fixing the read point.</summary>
+    public SnapshotPlan Plan(ShardCopy copy, SnapshotCodec codec)
+    {
+        LogPosition at = new(copy.History.EpochAt(copy.Applied), copy.Applied);
+        EpochStart[] history = [.. copy.History.Starts.TakeWhile(start => start.FirstOffset <= at.Offset)];
+        SyncAnnouncement announcement = new(0, at.Offset, codec != SnapshotCodec.None, copy.Lineage, history) { Codec = codec == SnapshotCodec.Zstd ? VcsCodec.Zstd : VcsCodec.Lz4 };
+        return new SnapshotPlan(announcement, at.Epoch, copy.Sessions.Freeze(), Scan(copy), [], SyncTransport.Disk, Checksums: true, CodecReason.EveryMemberDecodes);
+    }
+
+    /// <summary>Runs a step under the copy's lock.</summary>
+    /// <exception cref="InvalidOperationException">The copy is gone, or the scan uses too much memory.</exception>
+    public T Use<T>(Func<ShardCopy, T> step) => _hosted!.Use(current =>
+    {
+        if (current != _copy || _hosted.IsFreed)
+            throw Gone();
+        if (_scan?.KeptBytes > keptBytesMax())
+            throw new InvalidOperationException($"Reading shard {shard} was aborted: preserving the entries written during the read needs more than Grid:SnapshotKeptBytesMax = {keptBytesMax()} bytes. Read faster, or raise that setting.");
+        return step(current);
+    });
+
+    /// <summary>Checks that a read that has started can continue.</summary>
+    /// <inheritdoc cref="Use"/>
+    public void Check() => Use(static _ => true);
+
+    /// <summary>Ends the scan, if there is one.</summary>
+    public void Dispose()
+    {
+        if (_scan is not { } scan)
+            return;
+        _scan = null;
+        _hosted!.Use(_ =>
+        {
+            scan.Dispose();
+            return true;
+        });
+    }
+
+    private (T? What, long Offset) Fix<T>(ShardCopy copy, Func<ShardCopy, T?> fix, long minOffset)
+        where T : class
+    {
+        if (_hosted!.IsFreed || copy.State != CopyState.Complete)
+            throw Gone();
+        _copy = copy;
+        IsPrimary = _hosted.Primary is { IsDown: false };
+        return (copy.Applied < minOffset ? null : fix(copy), copy.Applied);
+    }
+
+    private InvalidOperationException Gone() =>
+        new($"Silo {host.Silo} no longer has the complete copy of shard {shard} that was being read: it was dropped or replaced. Start again.");
+}

@@ -1,0 +1,61 @@
+using Grid.Client.Contracts;
+using Grid.Formats.Buffers;
+using Grid.Node.Pairs;
+using Grid.Replication.Pairs;
+using Grid.Silo.Contracts;
+using Grid.Silo.Services;
+using Grid.Streams;
+using Grid.Streams.Items;
+using Grid.Streams.Queues;
+using Grid.Transport.Connections;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Grid.Silo.Pairs;
+
+/// <summary>Gives the node its routes to other silos: the direct connection, and otherwise a call to the silo's grain service.</summary>
+internal sealed class SiloPeers(IServiceProvider services, IGridSiloServiceClient silos, PairConnections connections)
+{
+    /// <summary>Injects faults into items, as on the streams. Null except in tests.</summary>
+    private readonly IGridStreamFaults? _faults = services.GetKeyedService<IGridStreamFaults>(GridConstants.StreamProvider);
+
+    public IPairPeer Reach(string silo) => new Peer(silo, silos.At(SiloAddress.FromParsableString(silo)), connections, _faults);
+
+    private sealed class Peer(string silo, IGridSiloService service, PairConnections connections, IGridStreamFaults? faults) : IPairPeer
+    {
+        public RequestConnection? FindConnection() => connections.Find(silo);
+
+        public async Task<PairResults> CallAsync(List<(PairLink Link, PooledBuffer Item)> items)
+        {
+            BatchBundle bundle = new(items.Count);
+            foreach ((PairLink link, PooledBuffer item) in items)
+                bundle.Add(link.Shard, item);
+            PairAnswer answer = await service.ReplicateAsync(bundle).ConfigureAwait(false);
+            if (answer.TakesConnections)
+                _ = connections.Want(silo);
+
+            PairResults results = new();
+            foreach (AcknowledgeCall acknowledgement in answer.Acknowledgements)
+                results.Add(acknowledgement.ToAcknowledgement());
+            foreach (int shard in answer.Absent)
+                results.AddAbsent(shard);
+            return results;
+        }
+
+        public bool IsTransient(Exception failure) => failure is OrleansException;
+
+        public List<(PairLink Link, PooledBuffer Item)>? InjectFaults(PairCall call) => faults is null ? null : Inject(call, faults);
+
+        private List<(PairLink Link, PooledBuffer Item)> Inject(PairCall call, IGridStreamFaults injector)
+        {
+            List<(PairLink Link, PooledBuffer Item)> items = [];
+            foreach (IGrouping<PairLink, PooledBuffer> ofLink in call.Items.GroupBy(static one => one.Link, static one => one.Item.Retain()))
+            {
+                StreamId stream = StreamId.Create(GridConstants.CommandStreams, SiloBoundKey.ForReplica(ofLink.Key.Shard, silo));
+                foreach (PooledBuffer item in FaultInjection.Apply(injector, stream, ItemKind<PooledBuffer>.Instance, [.. ofLink]))
+                    items.Add((ofLink.Key, item));
+            }
+
+            return items;
+        }
+    }
+}
