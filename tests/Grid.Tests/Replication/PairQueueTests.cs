@@ -45,6 +45,57 @@ public sealed class PairQueueTests
     }
 
     [Fact]
+    public void A_link_is_pipelined_only_on_the_connection_of_its_earlier_items()
+    {
+        object connection = new();
+        Link link = new(1);
+        Add(link, 1);
+        PairCall first = Begins("1:1", connection: connection);
+        Add(link, 2);
+        Assert.False(_queue.MayBegin(TimeSpan.Zero, connection));
+        PairCall second = Begins("1:2", Bounds.MinPipelineInterval, connection);
+
+        object next = new();
+        Add(link, 3);
+        Assert.Null(_queue.TryBegin(Later, next));
+        _queue.OnAnswered(first);
+        Assert.Null(_queue.TryBegin(Later, next));
+        _queue.OnAnswered(second);
+        _ = Begins("1:3", Later, next);
+    }
+
+    [Fact]
+    public void A_large_item_waits_for_the_pipelined_items_of_its_link()
+    {
+        object connection = new();
+        Link link = new(1);
+        Add(link, 1);
+        PairCall small = Begins("1:1", connection: connection);
+        Add(link, 2, Large);
+        Assert.Null(_queue.TryBegin(Later, connection));
+        _queue.OnAnswered(small);
+        Assert.Null(Begins("1:2", Later, connection).Connection);
+    }
+
+    [Fact]
+    public void After_a_failure_a_link_also_resends_the_items_of_its_later_calls()
+    {
+        object connection = new();
+        Link link = new(1);
+        Add(link, 1);
+        PairCall first = Begins("1:1", connection: connection);
+        Add(link, 2);
+        PairCall second = Begins("1:2", Later, connection);
+
+        _queue.OnFailed(first);
+        _queue.OnAnswered(second);
+        Add(link, 3);
+        Assert.Null(_queue.TryBegin(Later + Later, connection));
+        _queue.Repeat(first);
+        _ = Begins("1:1 1:2 1:3", Later + Later, connection);
+    }
+
+    [Fact]
     public void A_hung_call_delays_only_its_own_links()
     {
         Link hung = new(1), other = new(2), third = new(3);
@@ -198,10 +249,10 @@ public sealed class PairQueueTests
 
     private static PooledBuffer Item(int number, int bytes) => QueueBench.Item((byte)number, bytes);
 
-    private PairCall Begins(string items, TimeSpan now = default)
+    private PairCall Begins(string items, TimeSpan now = default, object? connection = null)
     {
-        Assert.True(_queue.MayBegin(now));
-        PairCall? call = _queue.TryBegin(now);
+        Assert.True(_queue.MayBegin(now, connection));
+        PairCall? call = _queue.TryBegin(now, connection);
         Assert.NotNull(call);
         Assert.Equal(items, string.Join(' ', call.Items.Select(static item => $"{item.Link.Shard}:{item.Item.Span[0]}")));
         return call;

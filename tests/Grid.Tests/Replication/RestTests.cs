@@ -76,7 +76,76 @@ public sealed class RestTests
     }
 
     [Fact]
-    public void A_following_replica_is_idle_while_nothing_arrives()
+    public void A_light_tick_sends_the_last_commit_only_after_the_writes_pause()
+    {
+        PrimaryRig rig = JustTicked();
+        rig.PassTime(Ticks.EveryMs);
+        rig.Do(Op.Set("k"));
+        rig.Acknowledge("b");
+        Assert.True(rig.Core.TryTickLightly(rig.Now));
+        Assert.Empty(rig.To("b", LinkItemKind.Heartbeat));
+        Assert.False(rig.Core.Rests);
+
+        rig.PassTime(Ticks.EveryMs);
+        Assert.True(rig.Core.TryTickLightly(rig.Now));
+        Assert.Equal(rig.Core.LogEnd, Assert.Single(rig.To("b", LinkItemKind.Heartbeat)).Head.Committed);
+        Assert.True(rig.Core.Rests);
+    }
+
+    [Fact]
+    public void A_light_tick_does_not_replace_timed_work()
+    {
+        PrimaryRig due = JustTicked();
+        due.PassTime(Ticks.RestMs);
+        Assert.False(due.Core.TryTickLightly(due.Now));
+
+        PrimaryRig gap = JustTicked();
+        gap.DoInOrder(2, Op.Get("k"));
+        Assert.False(gap.Core.TryTickLightly(gap.Now));
+
+        PrimaryRig unlinked = JustTicked();
+        unlinked.Core.OnLinkFailed("b", unlinked.Request("b").Attach, "it broke", unlinked.Now);
+        unlinked.Core.Tick(unlinked.Now);
+        Assert.False(unlinked.Core.TryTickLightly(unlinked.Now));
+
+        PrimaryRig grown = JustTicked();
+        grown.Do(Op.Set("k", new string('x', Ticks.MaxRestingBytes)));
+        Assert.False(grown.Core.TryTickLightly(grown.Now));
+    }
+
+    /// <summary>Local reads depend on heartbeats, which a link would never get if its items always had the latest commit.</summary>
+    [Fact]
+    public void A_link_that_is_never_silent_gets_heartbeats()
+    {
+        PrimaryRig rig = JustTicked();
+        for (int ms = 0; ms < 4 * Ticks.RestMs; ms += Ticks.EveryMs)
+        {
+            rig.PassTime(Ticks.EveryMs);
+            rig.Do(Op.Set("k"));
+            rig.Core.Tick(rig.Now);
+            rig.Acknowledge("b");
+        }
+
+        Assert.Equal(4, rig.To("b", LinkItemKind.Heartbeat).Count());
+    }
+
+    [Fact]
+    public void A_resting_replica_applies_a_few_mutations_with_a_later_item()
+    {
+        ReplicaRig rig = new ReplicaRig(new ReplicaOptions { ReplicaTimeoutMs = 3000, MinAppliedTogether = 32 }).Attach();
+        rig.Load(5, 3);
+        rig.Heartbeat(committed: 3);
+        rig.Mutations(4, 1, committed: 3);
+        rig.Mutations(5, 1, committed: 4);
+        Assert.Equal(3, rig.Core.Copy.Applied);
+
+        rig.PassTime(Ticks.EveryMs);
+        rig.Mutations(6, 1, committed: 5);
+        Assert.Equal(5, rig.Core.Copy.Applied);
+    }
+
+    [Fact]
+    public void A_following_replica_rests_unless_its_log_grows_quickly()
     {
         ReplicaRig rig = new ReplicaRig(new ReplicaOptions { ReplicaTimeoutMs = 3000 }).Attach();
         Assert.False(rig.Core.Rests);
@@ -87,6 +156,9 @@ public sealed class RestTests
         rig.Heartbeat(committed: 3);
         Assert.True(rig.Core.Rests);
         rig.Mutations(4, 2, committed: 3);
+        Assert.True(rig.Core.Rests);
+
+        rig.Mutations(6, Ticks.MaxRestingBytes / 8, committed: 3);
         Assert.False(rig.Core.Rests);
         rig.Wait(Ticks.EveryMs);
         Assert.True(rig.Core.Rests);
@@ -94,5 +166,17 @@ public sealed class RestTests
         // A gap forces the replica to reattach.
         rig.Command(LinkItemKind.Heartbeat, sequence: 100);
         Assert.False(rig.Core.Rests);
+    }
+
+    /// <summary>Returns a primary that has just renewed its lease and sent a heartbeat.</summary>
+    private static PrimaryRig JustTicked()
+    {
+        PrimaryRig rig = new PrimaryRig(Options).With("b");
+        rig.Wait(Ticks.EveryMs, "b");
+        rig.PassTime(Ticks.RestMs);
+        rig.Core.Tick(rig.Now);
+        rig.Acknowledge("b");
+        rig.Sent.Clear();
+        return rig;
     }
 }

@@ -70,6 +70,8 @@ internal sealed class ReplicaRig : IReplicaOutput
         return this;
     }
 
+    public void PassTime(long ms) => Ms += ms;
+
     public void Wait(long ms)
     {
         for (long end = Ms + ms; Ms < end;)
