@@ -118,6 +118,9 @@ internal static class PeerRequests
                 server.Scripts.Clear();
                 reply.Ok();
                 break;
+            case ScriptLoading.TextRequest:
+                ScriptLoading.ServeText(server, arguments, reply);
+                break;
             case TrackingCommands.InvalidateRequest:
                 TrackingCommands.ServeInvalidate(server, arguments, reply);
                 break;

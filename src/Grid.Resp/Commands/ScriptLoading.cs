@@ -3,22 +3,25 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>Scripts by hash. The port sends the text with every call, so a script still runs after its shard has failed over.</summary>
+/// <summary>Scripts by hash. The port keeps their texts, and a shard's silo fetches one when it first needs it (<see cref="ScriptFetches"/>).</summary>
 /// <remarks>
 /// SCRIPT LOAD also adds the script to the <see cref="SharedScripts"/>, where the other ports find it. If that shard is unavailable or too old,
-/// they answer NOSCRIPT, and their clients send the text.
+/// they answer NOSCRIPT, and their clients send the text. A transaction carries the text, so that SCRIPT FLUSH cannot fail a part of it.
 /// </remarks>
 internal static class ScriptLoading
 {
     public const string FlushRequest = "FLUSH-SCRIPTS";
+    public const string TextRequest = "SCRIPT-TEXT";
 
-    private const int ShaLength = 40;
+    /// <summary>The size from which a script travels by hash. A shorter text costs no more to send than to look up.</summary>
+    public const int MinHashedBytes = 512;
 
     private static readonly SharedSource Source = new();
 
@@ -43,7 +46,7 @@ internal static class ScriptLoading
     ];
 
     /// <summary>Returns the variant of EVAL or EVAL_RO that takes a hash.</summary>
-    public static RespCommand ByHash(string name, CommandSpec evaluate) => WithCode(name, evaluate, Source);
+    public static RespCommand ByHash(string name, CommandSpec evaluate) => WithCode(name, evaluate, Source) with { Router = ForwardByHash };
 
     /// <summary>Returns a command that names a script or function, and that the shard runs with the code in place of that name.</summary>
     public static RespCommand WithCode(string name, CommandSpec spec, ICodeSource source) => new(name, spec.Arity)
@@ -58,14 +61,43 @@ internal static class ScriptLoading
     /// <summary>Returns the script of an EVALSHA.</summary>
     /// <exception cref="CommandException">The script is not loaded.</exception>
     public static byte[] Find(RespSession session, CommandArguments arguments) =>
-        session.Server.Scripts.Find(CommandException.Quote(arguments[1]))
-            ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
+        session.Server.Scripts.Find(CommandException.Quote(arguments[1])) ?? throw ScriptFetches.NotLoaded();
+
+    /// <summary>Serves a <see cref="TextRequest"/>.</summary>
+    /// <exception cref="CommandException">The script is not loaded.</exception>
+    public static void ServeText(RespServer server, CommandArguments arguments, RespWriter reply) =>
+        reply.Bulk(server.Scripts.Find(CommandException.Quote(arguments[1])) ?? throw ScriptFetches.NotLoaded());
 
     /// <summary>Loads the script of an EVAL, which clients then call by its hash.</summary>
     public static RespRequest Remember(RespSession session, RespRequest request)
     {
         session.Server.Scripts.Remember(request.Arguments[1]);
         return request;
+    }
+
+    /// <summary>Sends an EVALSHA without the script's text. Nothing of that is stored, so it does not raise the format level.</summary>
+    private static void ForwardByHash(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        RespServer server = session.Server;
+        bool isLong = server.Scripts.Find(CommandException.Quote(arguments[1])) is { Length: >= MinHashedBytes };
+        if (!isLong || !server.Cluster.AllSilosSupport(FormatLevels.Fourth))
+        {
+            FetchAndForward(session, command, arguments, encoded);
+            return;
+        }
+
+        PooledBuffer buffer = PooledBuffer.Rent(encoded.Length + 64);
+        try
+        {
+            CommandWriter writer = new CommandWriter(buffer).Add(command.Spec!.CanWrite ? ScriptCommands.ByHash : ScriptCommands.ByHashReadOnly);
+            ScriptFetches.WriteReference(writer, arguments[1], server.Cluster.Topology.Local.Silo);
+            writer.AddFrom(arguments, 2);
+            ShardCommands.Forward(session, command, CommandArguments.Parse(buffer.Span, new(arguments.Count)), buffer.Span);
+        }
+        finally
+        {
+            buffer.Release();
+        }
     }
 
     /// <summary>Sends a command that names a script or function. Later commands wait if its code must be fetched first.</summary>
@@ -108,7 +140,7 @@ internal static class ScriptLoading
     private static async Task<byte[]?> FindAsync(RespSession session, RespRequest request, int index)
     {
         (LoadedScripts scripts, string sha) = (session.Server.Scripts, CommandException.Quote(request.Arguments[index]).ToLowerInvariant());
-        if (scripts.Find(sha) is null && sha.Length == ShaLength
+        if (scripts.Find(sha) is null && sha.Length == ScriptFetches.ShaLength
             && await CallSharedAsync(session, isWrite: false, get => get.Add("GET").Add(sha)).ConfigureAwait(false) is [(byte)RespType.Bulk, ..] reply)
         {
             scripts.Load(FunctionStore.TextOf(reply));

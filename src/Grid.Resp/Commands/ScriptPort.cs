@@ -63,6 +63,18 @@ internal sealed class ScriptPort(Func<RespServer> getServer, Func<Task<IReadOnly
         return call.Context.IsPermitted(call.Keyspace, command.Spec?.Access ?? KeyAccess.None);
     }
 
+    public byte[]? FindScript(string sha) => getServer().Scripts.Find(sha);
+
+    public async Task<byte[]?> FetchScriptAsync(string silo, string sha)
+    {
+        RespServer server = getServer();
+        byte[] request = RespRequest.Build(text => text.Add(ScriptLoading.TextRequest).Add(sha)).Encoded;
+        byte[]? reply = silo == server.Cluster.Topology.Local.Silo
+            ? await PeerRequests.ServeAsync(server, request).ConfigureAwait(false)
+            : await server.Cluster.AskOneAsync(silo, request, Timeout).ConfigureAwait(false);
+        return reply is null ? null : new RespReader(RespErrors.ThrowIfError(reply)).Read().Text.ToArray();
+    }
+
     /// <summary>Returns whether Redis lets a script call a command that the engine does not run.</summary>
     private static bool IsAllowed(string name, CommandArguments arguments) => name switch
     {

@@ -9,12 +9,19 @@ internal interface IRespCluster
     /// <summary>Whether a silo is left out of requests for now, although its connections may still be open.</summary>
     bool HasSuspendedSilos { get; }
 
+    /// <summary>Returns whether every silo is known to support a format level, even if the cluster has not been raised to it.</summary>
+    bool AllSilosSupport(int formatLevel);
+
     /// <summary>Returns this silo's share of the data.</summary>
     SiloUsage GetUsage();
 
     /// <summary>Sends a request to the port of every other silo.</summary>
     /// <returns>The replies. One is null if its silo is still a member but didn't respond within the timeout.</returns>
     Task<(string Silo, byte[]? Reply)[]> AskOthersAsync(byte[] request, TimeSpan timeout);
+
+    /// <summary>Sends a request to the port of another silo.</summary>
+    /// <returns>The reply, or null if the silo is unreachable or didn't respond within the timeout.</returns>
+    Task<byte[]?> AskOneAsync(string silo, byte[] request, TimeSpan timeout);
 }
 
 /// <summary>The memory of a silo's copies, and what has happened to the keys of the databases at its primaries.</summary>

@@ -3,6 +3,7 @@ using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Resp.Scripting.Compiler;
+using Grid.Resp.Scripting.Libraries;
 using Grid.Resp.Scripting.Runtime;
 
 namespace Grid.Resp.Scripting;
@@ -14,7 +15,7 @@ internal sealed record CompiledScript(Prototype Code, bool IsReadOnly)
     public string? LibraryName { get; init; }
 }
 
-/// <summary>Compiles scripts, and keeps the recently used ones by their text.</summary>
+/// <summary>Compiles scripts, and keeps the recently used ones by their text or their SHA-1.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ScriptCache
 {
@@ -24,7 +25,10 @@ internal sealed class ScriptCache
     /// <summary>Compiled code can take 30 times the memory of its source.</summary>
     private static readonly long MaxSourceBytes = Heap.Cap(SharedScripts.MaxBytes, part: 256);
 
-    private readonly RecentScripts<ulong, (byte[] Source, CompiledScript Script)> _scripts = new(MaxScripts, MaxSourceBytes);
+    /// <summary>The seeds that keep the kinds of keys apart.</summary>
+    private const long ScriptSeed = 0, LibrarySeed = 1, ShaSeed = 2;
+
+    private readonly RecentScripts<ulong, (byte[] Key, CompiledScript Script)> _scripts = new(MaxScripts, MaxSourceBytes);
 
     public int Count => _scripts.Count;
 
@@ -33,11 +37,25 @@ internal sealed class ScriptCache
     {
         if (source.Length > ScriptCompiler.MaxLength)
             throw new CommandException($"ERR a script can have at most {ScriptCompiler.MaxLength >> 10} KiB; pass data as arguments");
-        ulong hash = XxHash3.HashToUInt64(source, seed: isLibrary ? 1 : 0);
-        if (_scripts.TryGet(hash, out (byte[] Source, CompiledScript Script) known) && source.SequenceEqual(known.Source))
-            return known.Script;
-        CompiledScript script = isLibrary ? CompileLibrary(source) : Compile(source);
-        _scripts.Add(hash, (source.ToArray(), script), source.Length);
+        long seed = isLibrary ? LibrarySeed : ScriptSeed;
+        return Find(source, seed) ?? Add(source, seed, isLibrary ? CompileLibrary(source) : Compile(source), source.Length);
+    }
+
+    public CompiledScript? FindBySha(ReadOnlySpan<byte> sha) => Find(sha, ShaSeed);
+
+    /// <summary>Compiles a script that a port has loaded, and which is therefore not too large.</summary>
+    /// <exception cref="CommandException">The script is invalid.</exception>
+    public CompiledScript AddBySha(ReadOnlySpan<byte> sha, ReadOnlySpan<byte> source) =>
+        Add(sha, ShaSeed, Find(source, ScriptSeed) ?? Compile(source), source.Length);
+
+    private CompiledScript? Find(ReadOnlySpan<byte> key, long seed) =>
+        _scripts.TryGet(XxHash3.HashToUInt64(key, seed), out (byte[] Key, CompiledScript Script) known) && key.SequenceEqual(known.Key)
+            ? known.Script
+            : null;
+
+    private CompiledScript Add(ReadOnlySpan<byte> key, long seed, CompiledScript script, int sourceBytes)
+    {
+        _scripts.Add(XxHash3.HashToUInt64(key, seed), (key.ToArray(), script), sourceBytes);
         return script;
     }
 
@@ -52,7 +70,7 @@ internal sealed class ScriptCache
             text = text[end..];
         }
 
-        return ScriptCompiler.TryCompile(text, ScriptCompiler.ChunkName, out string error) is { } code
+        return ScriptCompiler.TryCompile(text, ScriptCompiler.ChunkName, out string error, StandardLibraries.Environment.Globals) is { } code
             ? new CompiledScript(code, isReadOnly)
             : throw new CommandException($"ERR Error compiling script (new function): {LuaValues.ToUnicode(error)}");
     }

@@ -12,6 +12,9 @@ namespace Grid.Resp.Scripting;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ScriptCommands
 {
+    /// <summary>The variants of EVAL and EVAL_RO whose first argument is a <see cref="ScriptFetches.WriteReference">reference</see>.</summary>
+    public const string ByHash = "GRID.EVALSHA", ByHashReadOnly = "GRID.EVALSHA_RO";
+
     private const int FirstKey = 3;
 
     private readonly Lazy<ScriptEngine> _engine;
@@ -30,10 +33,12 @@ internal sealed class ScriptCommands
 
     public IEnumerable<CommandSpec> Commands =>
     [
-        Define("EVAL", canWrite: true, isFunction: false),
-        Define("EVAL_RO", canWrite: false, isFunction: false),
-        Define("GRID.FCALL", canWrite: true, isFunction: true),
-        Define("GRID.FCALL_RO", canWrite: false, isFunction: true),
+        Define("EVAL", canWrite: true, ScriptForm.Text),
+        Define("EVAL_RO", canWrite: false, ScriptForm.Text),
+        Define(ByHash, canWrite: true, ScriptForm.Reference),
+        Define(ByHashReadOnly, canWrite: false, ScriptForm.Reference),
+        Define("GRID.FCALL", canWrite: true, ScriptForm.Library),
+        Define("GRID.FCALL_RO", canWrite: false, ScriptForm.Library),
         new("GRID.LIBRARY", 2, KeyAccess.None, (context, arguments) => _engine.Value.Describe(context, arguments[1])) { Keys = (0, 0, 1) },
         SharedScripts.Command,
         ScriptReads.Command,
@@ -44,22 +49,23 @@ internal sealed class ScriptCommands
     public void CheckSyntax(ReadOnlySpan<byte> script) => _engine.Value.CheckSyntax(script);
 
     /// <summary>A script needs no permission of its own, because each command that it calls is checked.</summary>
-    private CommandSpec Define(string name, bool canWrite, bool isFunction) =>
-        new(name, -FirstKey, KeyAccess.None, (context, arguments) => Evaluate(context, arguments, canWrite, isFunction))
+    private CommandSpec Define(string name, bool canWrite, ScriptForm form) =>
+        new(name, -FirstKey, KeyAccess.None, (context, arguments) => Evaluate(context, arguments, canWrite, form))
         {
             CanWrite = canWrite,
-            FormatLevel = isFunction ? FormatLevels.Extended : 0,
+            FormatLevel = form == ScriptForm.Library ? FormatLevels.Extended : 0,
             KeyFinder = ArgumentParsing.CountedKeys(countIndex: 2),
         };
 
-    private void Evaluate(CommandContext context, CommandArguments arguments, bool canWrite, bool isFunction)
+    private void Evaluate(CommandContext context, CommandArguments arguments, bool canWrite, ScriptForm form)
     {
+        bool isFunction = form == ScriptForm.Library;
         long keys = isFunction ? arguments.Integer(2, min: long.MinValue, "ERR Bad number of keys provided") : arguments.Integer(2);
         if (keys > arguments.Count - FirstKey - (isFunction ? 1 : 0))
             throw new CommandException("ERR Number of keys can't be greater than number of args");
         if (keys < 0)
             throw new CommandException("ERR Number of keys can't be negative");
         if (!context.Prefetch(arguments.From(FirstKey), (int)keys))
-            _engine.Value.Run(context, arguments[1], arguments.From(FirstKey), (int)keys, canWrite, isFunction);
+            _engine.Value.Run(context, arguments[1], arguments.From(FirstKey), (int)keys, canWrite, form);
     }
 }

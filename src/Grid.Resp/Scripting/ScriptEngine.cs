@@ -9,6 +9,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Resp.Scripting;
 
+/// <summary>How a command carries its code.</summary>
+internal enum ScriptForm
+{
+    Text,
+
+    /// <summary>A <see cref="ScriptFetches.WriteReference">reference</see> to a script.</summary>
+    Reference,
+
+    /// <summary>The text of a library. The command's last argument names the function to call.</summary>
+    Library,
+}
+
 /// <summary>Runs scripts, each in the sandbox of the calling thread.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IRespSettings> options, ScriptTopics? topics, IScriptPort? port)
@@ -20,6 +32,9 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
 
     private readonly ScriptCache _scripts = new();
 
+    private ScriptFetches Fetches =>
+        field ?? Interlocked.CompareExchange(ref field, new ScriptFetches(_scripts, port, time), null) ?? field;
+
     /// <inheritdoc cref="ScriptCommands.CheckSyntax"/>
     public void CheckSyntax(ReadOnlySpan<byte> source) => _scripts.Get(source);
 
@@ -29,15 +44,16 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     /// <param name="arguments">The keys, followed by the other arguments.</param>
     /// <param name="keys">The number of keys.</param>
     /// <param name="canWrite">Whether the script may call commands that write.</param>
-    /// <param name="isFunction">Whether the script is a library, and the last argument names the function to call.</param>
+    /// <param name="form">The meaning of <paramref name="source"/>.</param>
     /// <exception cref="CommandException">The script failed.</exception>
-    public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite, bool isFunction)
+    public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite, ScriptForm form)
     {
+        bool isFunction = form == ScriptForm.Library;
         using ScriptCall call = new(context, topics, options, logger) { Port = port };
         Sandbox sandbox = Begin(call);
         try
         {
-            CompiledScript script = _scripts.Get(source, isFunction);
+            CompiledScript script = form == ScriptForm.Reference ? Fetches.Get(context, source) : _scripts.Get(source, isFunction);
             int count = isFunction ? arguments.Count - 1 : arguments.Count;
             (LuaTable keyTable, LuaTable others) = (ToTable(arguments, 0, keys), ToTable(arguments, keys, count - keys));
             call.CanWrite = canWrite && !script.IsReadOnly;
@@ -121,33 +137,19 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     {
         // A batch or transaction can consist of many short scripts.
         call.Context.YieldIfNeeded();
-        Sandbox sandbox = _sandbox ??= CreateSandbox();
+        Sandbox sandbox = _sandbox ??= new Sandbox(StandardLibraries.Environment);
         sandbox.Begin(call, options(), time);
         call.Context.BeginUserCode();
         return sandbox;
     }
 
-    private static Sandbox CreateSandbox()
-    {
-        Sandbox sandbox = new();
-        BaseLibrary.AddTo(sandbox);
-        CoroutineLibrary.AddTo(sandbox);
-        StringLibrary.AddTo(sandbox);
-        TableLibrary.AddTo(sandbox);
-        MathLibrary.AddTo(sandbox);
-        BitLibrary.AddTo(sandbox);
-        JsonLibrary.AddTo(sandbox);
-        MessagePackLibrary.AddTo(sandbox);
-        StructLibrary.AddTo(sandbox);
-        RedisLibrary.AddTo(sandbox);
-        return sandbox;
-    }
-
     private static LuaTable ToTable(CommandArguments arguments, int start, int count)
     {
+        ScriptBudget budget = Sandbox.Current.Budget;
         LuaTable table = new(count);
+        Span<LuaValue> elements = table.Elements;
         for (int i = 0; i < count; i++)
-            table[i + 1] = LuaValues.FromBytes(arguments[start + i]);
+            elements[i] = LuaValues.FromBytes(arguments[start + i], budget);
         return table;
     }
 }

@@ -4,6 +4,7 @@ using Grid.Formats.Binary;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
+using Grid.Resp.Scripting;
 
 namespace Grid.Resp.Sessions;
 
@@ -17,11 +18,12 @@ internal sealed record ScriptLine(string Keyspace, UInt128 Hash, ulong Principal
     /// <summary>A larger call is not worth grouping, and a group must fit in a command.</summary>
     private const int MaxCallBytes = 1 << 20;
 
-    /// <summary>Returns the line of a command, or null unless it is an EVAL that declares keys of several shards.</summary>
+    /// <summary>Returns the line of a command, or null unless it is a script that declares keys of several shards.</summary>
     public static ScriptLine? Of(ShardCall call, CommandArguments arguments, ReadOnlySpan<int> keys)
     {
         RespServer server = call.Session.Server;
-        if (!call.IsBarrier || call.HasTrackedScript || !arguments.Is(0, "EVAL"u8) || server.FormatLevel < FormatLevels.Extended)
+        bool isScript = arguments.Is(0, "EVAL"u8) || Ascii.Equals(arguments[0], ScriptCommands.ByHash);
+        if (!call.IsBarrier || call.HasTrackedScript || !isScript || server.FormatLevel < FormatLevels.Extended)
             return null;
         bool spansShards = false;
         for (int i = 1; i < keys.Length && !spansShards; i++)

@@ -64,6 +64,18 @@ internal sealed class RespCluster(
         return Refresh();
     }
 
+    public bool AllSilosSupport(int formatLevel)
+    {
+        IReadOnlyList<string> alive = membership.Current.Alive;
+        for (int i = 0; i < alive.Count; i++)
+        {
+            if (alive[i] != membership.Local && !facts.Supports(alive[i], formatLevel))
+                return false;
+        }
+
+        return true;
+    }
+
     public SiloUsage GetUsage()
     {
         string[] databases = settings.Current.RespKeyspaces;
@@ -86,6 +98,9 @@ internal sealed class RespCluster(
         (string Silo, byte[]? Reply)?[] replies = await Task.WhenAll(Others.Select(silo => AskAsync(silo, request, timeout))).ConfigureAwait(false);
         return [.. replies.OfType<(string, byte[]?)>()];
     }
+
+    public async Task<byte[]?> AskOneAsync(string silo, byte[] request, TimeSpan timeout) =>
+        Others.Contains(silo) ? (await AskAsync(silo, request, timeout).ConfigureAwait(false))?.Reply : null;
 
     /// <returns>Null if the silo has no port or has left.</returns>
     private async Task<(string Silo, byte[]? Reply)?> AskAsync(string silo, byte[] request, TimeSpan timeout)

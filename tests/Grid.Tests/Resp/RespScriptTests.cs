@@ -30,6 +30,23 @@ public sealed class RespScriptTests : IDisposable
         Assert.Equal((command, neededLevel), (Encoding.Latin1.GetString(_rig.LastSent.Command), _rig.LastSent.FormatLevel));
     }
 
+    /// <summary>The commands are golden: primaries of other versions read them.</summary>
+    [Theory]
+    [InlineData("EVALSHA", "\fGRID.EVALSHA", "\u0004EVAL")]
+    [InlineData("EVALSHA_RO", "\u000fGRID.EVALSHA_RO", "\aEVAL_RO")]
+    public void A_long_script_travels_by_hash_once_all_silos_support_that(string command, string byHash, string byText)
+    {
+        string script = "return 1".PadRight(512);
+        string sha = _rig.Server.Scripts.Load(Encoding.ASCII.GetBytes(script));
+        Assert.Equal(":1", _client.Call($"{command} {sha} 1 a b"));
+        Assert.Equal($"{byText}\u0080\u0004{script}\u00011\u0001a\u0001b", Encoding.Latin1.GetString(_rig.LastSent.Command));
+
+        _rig.Node.SupportedFormatLevel = FormatLevels.Fourth;
+        _client.Send($"{command} {sha.ToUpperInvariant()} 1 a b");
+        Assert.Equal($"{byHash}*{sha}s0\u00011\u0001a\u0001b", Encoding.Latin1.GetString(_rig.LastSent.Command));
+        Assert.Equal(0, _rig.LastSent.FormatLevel);
+    }
+
     [Theory]
     [InlineData("return {true, false}", "*2 :1 $-1", "*2 :1 _")]
     [InlineData("redis.setresp(3) return {true, false}", "*2 :1 :0", "*2 #t #f")]

@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 
@@ -24,13 +25,22 @@ internal sealed class RigNode : IRespCluster
 
     public bool HasSuspendedSilos { get; set; }
 
+    public int SupportedFormatLevel { get; set; } = FormatLevels.Extended;
+
     public SiloUsage Usage { get; set; }
 
     public Topology Topology => new([.. _nodes.Select(static node => node.Description)], Description);
 
     private RespNode Description => new($"s{_index}", $"h{_index}", 6379, 7000, 26379, IsLeaving);
 
+    public bool AllSilosSupport(int formatLevel) => _nodes.TrueForAll(node => node.SupportedFormatLevel >= formatLevel);
+
     public SiloUsage GetUsage() => Usage;
+
+    public async Task<byte[]?> AskOneAsync(string silo, byte[] request, TimeSpan timeout) =>
+        _nodes.Find(node => node.Description.Silo == silo) is { IsSilent: false } asked
+            ? await PeerRequests.ServeAsync(asked._rig.Server, request)
+            : null;
 
     public Task<(string Silo, byte[]? Reply)[]> AskOthersAsync(byte[] request, TimeSpan timeout) => Task.WhenAll(_nodes
         .Where(node => node != this)

@@ -36,6 +36,7 @@ internal sealed class FunctionBuilder(Lexer lexer, FunctionBuilder? parent)
     private readonly List<int> _captures = [];
     private readonly Dictionary<(FunctionBuilder Owner, int Register), int> _upvalues = [];
     private readonly Dictionary<(int, int), string> _operandNames = [];
+    private readonly HashSet<int> _assigned = [];
     private int _registers;
 
     public int Parameters { get; set; }
@@ -89,8 +90,25 @@ internal sealed class FunctionBuilder(Lexer lexer, FunctionBuilder? parent)
 
     public Expression Constant(LuaValue value)
     {
+        // The names in the libraries are literals, and a table finds an identical key without comparing its text.
+        if (value.AsString is { } text)
+            value = string.IsInterned(text) ?? text;
         _constants.Add(value.WithHash());
         return new Expression(ExpressionKind.Operand, ~(_constants.Count - 1));
+    }
+
+    public LuaValue ConstantAt(int operand) => _constants[~operand];
+
+    public Prototype FunctionAt(int index) => _functions[index];
+
+    /// <summary>Returns whether any function assigns to the latest local that was declared in a register.</summary>
+    public bool IsAssigned(int register) => _assigned.Contains(register);
+
+    /// <summary>Takes the register after the last local for a new one.</summary>
+    public int AddLocal()
+    {
+        _assigned.Remove(Locals);
+        return Locals++;
     }
 
     public LuaValue? ValueOf(Expression expression) =>
@@ -181,6 +199,8 @@ internal sealed class FunctionBuilder(Lexer lexer, FunctionBuilder? parent)
     /// <param name="isCounter">Whether to emit <see cref="Operation.NoteCounter"/>.</param>
     public void Assign(Expression target, Expression value, int? line = null, bool isCounter = false)
     {
+        if (target.Kind is ExpressionKind.Local or ExpressionKind.Upvalue)
+            NoteAssigned(target.Kind == ExpressionKind.Local ? target.Index : ~target.Index);
         if (target.Kind == ExpressionKind.Local)
         {
             MoveTo(target.Index, Evaluate(value));
@@ -219,11 +239,21 @@ internal sealed class FunctionBuilder(Lexer lexer, FunctionBuilder? parent)
         };
     }
 
-    private void MoveTo(int register, Expression value)
+    /// <summary>Puts an evaluated expression into a register.</summary>
+    public void MoveTo(int register, Expression value)
     {
         if (value.Kind == ExpressionKind.Pending)
             _code[value.Index] = _code[value.Index] with { A = register };
         else if (value.Index != register)
             Emit(new(Operation.Move, register, value.Index));
+    }
+
+    /// <param name="variable">A register, or the complement of the index of an upvalue.</param>
+    private void NoteAssigned(int variable)
+    {
+        if (variable >= 0)
+            _assigned.Add(variable);
+        else
+            parent!.NoteAssigned(_captures[~variable]);
     }
 }

@@ -15,6 +15,9 @@ internal sealed class Scopes(Lexer lexer)
 
     public FunctionBuilder Function { get; set; } = new(lexer, parent: null) { HasVarargs = true };
 
+    /// <summary>Whether the current statement is in no block and no function.</summary>
+    public bool IsOutermost => _depth == 1;
+
     /// <summary>Limits the parser's recursion.</summary>
     public void Descend()
     {
@@ -29,7 +32,7 @@ internal sealed class Scopes(Lexer lexer)
     {
         if (Function.Locals == MaxLocals)
             throw lexer.Error($"function has more than {MaxLocals} local variables");
-        _declared.Push(_visible[name] = new Local(name, Function, Function.Locals++, _visible.GetValueOrDefault(name)));
+        _declared.Push(_visible[name] = new Local(name, Function, Function.AddLocal(), _visible.GetValueOrDefault(name)));
     }
 
     /// <summary>Ends the scope of the function's locals from a register on.</summary>

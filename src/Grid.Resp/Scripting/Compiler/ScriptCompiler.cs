@@ -19,12 +19,14 @@ internal sealed class ScriptCompiler
     private readonly Lexer _lexer;
     private readonly Scopes _scopes;
     private readonly ExpressionParser _expressions;
+    private readonly ConstantLocals? _constants;
 
-    private ScriptCompiler(string source, string chunkName)
+    private ScriptCompiler(string source, string chunkName, LuaTable? libraries)
     {
         _lexer = new Lexer(source, chunkName);
         _scopes = new Scopes(_lexer);
         _expressions = new ExpressionParser(_lexer, _scopes, keyword => Function(keyword, isMethod: false));
+        _constants = libraries is null ? null : new ConstantLocals(Code, libraries);
     }
 
     private FunctionBuilder Code => _scopes.Function;
@@ -32,15 +34,20 @@ internal sealed class ScriptCompiler
     private bool IsAtEndOfBlock => _lexer.Current.Kind is "end" or "else" or "elseif" or "until" or Token.EndOfSource;
 
     /// <summary>Returns code that any sandbox can run, or null and the error.</summary>
-    public static Prototype? TryCompile(string source, string chunkName, out string error)
+    /// <param name="source">The source.</param>
+    /// <param name="chunkName">Its name in error messages.</param>
+    /// <param name="error">The error.</param>
+    /// <param name="libraries">For code that is called once per run, the globals from which <see cref="ConstantLocals"/> can read.</param>
+    public static Prototype? TryCompile(string source, string chunkName, out string error, LuaTable? libraries = null)
     {
         error = "";
-        ScriptCompiler compiler = new(source, chunkName);
+        ScriptCompiler compiler = new(source, chunkName, libraries);
         try
         {
             compiler._lexer.Advance();
             compiler.Statements();
             compiler._lexer.Expect(Token.EndOfSource);
+            compiler._constants?.Fold();
             return compiler.Code.Build();
         }
         catch (FormatException invalid)
@@ -86,7 +93,10 @@ internal sealed class ScriptCompiler
                 NamedFunction(keyword);
                 break;
             case "local":
+                int register = Code.Locals, first = Code.Next;
                 Local();
+                if (_scopes.IsOutermost && Code.Locals == register + 1 && Code.Next > first && Code[Code.Next - 1].A == register)
+                    _constants?.OnDeclared(register, first);
                 break;
             case "return":
                 Return();
@@ -244,9 +254,9 @@ internal sealed class ScriptCompiler
         if (_lexer.Current.Kind == "function")
         {
             Token keyword = _lexer.Advance();
-            Expression variable = new(ExpressionKind.Local, Code.Reserve());
+            int register = Code.Reserve();
             _scopes.Declare(_lexer.Expect(Token.Name).Value.AsString!);
-            Code.Assign(variable, Function(keyword, isMethod: false));
+            Code.MoveTo(register, Function(keyword, isMethod: false));
             return;
         }
 

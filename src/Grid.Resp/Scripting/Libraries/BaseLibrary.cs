@@ -16,7 +16,7 @@ internal static class BaseLibrary
     private static readonly NativeFunction NextElement = new("ipairs", static a =>
         a.Integer(1) + 1 is var index && a.Table(0)[index] is { IsNil: false } element ? a.Return(index, element) : a.Return());
 
-    public static void AddTo(Sandbox sandbox)
+    public static void AddTo(LuaEnvironment environment)
     {
         Dictionary<string, LibraryFunction> functions = new()
         {
@@ -42,10 +42,10 @@ internal static class BaseLibrary
             ["xpcall"] = HandledCall,
         };
         foreach ((string name, LibraryFunction function) in functions)
-            sandbox.Globals[name] = new NativeFunction(name, function);
-        sandbox.Globals["next"] = NextPair;
-        sandbox.Globals["_VERSION"] = "Lua 5.1";
-        sandbox.AddLibrary("os", new() { ["clock"] = Clock });
+            environment.Globals[name] = new NativeFunction(name, function);
+        environment.Globals["next"] = NextPair;
+        environment.Globals["_VERSION"] = "Lua 5.1";
+        environment.AddLibrary("os", new() { ["clock"] = Clock });
     }
 
     private static int Next(LuaArguments a)

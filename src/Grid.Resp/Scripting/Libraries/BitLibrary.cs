@@ -9,7 +9,7 @@ internal static class BitLibrary
 {
     private const int MaxHexDigits = 8;
 
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("bit", new()
+    public static void AddTo(LuaEnvironment environment) => environment.AddLibrary("bit", new()
     {
         ["arshift"] = static a => a.Return(Bits(a, 0) >> Bits(a, 1)),
         ["band"] = Fold(static (x, y) => x & y),

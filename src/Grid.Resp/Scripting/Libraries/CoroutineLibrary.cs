@@ -10,7 +10,7 @@ internal static class CoroutineLibrary
 
     private static Interpreter Interpreter => Sandbox.Current.Interpreter;
 
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("coroutine", new()
+    public static void AddTo(LuaEnvironment environment) => environment.AddLibrary("coroutine", new()
     {
         ["create"] = static a => a.Return(Create(a)),
         ["resume"] = Resume,

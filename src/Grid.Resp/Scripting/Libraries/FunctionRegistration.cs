@@ -11,7 +11,7 @@ internal static class FunctionRegistration
     public static Dictionary<string, RegisteredFunction> Load(Sandbox sandbox, Prototype library)
     {
         Dictionary<string, RegisteredFunction> functions = sandbox.Run.Registering = new(StringComparer.OrdinalIgnoreCase);
-        sandbox.Interpreter.Globals = sandbox.RegistrationGlobals;
+        sandbox.Interpreter.Globals = sandbox.Environment.RegistrationGlobals;
         sandbox.Budget.StartRegistration();
         sandbox.Interpreter.Call(new Closure(library, []));
         sandbox.Budget.EndRegistration();

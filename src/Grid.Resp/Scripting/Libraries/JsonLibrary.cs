@@ -14,7 +14,7 @@ internal static class JsonLibrary
 
     private static JsonSettings Settings => Sandbox.Current.Run.Json;
 
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("cjson", Functions())["null"] = Null;
+    public static void AddTo(LuaEnvironment environment) => environment.AddLibrary("cjson", Functions())["null"] = Null;
 
     private static Dictionary<string, LibraryFunction> Functions() => new()
     {

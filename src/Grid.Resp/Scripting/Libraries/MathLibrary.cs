@@ -7,9 +7,9 @@ internal static class MathLibrary
 {
     private const double RadiansPerDegree = Math.PI / 180;
 
-    public static void AddTo(Sandbox sandbox)
+    public static void AddTo(LuaEnvironment environment)
     {
-        LuaTable math = sandbox.AddLibrary("math", new()
+        LuaTable math = environment.AddLibrary("math", new()
         {
             ["abs"] = Unary(Math.Abs),
             ["acos"] = Unary(Math.Acos),

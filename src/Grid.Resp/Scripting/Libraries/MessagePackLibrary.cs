@@ -10,7 +10,7 @@ internal static class MessagePackLibrary
     private const int MaxPackedDepth = 16;
     private const int MaxUnpackedDepth = 1000;
 
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("cmsgpack", new()
+    public static void AddTo(LuaEnvironment environment) => environment.AddLibrary("cmsgpack", new()
     {
         ["pack"] = Pack,
         ["unpack"] = static a => a.Return([.. Unpack(a.String(0), offset: 0, limit: 0).Values]),

@@ -1,6 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using System.Text;
 using Grid.Commands.Transactions;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Resp.Scripting.Runtime;
 using Microsoft.Extensions.Logging;
@@ -21,9 +24,9 @@ internal static class RedisLibrary
     private static readonly (string Name, int Targets)[] ReplicationTargets =
         [("REPL_NONE", 0), ("REPL_AOF", 1), ("REPL_REPLICA", 2), ("REPL_SLAVE", 2), ("REPL_ALL", AllTargets)];
 
-    public static void AddTo(Sandbox sandbox)
+    public static void AddTo(LuaEnvironment environment)
     {
-        LuaTable redis = sandbox.AddLibrary("redis", new()
+        LuaTable redis = environment.AddLibrary("redis", new()
         {
             ["acl_check_cmd"] = CheckPermissions,
             ["call"] = static a => Call(a, out bool hasFailed) is var reply && hasFailed ? throw ScriptError.Of(reply) : a.Return(reply),
@@ -46,12 +49,12 @@ internal static class RedisLibrary
         });
         foreach ((string name, int targets) in ReplicationTargets)
             redis[name] = targets;
-        Publish(redis, sandbox.Globals);
+        Publish(redis, environment.Globals);
 
-        LuaTable registration = Sandbox.CreateStrictTable();
+        LuaTable registration = LuaEnvironment.CreateStrictTable();
         registration["log"] = redis["log"];
         registration["register_function"] = new NativeFunction("register_function", FunctionRegistration.Register);
-        Publish(registration, sandbox.RegistrationGlobals);
+        Publish(registration, environment.RegistrationGlobals);
     }
 
     /// <summary>Returns the text of an error table, or null for any other value.</summary>
@@ -83,35 +86,55 @@ internal static class RedisLibrary
         return Error(text.Contains(' ', StringComparison.Ordinal) ? text : $"ERR {text}");
     }
 
-    /// <summary>Writes the arguments to <see cref="ScriptCall.Command"/>, and returns an error text if they are invalid.</summary>
-    private static string? Encode(LuaArguments a, ScriptCall run)
+    /// <summary>Writes the arguments to <see cref="ScriptCall.Command"/> and their ranges, and returns an error text if they are invalid.</summary>
+    private static string? Encode(LuaArguments a, ScriptCall run, ScriptBudget budget)
     {
         if (a.Count == 0)
             return "ERR Please specify at least one argument for this call";
-        run.Command.Truncate(0);
-        CommandWriter command = new(run.Command);
-        for (int i = 0; i < a.Count; i++)
+        PooledBuffer command = run.Command;
+        command.Truncate(0);
+        run.Ranges.Clear();
+        foreach (ref readonly LuaValue argument in a.All)
         {
-            if (a[i] is { IsNumber: true, Number: >= -MaxInteger and <= MaxInteger and var number } && double.IsInteger(number))
-                command.Add((long)number);
-            else if (a[i].IsNumber)
-                command.Add(a[i].Number);
-            else if (a[i].Type == LuaType.String)
-                command.Add(LuaValues.ToBytes(a.String(i)));
+            int length;
+            if (argument.AsString is { } text)
+                length = EncodeString(command, text, budget);
+            else if (argument.IsNumber)
+                length = EncodeNumber(command, argument.Number);
             else
                 return "ERR Command arguments must be strings or integers";
+            run.Ranges.Add((command.Length - length, length));
         }
 
         return null;
+    }
+
+    /// <returns>The length of the argument.</returns>
+    private static int EncodeString(PooledBuffer command, string text, ScriptBudget budget)
+    {
+        budget.Allocate(text.Length);
+        command.WriteVarInt(text.Length);
+        command.Advance(Encoding.Latin1.GetBytes(text, command.GetSpan(text.Length)));
+        return text.Length;
+    }
+
+    /// <returns>The length of the argument.</returns>
+    private static int EncodeNumber(PooledBuffer command, double number)
+    {
+        Span<byte> digits = stackalloc byte[NumberText.MaxLength];
+        bool isInteger = number is >= -MaxInteger and <= MaxInteger && double.IsInteger(number);
+        ReadOnlySpan<byte> text = isInteger ? NumberText.Format((long)number, digits) : NumberText.Format(number, digits);
+        command.WriteBytes(text);
+        return text.Length;
     }
 
     private static int CheckPermissions(LuaArguments a)
     {
         ScriptCall run = Sandbox.Current.Run;
         Sandbox.Current.Budget.Spend(StepsPerCommand);
-        if (Encode(a, run) is { } invalid)
+        if (Encode(a, run, Sandbox.Current.Budget) is { } invalid)
             throw ScriptError.Of(Error(invalid));
-        bool? isPermitted = run.Port?.IsPermitted(run, CommandArguments.Parse(run.Command.Span, run.Ranges));
+        bool? isPermitted = run.Port?.IsPermitted(run, run.Arguments);
         return a.Return(isPermitted ?? throw Raise("Invalid command passed to server.acl_check_cmd()"));
     }
 
@@ -127,20 +150,24 @@ internal static class RedisLibrary
 
     private static LuaValue Call(LuaArguments a, out bool hasFailed)
     {
-        (ScriptCall run, ScriptBudget budget) = (Sandbox.Current.Run, Sandbox.Current.Budget);
+        Sandbox sandbox = Sandbox.Current;
+        ScriptCall run = sandbox.Run;
+        ScriptBudget budget = sandbox.Budget;
         hasFailed = true;
-        if (Encode(a, run) is { } invalid)
+        if (Encode(a, run, budget) is { } invalid)
             return Error(invalid);
         run.Reply.Truncate(0);
         RespWriter reply = new(run.Reply, run.IsResp3);
         Transaction transaction = run.Context.Transaction;
         (long steps, long written) = (transaction.RemainingSteps, transaction.WrittenBytes);
-        if (ScriptedCommands.Run(run, run.Command.Span, reply) is { } rejection)
+        if (ScriptedCommands.Run(run, reply) is { } rejection)
             return Error(rejection);
         budget.Spend(StepsPerCommand + (steps - transaction.RemainingSteps) + (transaction.WrittenBytes - written));
         hasFailed = run.Reply.Span[0] == (byte)RespType.Error;
+        if (a.AreResultsIgnored && !hasFailed)
+            return LuaValue.Nil;
         RespReader reader = new(run.Reply.Span);
-        return ScriptReplies.Read(ref reader, run.IsResp3);
+        return ScriptReplies.Read(ref reader, run.IsResp3, budget);
     }
 
     private static int Log(LuaArguments a)

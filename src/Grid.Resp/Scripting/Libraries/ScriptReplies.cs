@@ -9,20 +9,21 @@ namespace Grid.Resp.Scripting.Libraries;
 internal static class ScriptReplies
 {
     private const int MaxDepth = 128;
+    private const int MaxShortString = 256;
     private const int VerbatimFormatLength = 3;
 
     /// <summary>Returns a table with one field, which is how Lua holds the RESP types that it lacks.</summary>
     public static LuaTable Wrap(string field, LuaValue value) => new(fields: 1) { [field] = value };
 
     /// <summary>Reads the reply of a command.</summary>
-    public static LuaValue Read(ref RespReader reader, bool isResp3)
+    public static LuaValue Read(ref RespReader reader, bool isResp3, ScriptBudget budget)
     {
-        Sandbox.Current.Budget.Spend(8);
+        budget.Spend(8);
         RespValue value = reader.Read();
         switch (value.Type)
         {
             case RespType.Bulk:
-                return LuaValues.FromBytes(value.Text);
+                return LuaValues.FromBytes(value.Text, budget);
             case RespType.Integer:
                 return value.Number;
             case RespType.Null:
@@ -40,12 +41,12 @@ internal static class ScriptReplies
             case RespType.Map or RespType.Set:
                 LuaTable entries = new();
                 for (int i = 0; i < value.Number; i++)
-                    entries[Read(ref reader, isResp3)] = value.Type == RespType.Map ? Read(ref reader, isResp3) : true;
+                    entries[Read(ref reader, isResp3, budget)] = value.Type == RespType.Map ? Read(ref reader, isResp3, budget) : true;
                 return Wrap(value.Type == RespType.Map ? "map" : "set", entries);
             default:
                 LuaTable elements = new((int)value.Number);
-                for (int i = 1; i <= value.Number; i++)
-                    elements[i] = Read(ref reader, isResp3);
+                foreach (ref LuaValue element in elements.Elements)
+                    element = Read(ref reader, isResp3, budget);
                 return elements;
         }
     }
@@ -61,7 +62,7 @@ internal static class ScriptReplies
         switch (value.Type)
         {
             case LuaType.String:
-                reply.Bulk(LuaValues.ToBytes(value.AsString!));
+                WriteString(reply, value.AsString!);
                 break;
             case LuaType.Number:
                 reply.Integer((long)value.Number);
@@ -82,6 +83,12 @@ internal static class ScriptReplies
                 reply.Null();
                 break;
         }
+    }
+
+    private static void WriteString(RespWriter reply, string text)
+    {
+        Span<byte> bytes = stackalloc byte[MaxShortString];
+        reply.Bulk(text.Length <= bytes.Length ? bytes[..Encoding.Latin1.GetBytes(text, bytes)] : LuaValues.ToBytes(text));
     }
 
     private static void WriteTable(RespWriter reply, LuaTable table, bool isResp3, int depth)

@@ -15,11 +15,12 @@ internal static class ScriptedCommands
     private const string NotAllowed = "ERR This command is not allowed from script";
     private const string WrongArity = "ERR Wrong number of args calling command from script";
 
-    /// <summary>Runs a command and writes its reply, which can be an error.</summary>
+    /// <summary>Runs <see cref="ScriptCall.Command"/> and writes its reply, which can be an error.</summary>
     /// <returns>The error if the script may not call the command, and otherwise null.</returns>
-    public static string? Run(ScriptCall run, ReadOnlySpan<byte> command, RespWriter reply)
+    public static string? Run(ScriptCall run, RespWriter reply)
     {
-        CommandArguments arguments = CommandArguments.Parse(command, run.Ranges);
+        ReadOnlySpan<byte> command = run.Command.Span;
+        CommandArguments arguments = run.Arguments;
         if (CommandTable.Standard.Find(arguments[0]) is not { } spec)
         {
             if (DatabaseCalls.Find(arguments[0]) is { } whole)

@@ -8,9 +8,9 @@ internal static class StringLibrary
 {
     private static readonly SearchValues<char> Special = SearchValues.Create("^$*+?.([%-");
 
-    public static void AddTo(Sandbox sandbox)
+    public static void AddTo(LuaEnvironment environment)
     {
-        LuaTable library = sandbox.AddLibrary("string", new()
+        LuaTable library = environment.AddLibrary("string", new()
         {
             ["byte"] = Bytes,
             ["char"] = Characters,
@@ -27,7 +27,7 @@ internal static class StringLibrary
             ["sub"] = Substring,
             ["upper"] = Map(static (text, i) => char.IsAsciiLetterLower(text[i]) ? (char)(text[i] ^ 0x20) : text[i]),
         });
-        sandbox.StringMetatable["__index"] = library;
+        environment.StringMetatable["__index"] = library;
     }
 
     /// <summary>Returns the characters between two positions that count from 1, or from the end if they are negative.</summary>

@@ -8,7 +8,8 @@ internal static class StructLibrary
 {
     private const int MaxIntegerSize = 8;
 
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("struct", new() { ["pack"] = Pack, ["size"] = Size, ["unpack"] = Unpack });
+    public static void AddTo(LuaEnvironment environment) =>
+        environment.AddLibrary("struct", new() { ["pack"] = Pack, ["size"] = Size, ["unpack"] = Unpack });
 
     private static int Pack(LuaArguments a)
     {

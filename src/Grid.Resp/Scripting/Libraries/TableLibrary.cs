@@ -5,7 +5,7 @@ namespace Grid.Resp.Scripting.Libraries;
 /// <summary>The <c>table</c> library of Lua 5.1.</summary>
 internal static class TableLibrary
 {
-    public static void AddTo(Sandbox sandbox) => sandbox.AddLibrary("table", new()
+    public static void AddTo(LuaEnvironment environment) => environment.AddLibrary("table", new()
     {
         ["concat"] = Concat,
         ["foreach"] = static a => ForEach(a, a.Table(0).Pairs()),

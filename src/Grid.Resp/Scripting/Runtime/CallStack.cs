@@ -35,11 +35,11 @@ internal sealed class CallStack
     private const int MaxRetainedValues = 4096;
     private const int MaxRetainedFrames = 256;
 
-    /// <summary>The first frame stands for the host.</summary>
-    private readonly List<Frame> _frames = [new()];
-
     /// <summary>The captured variables that are still on the stack, in its order.</summary>
     private readonly List<Upvalue> _open = [];
+
+    /// <summary>The first frame stands for the host. Those above the deepest call so far are null.</summary>
+    private Frame[] _frames = [new()];
     private int _used;
 
     /// <summary>Any call can replace this array with a larger one.</summary>
@@ -52,9 +52,8 @@ internal sealed class CallStack
     /// <summary>The line that the innermost Lua function is running, or 0.</summary>
     public int Line => InnermostLuaFrame?.Line ?? 0;
 
-    private Frame? InnermostLuaFrame => _frames.FindLastIndex(Depth, static frame => frame.Closure is not null) is >= 0 and int index
-        ? _frames[index]
-        : null;
+    private Frame? InnermostLuaFrame =>
+        Array.FindLastIndex(_frames, Depth, static frame => frame.Closure is not null) is >= 0 and int index ? _frames[index] : null;
 
     /// <summary>Makes the positions below <paramref name="end"/> usable.</summary>
     public void Reserve(int end)
@@ -76,9 +75,10 @@ internal sealed class CallStack
         if (Depth == MaxFrames)
             throw Overflow();
         Reserve(end);
-        if (++Depth == _frames.Count)
-            _frames.Add(new Frame());
-        Frame frame = _frames[Depth];
+        if (Depth + 1 == _frames.Length)
+            Array.Resize(ref _frames, 2 * _frames.Length);
+        Frame frame = _frames[Depth + 1] ??= new Frame();
+        Depth++;
         (frame.Closure, frame.Slot, frame.Base, frame.End, frame.Current, frame.TailCalls) = (closure, slot, first, end, 0, 0);
         return frame;
     }
@@ -102,8 +102,8 @@ internal sealed class CallStack
         else
             Array.Clear(Values, 0, _used);
         _used = 0;
-        if (_frames.Count > MaxRetainedFrames)
-            _frames.RemoveRange(MaxRetainedFrames, _frames.Count - MaxRetainedFrames);
+        if (_frames.Length > MaxRetainedFrames)
+            Array.Resize(ref _frames, MaxRetainedFrames);
     }
 
     /// <summary>Returns the upvalue that all closures share for a variable of the running function.</summary>

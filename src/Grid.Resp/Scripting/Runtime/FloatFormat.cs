@@ -8,6 +8,9 @@ internal static class FloatFormat
     /// <summary>Enough further digits to tell an exact half from a number that is close to it.</summary>
     private const int GuardDigits = 30;
 
+    /// <summary>A decimal number with this many digits is unchanged by the conversion to a double and back.</summary>
+    private const int MaxExactDigits = 15;
+
     /// <summary><c>%f</c></summary>
     public static string Fixed(double number, int precision) => double.IsFinite(number) ? Round(number, 'F', precision).Digits : NotFinite(number);
 
@@ -28,10 +31,20 @@ internal static class FloatFormat
             return NotFinite(number);
         if (!keepsZeros && precision >= 14 && double.IsInteger(number) && Math.Abs(number) is >= 1 and < 1e14)
             return ((long)number).ToString(CultureInfo.InvariantCulture);
+        if (!keepsZeros && precision <= MaxExactDigits && TryShortest(number, precision) is { } shortest)
+            return shortest;
         (string digits, int exponent) = Round(number, 'E', precision - 1);
         return exponent < -4 || exponent >= precision ? WithExponent(Trim(digits), exponent) : Trim(Fixed(number, precision - 1 - exponent));
 
         string Trim(string digits) => !keepsZeros && digits.Contains('.', StringComparison.Ordinal) ? digits.TrimEnd('0').TrimEnd('.') : digits;
+    }
+
+    /// <summary>Returns the shortest text that identifies a number, if <c>%g</c> would neither round it nor use an exponent.</summary>
+    private static string? TryShortest(double number, int precision)
+    {
+        string text = number.ToString(CultureInfo.InvariantCulture);
+        bool isPlain = (number == 0 || Math.Abs(number) >= 1e-4) && !text.Contains('E', StringComparison.Ordinal);
+        return isPlain && text.Length <= precision ? text : null;
     }
 
     private static string NotFinite(double number) => double.IsNaN(number) ? "nan" : number > 0 ? "inf" : "-inf";

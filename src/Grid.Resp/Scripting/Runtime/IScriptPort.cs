@@ -1,3 +1,4 @@
+using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 
 namespace Grid.Resp.Scripting.Runtime;
@@ -11,4 +12,11 @@ internal interface IScriptPort
 
     /// <summary>Returns whether the script's user has the permissions for a command, or null if the command is unknown.</summary>
     bool? IsPermitted(ScriptCall call, CommandArguments arguments);
+
+    /// <summary>Returns the text of a script that this silo's port has loaded, or null.</summary>
+    byte[]? FindScript(string sha);
+
+    /// <summary>Returns the text of a script from the port of a silo, or null if that silo does not respond.</summary>
+    /// <exception cref="CommandException">That port no longer has the script.</exception>
+    Task<byte[]?> FetchScriptAsync(string silo, string sha);
 }

@@ -14,10 +14,12 @@ internal sealed partial class Interpreter
     public bool TryResume(Coroutine coroutine, ReadOnlySpan<LuaValue> arguments, out ReadOnlySpan<LuaValue> values)
     {
         Coroutine? resumer = Running;
+        CallStack resumerStack = Stack;
         int nesting = _nesting;
         resumer?.Status = CoroutineStatus.Normal;
         coroutine.Status = CoroutineStatus.Running;
         Running = coroutine;
+        Stack = coroutine.Stack;
         try
         {
             int count = Resume(coroutine, arguments);
@@ -35,6 +37,7 @@ internal sealed partial class Interpreter
         {
             resumer?.Status = CoroutineStatus.Running;
             Running = resumer;
+            Stack = resumerStack;
             _nesting = nesting;
         }
 

@@ -13,11 +13,10 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
     private const int Entered = -1;
     private const int Yielded = -2;
 
-    private readonly CallStack _mainStack = new();
     private int _nesting;
 
     /// <summary>The stack of the running coroutine, or else that of the script.</summary>
-    public CallStack Stack => Running?.Stack ?? _mainStack;
+    public CallStack Stack { get; private set; } = new();
 
     /// <summary>The global variables of all running code.</summary>
     public LuaTable Globals { get; set; } = globals;
@@ -77,20 +76,22 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
     }
 
     /// <summary>Pushes the frame of a Lua function, or runs a library function and returns the number of its results.</summary>
-    private int Enter(int slot, int arguments)
+    private int Enter(int slot, int arguments, bool ignoresResults = false)
     {
-        if (Stack.Values[slot].Reference is Closure closure)
+        CallStack stack = Stack;
+        object? function = stack.Values[slot].Reference;
+        if (function is Closure closure)
         {
             Enter(closure, slot, arguments);
             return Entered;
         }
 
-        if (Stack.Values[slot].Reference is not NativeFunction native)
+        if (function is not NativeFunction native)
             return Enter(slot, InsertCallMetamethod(slot, arguments));
         budget.Spend(4 + arguments);
-        Stack.Push(closure: null, slot, slot + 1, slot + 1 + arguments);
-        int results = native.Body(new LuaArguments(Stack, slot + 1, arguments, native.Name));
-        Stack.Pop();
+        stack.Push(closure: null, slot, slot + 1, slot + 1 + arguments);
+        int results = native.Body(new LuaArguments(stack, slot + 1, arguments, native.Name) { AreResultsIgnored = ignoresResults });
+        stack.Pop();
         return results;
     }
 
@@ -101,10 +102,11 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
         int named = Math.Min(arguments, function.Parameters), first = slot + 1 + (function.HasVarargs ? arguments : 0);
         Stack.Push(closure, slot, first, first + function.Registers).Varargs = arguments - named;
         Span<LuaValue> values = Stack.Values;
-        values.Slice(first + named, function.Parameters - named).Clear();
+        if (named < function.Parameters)
+            values.Slice(first + named, function.Parameters - named).Clear();
         if (!function.HasVarargs)
             return;
-        values.Slice(slot + 1, named).CopyTo(values[first..]);
+        LuaValues.Copy(values.Slice(slot + 1, named), values[first..]);
         values[first + function.Parameters] = function.UsesArgTable ? ArgTable(values[(slot + 1 + named)..first]) : LuaValue.Nil;
     }
 
@@ -260,7 +262,9 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
                     goto Received;
                 case Operation.Call or Operation.TailCall:
                     count = b == Instruction.All ? resultsEnd - a - 1 : b;
-                    count = instruction.Operation == Operation.Call ? Enter(frame.Base + a, count) : Replace(frame, frame.Base + a, count);
+                    count = instruction.Operation == Operation.Call
+                        ? Enter(frame.Base + a, count, ignoresResults: c == 0)
+                        : Replace(frame, frame.Base + a, count);
                     if (count >= 0)
                         goto Received;
                     if (count == Yielded)
@@ -273,7 +277,7 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
                     count = b == Instruction.All ? resultsEnd - a : b;
                     budget.Spend(count);
                     stack.Close(frame.Base);
-                    registers.Slice(a, count).CopyTo(stack.Values.AsSpan(frame.Slot));
+                    LuaValues.Copy(registers.Slice(a, count), stack.Values.AsSpan(frame.Slot));
                     stack.Pop();
                     if (stack.Depth < depth)
                         return count;
@@ -316,7 +320,7 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
             return Enter(slot, arguments);
         (int target, long replaced) = (frame.Slot, frame.TailCalls + 1);
         Stack.Close(frame.Base);
-        Array.Copy(Stack.Values, slot, Stack.Values, target, arguments + 1);
+        LuaValues.Copy(Stack.Values.AsSpan(slot, arguments + 1), Stack.Values.AsSpan(target));
         Stack.Pop();
         Enter(closure, target, arguments);
         Stack.Top.TailCalls = replaced;
@@ -349,7 +353,7 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
     private bool Iterate(int slot, int variables)
     {
         int first = slot + 3;
-        Stack.Values.AsSpan(slot, 3).CopyTo(Stack.Values.AsSpan(first));
+        LuaValues.Copy(Stack.Values.AsSpan(slot, 3), Stack.Values.AsSpan(first));
         int results = Stack.Values[first].Reference is NativeFunction ? Enter(first, arguments: 2) : CallAt(first, arguments: 2);
         if (results == Yielded)
             throw YieldAcrossBoundary();

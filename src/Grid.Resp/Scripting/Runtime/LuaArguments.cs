@@ -11,6 +11,9 @@ internal readonly struct LuaArguments(CallStack stack, int start, int count, str
     /// <summary>The position of the first argument on the stack.</summary>
     public int Start => start;
 
+    /// <summary>Whether the call is a statement, so that the function need not build its results.</summary>
+    public bool AreResultsIgnored { get; init; }
+
     public ReadOnlySpan<LuaValue> All => stack.Values.AsSpan(start, count);
 
     /// <summary>Returns an argument, or nil if it is missing.</summary>
@@ -46,7 +49,7 @@ internal readonly struct LuaArguments(CallStack stack, int start, int count, str
     /// <summary>Replaces the function and its arguments with its results.</summary>
     public int Return(params ReadOnlySpan<LuaValue> results)
     {
-        results.CopyTo(Results(results.Length));
+        LuaValues.Copy(results, Results(results.Length));
         return results.Length;
     }
 

@@ -20,10 +20,14 @@ internal sealed class Closure(Prototype prototype, Upvalue[] upvalues) : LuaFunc
 }
 
 /// <summary>A captured variable. It stays on the stack until its scope ends, and then moves here.</summary>
-internal sealed class Upvalue(CallStack stack, int slot)
+internal sealed class Upvalue(CallStack? stack, int slot)
 {
     private CallStack? _stack = stack;
     private LuaValue _value;
+
+    /// <summary>Creates a variable that is on no stack.</summary>
+    public Upvalue(LuaValue value)
+        : this(stack: null, slot: 0) => _value = value;
 
     /// <summary>The variable's index on the stack, until its scope ends.</summary>
     public int Slot => slot;

@@ -19,7 +19,7 @@ internal static class LuaOperators
     private static Interpreter Interpreter => Sandbox.Current.Interpreter;
 
     public static LuaTable? MetatableOf(LuaValue value) =>
-        value.AsTable is { } table ? table.Metatable : value.AsString is null ? null : Sandbox.Current.StringMetatable;
+        value.AsTable is { } table ? table.Metatable : value.AsString is null ? null : Sandbox.Current.Environment.StringMetatable;
 
     /// <summary>Returns a field of a value's metatable, or nil.</summary>
     public static LuaValue MetamethodOf(LuaValue value, LuaValue name) => MetatableOf(value)?[name] ?? LuaValue.Nil;
@@ -28,22 +28,11 @@ internal static class LuaOperators
         MetamethodOf(value, CallKey) is { Type: LuaType.Function } method ? method : throw WrongType("call", value, operand);
 
     /// <summary><c>target[key]</c></summary>
-    public static LuaValue Index(LuaValue target, LuaValue key, int operand = Unnamed)
-    {
-        for (int i = 0; i < MaxMetatableChain; i++, operand = Unnamed)
-        {
-            if (target.AsTable is { } table && table[key] is var value && (!value.IsNil || table.Metatable is null))
-                return value;
-            LuaValue handler = MetamethodOf(target, IndexKey);
-            if (handler.IsNil)
-                return target.AsTable is not null ? LuaValue.Nil : throw WrongType("index", target, operand);
-            if (handler.Reference is LuaFunction)
-                return Interpreter.Call(handler, target, key);
-            target = handler;
-        }
-
-        throw ScriptError.At("loop in gettable", level: 0);
-    }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static LuaValue Index(LuaValue target, LuaValue key, int operand = Unnamed) =>
+        target.AsTable is { } table && table[key] is var value && (!value.IsNil || table.Metatable is null)
+            ? value
+            : IndexWithMetatable(target, key, operand);
 
     /// <summary><c>target[key] = value</c></summary>
     public static void Assign(LuaValue target, LuaValue key, LuaValue value, int operand)
@@ -135,6 +124,23 @@ internal static class LuaOperators
     public static bool IsLess(LuaValue left, LuaValue right, bool orEqual = false) => left.IsNumber && right.IsNumber
         ? orEqual ? left.Number <= right.Number : left.Number < right.Number
         : IsLessByType(left, right, orEqual);
+
+    private static LuaValue IndexWithMetatable(LuaValue target, LuaValue key, int operand)
+    {
+        for (int i = 0; i < MaxMetatableChain; i++, operand = Unnamed)
+        {
+            if (target.AsTable is { } table && table[key] is var value && (!value.IsNil || table.Metatable is null))
+                return value;
+            LuaValue handler = MetamethodOf(target, IndexKey);
+            if (handler.IsNil)
+                return target.AsTable is not null ? LuaValue.Nil : throw WrongType("index", target, operand);
+            if (handler.Reference is LuaFunction)
+                return Interpreter.Call(handler, target, key);
+            target = handler;
+        }
+
+        throw ScriptError.At("loop in gettable", level: 0);
+    }
 
     private static bool IsLessByType(LuaValue left, LuaValue right, bool orEqual)
     {

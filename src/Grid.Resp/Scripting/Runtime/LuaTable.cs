@@ -22,7 +22,14 @@ internal sealed class LuaTable
     /// <summary>No node at or above this index is free. A node keeps its key when its value becomes nil, until the table is resized.</summary>
     private int _freeBelow;
 
-    public LuaTable(int elements = 0, int fields = 0) => Resize(elements, fields);
+    public LuaTable(int elements = 0, int fields = 0)
+    {
+        if (elements > 0 || fields > 0)
+            Resize(elements, fields);
+    }
+
+    /// <summary>The places of the keys from 1 up that are in the array, for filling a new table.</summary>
+    public Span<LuaValue> Elements => _array;
 
     public LuaTable? Metatable { get; set; }
 
@@ -94,7 +101,7 @@ internal sealed class LuaTable
     {
         if (offset + values.Length > _array.Length)
             Resize(offset + values.Length, _nodes.Length);
-        values.CopyTo(_array.AsSpan(offset));
+        LuaValues.Copy(values, _array.AsSpan(offset));
     }
 
     /// <summary>Returns the number of elements before the first nil.</summary>
@@ -153,10 +160,14 @@ internal sealed class LuaTable
 
     private int FindNode(in LuaValue key)
     {
-        int node = _nodes.Length == 0 || key.IsNil ? None : HomeOf(key);
-        for (int probes = 1; node != None && !_nodes[node].Key.Is(key); probes++)
+        Node[] nodes = _nodes;
+        if (nodes.Length == 0 || key.IsNil)
+            return None;
+        bool isString = key.AsString is not null;
+        int node = isString ? (int)key.Hash & (nodes.Length - 1) : HomeOf(key);
+        for (int probes = 1; node != None && !(isString ? nodes[node].Key.IsString(key) : nodes[node].Key.Is(key)); probes++)
         {
-            node = _nodes[node].Next;
+            node = nodes[node].Next;
             if (probes % LargeSize == 0)
                 Sandbox.Current.Budget.Spend(LargeSize);
         }
@@ -233,7 +244,12 @@ internal sealed class LuaTable
             Sandbox.Current.Budget.Allocate((elements == oldArray.Length ? 0 : (long)elements * BytesPerElement) + ((long)fields * BytesPerNode));
         }
 
-        Array.Resize(ref _array, elements);
+        if (elements != oldArray.Length)
+        {
+            _array = new LuaValue[elements];
+            LuaValues.Copy(oldArray.AsSpan(0, Math.Min(elements, oldArray.Length)), _array);
+        }
+
         (_nodes, _freeBelow) = (fields == 0 ? [] : new Node[fields], fields);
         foreach (ref Node node in _nodes.AsSpan())
             node.Next = None;
@@ -245,8 +261,15 @@ internal sealed class LuaTable
 
         for (int i = oldNodes.Length - 1; i >= 0; i--)
         {
-            if (!oldNodes[i].Value.IsNil)
-                this[oldNodes[i].Key] = oldNodes[i].Value;
+            ref Node old = ref oldNodes[i];
+            if (old.Value.IsNil)
+                continue;
+
+            // The keys are distinct, so a string needs no search.
+            if (old.Key.AsString is not null && AddNode(old.Key) is not None and int node)
+                _nodes[node].Value = old.Value;
+            else
+                this[old.Key] = old.Value;
         }
     }
 

@@ -8,6 +8,16 @@ internal static class LuaValues
 {
     public const string Whitespace = " \t\n\v\f\r";
 
+    /// <summary>A double holds every integer with this many digits.</summary>
+    private const int MaxExactDigits = 15;
+
+    /// <summary>Copies values from first to last. For the few of a call, a loop is faster than the runtime's copy of references.</summary>
+    public static void Copy(ReadOnlySpan<LuaValue> values, Span<LuaValue> destination)
+    {
+        for (int i = 0; i < values.Length; i++)
+            destination[i] = values[i];
+    }
+
     /// <summary>Returns a string, or a number as text, and otherwise null.</summary>
     public static string? TryText(LuaValue value) => value.IsNumber ? FloatFormat.General(value.Number, precision: 14) : value.AsString;
 
@@ -17,6 +27,8 @@ internal static class LuaValues
     /// <summary>Parses a number as <c>strtod</c> does.</summary>
     public static double? TryParse(ReadOnlySpan<char> text)
     {
+        if (text.Length <= MaxExactDigits && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long integer))
+            return integer;
         ScriptBudget.SpendOnText(text.Length);
         text = (text.IndexOf('\0') is >= 0 and int end ? text[..end] : text).Trim(Whitespace);
         ReadOnlySpan<char> digits = text is ['-' or '+', .. var rest] ? rest : text;
@@ -62,9 +74,9 @@ internal static class LuaValues
     };
 
     /// <summary>Creates a string, within the script's limits.</summary>
-    public static string FromBytes(ReadOnlySpan<byte> bytes)
+    public static string FromBytes(ReadOnlySpan<byte> bytes, ScriptBudget? budget = null)
     {
-        Sandbox.Current.Budget.Reserve(bytes.Length);
+        (budget ?? Sandbox.Current.Budget).Reserve(bytes.Length);
         return Encoding.Latin1.GetString(bytes);
     }
 

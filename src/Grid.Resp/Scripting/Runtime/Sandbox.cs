@@ -12,9 +12,12 @@ internal sealed class Sandbox
     [ThreadStatic]
     private static Sandbox? _current;
 
-    public Sandbox()
+    public Sandbox(LuaEnvironment environment)
     {
+        Environment = environment;
         Interpreter = new Interpreter(Globals, Budget);
+        for (LuaValue name = default; environment.Globals.MoveNext(ref name, out LuaValue value);)
+            Globals[name] = value;
         Globals["_G"] = Globals;
     }
 
@@ -25,39 +28,14 @@ internal sealed class Sandbox
 
     public Interpreter Interpreter { get; }
 
-    public LuaTable Globals { get; } = CreateStrictTable();
+    public LuaEnvironment Environment { get; }
 
-    /// <summary>The globals while the code of a library registers its functions.</summary>
-    public LuaTable RegistrationGlobals { get; } = CreateStrictTable();
-
-    public LuaTable StringMetatable { get; } = new() { IsReadOnly = true };
+    public LuaTable Globals { get; } = LuaEnvironment.CreateStrictTable();
 
     public ScriptBudget Budget { get; } = new();
 
     [AllowNull]
     public ScriptCall Run { get; private set; }
-
-    /// <summary>Returns a read-only table in which reading a missing field is an error.</summary>
-    public static LuaTable CreateStrictTable() => new()
-    {
-        IsReadOnly = true,
-        Metatable = new LuaTable
-        {
-            IsReadOnly = true,
-            ["__index"] = new NativeFunction("__index", static arguments =>
-                throw ScriptError.At($"Script attempted to access nonexistent global variable '{arguments.String(1)}'")),
-        },
-    };
-
-    /// <summary>Adds a read-only global table with functions.</summary>
-    public LuaTable AddLibrary(string name, Dictionary<string, LibraryFunction> functions)
-    {
-        LuaTable library = new() { IsReadOnly = true };
-        foreach ((string key, LibraryFunction function) in functions)
-            library[key] = new NativeFunction(key, function);
-        Globals[name] = library;
-        return library;
-    }
 
     public void Begin(ScriptCall call, IRespSettings limits, TimeProvider time)
     {

@@ -1,6 +1,8 @@
+using System.Runtime.InteropServices;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
+using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -42,7 +44,9 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
     public PooledBuffer Command { get; } = PooledBuffer.Rent(256);
 
     /// <summary>Holds the positions of the arguments in <see cref="Command"/>.</summary>
-    public List<(int Start, int Length)> Ranges { get; } = [];
+    public List<(int Start, int Length)> Ranges { get; } = new(capacity: 16);
+
+    public CommandArguments Arguments => new(Command.Span, CollectionsMarshal.AsSpan(Ranges));
 
     /// <summary>Holds the reply to <see cref="Command"/>.</summary>
     public PooledBuffer Reply { get; } = PooledBuffer.Rent(256);

@@ -6,7 +6,7 @@ namespace Grid.Resp.Scripting.Runtime;
 internal sealed class TextBuilder
 {
     private readonly ScriptBudget _budget = Sandbox.Current.Budget;
-    private readonly StringBuilder _text = new();
+    private readonly StringBuilder _text = new(capacity: 64);
 
     public int Length => _text.Length;
 
