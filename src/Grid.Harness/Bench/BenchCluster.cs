@@ -3,15 +3,20 @@ using Grid.Harness.Processes;
 
 namespace Grid.Harness.Bench;
 
-/// <summary>A cluster of <c>grid serve</c> processes with default settings, and a client of it.</summary>
+/// <summary>A cluster of <c>grid serve</c> processes, and a client of it.</summary>
 internal sealed class BenchCluster(ServedSilos silos, HarnessClient client) : IAsyncDisposable
 {
     public IGrid Grid => client.Grid;
 
     /// <summary>Starts the silos and waits until every shard has all its copies.</summary>
-    public static async Task<BenchCluster> StartAsync(int count, string folder, CancellationToken cancellation)
+    /// <param name="count">The number of silos.</param>
+    /// <param name="folder">The working directory.</param>
+    /// <param name="cancellation">Cancels the start.</param>
+    /// <param name="settings">The settings that differ from the defaults.</param>
+    public static async Task<BenchCluster> StartAsync(
+        int count, string folder, CancellationToken cancellation, params (string Key, object Value)[] settings)
     {
-        ServedSilos silos = new(count, folder);
+        ServedSilos silos = new(count, folder, settings);
         HarnessClient? client = null;
         try
         {

@@ -11,7 +11,7 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
     private const string DebianFolder = "/usr/lib/postgresql";
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
-    private PostgreSqlProcess? _standby;
+    private readonly List<PostgreSqlProcess> _standbys = [];
 
     /// <summary>The directory of PostgreSQL's programs, or null if it is not installed.</summary>
     public static string? Programs => Path.GetDirectoryName(InstalledProgram.Find("initdb") ?? (Directory.Exists(DebianFolder)
@@ -20,10 +20,10 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
 
     public string ConnectionString => $"Host=127.0.0.1;Port={port};Username=grid;Password={password};Database=postgres";
 
-    /// <summary>Creates a database in a new directory and starts its server, and optionally a streaming standby with the same settings.</summary>
+    /// <summary>Creates a database in a new directory and starts its server, and optionally streaming standbys with the same settings.</summary>
     /// <exception cref="CommandException">The server did not start. The message contains its output.</exception>
     public static async Task<PostgreSqlProcess> StartAsync(
-        string folder, IReadOnlyList<string> settings, CancellationToken cancellation, bool withStandby = false)
+        string folder, IReadOnlyList<string> settings, CancellationToken cancellation, int standbys = 0)
     {
         // The user is a superuser, so other users of the machine must not be able to connect.
         (string data, string passwordFile, string password) = (Path.Combine(folder, "data"), Path.Combine(folder, "password"), $"{Guid.NewGuid():N}");
@@ -41,9 +41,9 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
                 throw Failure(initdb);
         }
 
-        int[] ports = FreePorts.Find(2);
-        string standby = Path.Combine(folder, "standby");
-        if (withStandby)
+        int[] ports = FreePorts.Find(1 + standbys);
+        string[] standbyFolders = [.. Enumerable.Range(1, standbys).Select(number => Path.Combine(folder, $"standby-{number}"))];
+        foreach (string standby in standbyFolders)
         {
             // A copy of a stopped database is a valid base backup.
             await ProgramRun.RunAsync(required: true, "cp", "-Rp", data, standby);
@@ -57,10 +57,10 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
         try
         {
             await UntilReadyAsync(process, cancellation);
-            if (withStandby)
+            foreach ((string standby, int standbyPort) in standbyFolders.Zip(ports.Skip(1)))
             {
-                LoggedProcess follower = StartServer(standby, ports[1], settings, "started streaming WAL");
-                server._standby = new PostgreSqlProcess(follower, ports[1], password);
+                LoggedProcess follower = StartServer(standby, standbyPort, settings, "started streaming WAL");
+                server._standbys.Add(new PostgreSqlProcess(follower, standbyPort, password));
                 await UntilReadyAsync(follower, cancellation);
             }
 
@@ -73,21 +73,21 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
         }
     }
 
-    /// <summary>Returns the CPU time of the server, its standby and their running and exited child processes. Null except on Linux.</summary>
+    /// <summary>Returns the CPU time of the server, its standbys and their running and exited children. Null except on Linux.</summary>
     public TimeSpan? ReadCpuTime()
     {
         const int MillisecondsPerTick = 10;
         string id = process.Id.ToString(CultureInfo.InvariantCulture), children = $"/proc/{id}/task/{id}/children";
         return File.Exists(children)
             ? TimeSpan.FromMilliseconds(MillisecondsPerTick * (id + " " + File.ReadAllText(children)).Trim().Split(' ').Sum(TicksOf))
-                + (_standby?.ReadCpuTime() ?? TimeSpan.Zero)
+                + new TimeSpan(_standbys.Sum(static standby => standby.ReadCpuTime()?.Ticks ?? 0))
             : null;
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (_standby is not null)
-            await _standby.DisposeAsync();
+        foreach (PostgreSqlProcess standby in _standbys)
+            await standby.DisposeAsync();
 
         // SIGQUIT requests an immediate shutdown. Unlike SIGKILL, it also ends the child processes and frees the shared memory.
         if (!process.HasExited && !OperatingSystem.IsWindows() && ProcessSignal.TrySend(process.Id, ProcessSignal.Quit))

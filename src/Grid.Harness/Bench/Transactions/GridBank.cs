@@ -5,7 +5,7 @@ using Grid.Client;
 namespace Grid.Harness.Bench.Transactions;
 
 /// <summary>Accounts in Grid. A transfer is a batch of two increments.</summary>
-internal sealed class GridBank(BenchCluster cluster, int accounts) : IBank
+internal sealed class GridBank(BenchCluster cluster, int accounts, int replicas) : IBank
 {
     private const int KeysInFlight = 4096;
 
@@ -19,11 +19,25 @@ internal sealed class GridBank(BenchCluster cluster, int accounts) : IBank
 
     public string Name => "grid";
 
-    public string Settings => "strictly serializable; acknowledged when the primary and the replica have the write in memory";
+    public string Settings =>
+        $"strictly serializable; copies: {1 + replicas}; acknowledged when every copy has the write in memory; " +
+        "journaled and flushed to disk in the background";
 
     public int Accounts => accounts;
 
     public int MaxOutstanding => 1024;
+
+    /// <summary>Starts silos with a data directory.</summary>
+    public static async Task<GridBank> StartAsync(int accounts, int silos, int replicas, string folder, CancellationToken cancellation)
+    {
+        (string, object)[] settings =
+        [
+            ("Grid:Replicas", replicas),
+            ("Grid:MinInSync", Math.Max(0, replicas - 1)),
+            ("Grid:DataDirectory", Path.Combine(folder, "grid")),
+        ];
+        return new GridBank(await BenchCluster.StartAsync(silos, folder, cancellation, settings), accounts, replicas);
+    }
 
     public async Task LoadAsync(CancellationToken cancellation)
     {

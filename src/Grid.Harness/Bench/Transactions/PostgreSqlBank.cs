@@ -4,8 +4,8 @@ using Npgsql;
 
 namespace Grid.Harness.Bench.Transactions;
 
-/// <summary>Accounts in PostgreSQL with a synchronous standby. A transfer is one prepared call of a stored function.</summary>
-internal sealed class PostgreSqlBank(PostgreSqlProcess server, int accounts) : IBank
+/// <summary>Accounts in PostgreSQL with synchronous standbys. A transfer is one prepared call of a stored function.</summary>
+internal sealed class PostgreSqlBank(PostgreSqlProcess server, int accounts, int standbys) : IBank
 {
     private const int Connections = 64;
     private const int BufferBytesPerAccount = 128;
@@ -25,24 +25,26 @@ internal sealed class PostgreSqlBank(PostgreSqlProcess server, int accounts) : I
 
     public string Name => "postgresql";
 
-    public string Settings => "SERIALIZABLE; one synchronous standby with synchronous_commit=remote_write; fsync=off, so no commit waits for a disk";
+    public string Settings =>
+        $"SERIALIZABLE; copies: {1 + standbys}; acknowledged when every copy has passed the WAL to its operating system " +
+        "(synchronous_commit=remote_write); never flushed to disk (fsync=off)";
 
     public int Accounts => accounts;
 
     public int MaxOutstanding => Connections;
 
-    /// <summary>Starts a server and its standby, whose buffers hold the table and its index.</summary>
-    public static async Task<IBank> StartAsync(int accounts, string folder, CancellationToken cancellation)
+    /// <summary>Starts a server and its standbys, whose buffers hold the table and its index.</summary>
+    public static async Task<IBank> StartAsync(int accounts, int standbys, string folder, CancellationToken cancellation)
     {
         // The last line keeps checkpoints, page images and the logging of serialization failures out of the measurement.
         string[] settings =
         [
             $"shared_buffers={128 + ((long)accounts * BufferBytesPerAccount >> 20)}MB", $"max_connections={Connections + 10}",
-            "default_transaction_isolation=serializable", "synchronous_standby_names=*", "synchronous_commit=remote_write", "fsync=off",
-            "hot_standby=off", "jit=off",
+            "default_transaction_isolation=serializable", $"synchronous_standby_names={(standbys == 0 ? "" : $"FIRST {standbys} (*)")}",
+            "synchronous_commit=remote_write", "fsync=off", "hot_standby=off", "jit=off",
             "max_wal_size=8GB", "checkpoint_timeout=1h", "full_page_writes=off", "log_min_messages=log", "log_min_error_statement=panic",
         ];
-        return new PostgreSqlBank(await PostgreSqlProcess.StartAsync(folder, settings, cancellation, withStandby: true), accounts);
+        return new PostgreSqlBank(await PostgreSqlProcess.StartAsync(folder, settings, cancellation, standbys), accounts, standbys);
     }
 
     public async Task LoadAsync(CancellationToken cancellation)
@@ -53,8 +55,8 @@ internal sealed class PostgreSqlBank(PostgreSqlProcess server, int accounts) : I
         await ExecuteAsync("ALTER TABLE accounts ADD PRIMARY KEY (id)", cancellation);
         await ExecuteAsync(Function, cancellation);
         await ExecuteAsync("VACUUM (FREEZE, ANALYZE) accounts", cancellation);
-        if (await ExecuteAsync("SELECT sync_state FROM pg_stat_replication", cancellation) is not "sync")
-            throw new CommandException(ExitCode.Failed, "PostgreSQL's standby is not synchronous. To skip PostgreSQL, use --no-postgres.");
+        if ((long?)await ExecuteAsync("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'", cancellation) != standbys)
+            throw new CommandException(ExitCode.Failed, "a PostgreSQL standby is not synchronous. To skip PostgreSQL, use --no-postgres.");
     }
 
     public async ValueTask TransferAsync(int from, int to)

@@ -10,6 +10,12 @@ internal sealed record TransactionsOptions
 
     public required int Silos { get; init; }
 
+    /// <summary>The number of replicas of each of Grid's shards.</summary>
+    public required int Replicas { get; init; }
+
+    /// <summary>The number of PostgreSQL's synchronous standbys.</summary>
+    public required int Standbys { get; init; }
+
     /// <summary>The number of calls in flight, or null to find each contender's best one.</summary>
     public required int? Outstanding { get; init; }
 
@@ -33,6 +39,7 @@ internal sealed record TransactionsOptions
 internal sealed class TransactionsBench(TransactionsOptions options, Action<string> progress)
 {
     private const int WarmUpOutstanding = 16;
+    private const int LatencyTrials = 6;
     private static readonly int[] OutstandingCandidates = [1, 4, 16, 64, 256, 1024];
 
     /// <summary>Runs all measurements. Always stops the processes that it started.</summary>
@@ -42,10 +49,10 @@ internal sealed class TransactionsBench(TransactionsOptions options, Action<stri
     public async Task<TransactionsReport> RunAsync(string folder, CancellationToken cancellation)
     {
         await using IBank? postgres = options.Postgres
-            ? await PostgreSqlBank.StartAsync(options.Accounts, Path.Combine(folder, "postgresql"), cancellation)
+            ? await PostgreSqlBank.StartAsync(options.Accounts, options.Standbys, Path.Combine(folder, "postgresql"), cancellation)
             : null;
         await using IBank? orleans = options.Orleans ? await OrleansBank.StartAsync(options.Accounts, options.Silos, cancellation) : null;
-        await using GridBank grid = new(await BenchCluster.StartAsync(options.Silos, folder, cancellation), options.Accounts);
+        await using GridBank grid = await GridBank.StartAsync(options.Accounts, options.Silos, options.Replicas, folder, cancellation);
         IBank[] banks = [.. new[] { grid, postgres, orleans }.OfType<IBank>()];
         Dictionary<IBank, long[]> expected = banks.ToDictionary(static bank => bank, static bank => new long[bank.Accounts]);
         progress(string.Create(CultureInfo.InvariantCulture, $"loading {options.Accounts:N0} accounts"));
@@ -99,7 +106,12 @@ internal sealed class TransactionsBench(TransactionsOptions options, Action<stri
         if (!workload.IsSequential && options.Outstanding is null)
         {
             foreach (Contender contender in contenders)
-                await TuneAsync(contender, cancellation);
+            {
+                if (workload.MedianLatency is { } latency)
+                    await MatchLatencyAsync(contender, latency, cancellation);
+                else
+                    await TuneAsync(contender, cancellation);
+            }
         }
 
         List<TransferMeasurement>[] rounds = [.. contenders.Select(static _ => new List<TransferMeasurement>())];
@@ -134,5 +146,18 @@ internal sealed class TransactionsBench(TransactionsOptions options, Action<stri
         }
 
         contender.Outstanding = trials.MaxBy(static trial => trial.PerSecond)!.Outstanding;
+    }
+
+    /// <summary>Gives a contender the concurrency at which it has a median latency. Under load, the two are about proportional.</summary>
+    private async Task MatchLatencyAsync(Contender contender, TimeSpan latency, CancellationToken cancellation)
+    {
+        for (int trial = 0; trial < LatencyTrials; trial++)
+        {
+            // The first calls open connections.
+            await contender.RunAsync(TimeSpan.Zero, cancellation);
+            TransferMeasurement measured = await contender.RunAsync(options.Duration / 4, cancellation);
+            double outstanding = contender.Outstanding * latency.TotalMicroseconds / measured.MedianMicroseconds;
+            contender.Outstanding = (int)Math.Clamp(Math.Round(outstanding), 1, contender.Bank.MaxOutstanding);
+        }
     }
 }

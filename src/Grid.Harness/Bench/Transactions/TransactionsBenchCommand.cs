@@ -14,6 +14,12 @@ internal static class TransactionsBenchCommand
         Option<bool> isShort = new("--short") { Description = "Make a rough run: 10,000 accounts, and one round and warm-up of a second." };
         Option<int?> accounts = new("--accounts") { Description = "The number of accounts, rounded down to hundreds. Default: 1,000,000." };
         Option<int> silos = new("--silos") { Description = "The number of silos, for Grid and for Orleans.", DefaultValueFactory = _ => 3 };
+        Option<int> replicas = new("--replicas")
+        {
+            Description = "The number of Grid's replicas, at most one less than the silos.",
+            DefaultValueFactory = _ => 2,
+        };
+        Option<int?> standbys = new("--standbys") { Description = "The number of PostgreSQL's standbys. Default: as many as replicas." };
         Option<int?> outstanding = new("--outstanding", "-c") { Description = "The number of transfers in flight. Default: each system's best." };
         Option<int?> rounds = new("--rounds") { Description = "The number of rounds per system. Medians are reported. Default: 3." };
         Option<double?> seconds = new("--seconds", "-t") { Description = "The duration of a round, in seconds. Default: 1.5." };
@@ -24,11 +30,13 @@ internal static class TransactionsBenchCommand
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         Command command = new("transactions", "Measure transfers between accounts, and compare them with PostgreSQL and Orleans transactions.")
         {
-            isShort, accounts, silos, outstanding, rounds, seconds, warmUp, rows, noPostgres, noOrleans, json,
+            isShort, accounts, silos, replicas, standbys, outstanding, rounds, seconds, warmUp, rows, noPostgres, noOrleans, json,
         };
         rows.AcceptOnlyFromAmong([.. TransferWorkload.All.Select(static workload => workload.Name)]);
         accounts.Limit(TransferWorkload.HotAccounts * TransferWorkload.GroupSize, 10_000_000);
         silos.Limit(1, 9);
+        replicas.Limit(0, 6);
+        standbys.Limit(0, 6);
         outstanding.Limit(1, 1024);
         rounds.Limit(1, 100);
         seconds.Limit(0.1, 3600);
@@ -36,10 +44,13 @@ internal static class TransactionsBenchCommand
         command.SetAction((parsed, cancellation) => RunErrors.ReportedAsync(async () =>
         {
             bool isRough = parsed.GetValue(isShort);
+            int replicaCount = Math.Min(parsed.GetValue(replicas), parsed.GetValue(silos) - 1);
             TransactionsOptions options = new()
             {
                 Accounts = (parsed.GetValue(accounts) ?? (isRough ? 10_000 : 1_000_000)) / TransferWorkload.GroupSize * TransferWorkload.GroupSize,
                 Silos = parsed.GetValue(silos),
+                Replicas = replicaCount,
+                Standbys = parsed.GetValue(standbys) ?? replicaCount,
                 Outstanding = parsed.GetValue(outstanding),
                 Rounds = parsed.GetValue(rounds) ?? (isRough ? 1 : 3),
                 Duration = TimeSpan.FromSeconds(parsed.GetValue(seconds) ?? (isRough ? 1 : 1.5)),

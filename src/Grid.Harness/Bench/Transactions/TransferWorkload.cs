@@ -24,12 +24,19 @@ internal sealed record TransferWorkload(string Name, string Description, Account
     public static IReadOnlyList<TransferWorkload> All { get; } =
     [
         new("random", "random accounts", PickAny, new Dictionary<string, double> { [OneShard] = 0.25, ["postgresql"] = 3, ["orleans"] = 10 }),
-        new("single", "one at a time", PickAny, new Dictionary<string, double> { [PlainSet] = 1 / 2.5 }) { IsSequential = true },
+        new("equal", "random, p50 of 5 ms", PickAny, new Dictionary<string, double>()) { MedianLatency = TimeSpan.FromMilliseconds(5) },
+        new("single", "one at a time", PickAny, new Dictionary<string, double> { [PlainSet] = 1 / 2.5, ["postgresql"] = 1.5 })
+        {
+            IsSequential = true,
+        },
         new("hot", "ten hot accounts", PickHot, new Dictionary<string, double> { ["postgresql"] = 1 }),
     ];
 
     /// <summary>Whether only one call is in flight.</summary>
     public bool IsSequential { get; private init; }
+
+    /// <summary>The latency at which the systems are compared, or null to compare their highest throughput.</summary>
+    public TimeSpan? MedianLatency { get; private init; }
 
     public static (int From, int To) PickInGroup(Random random, int accounts)
     {
