@@ -40,6 +40,19 @@ public sealed class LockTests
     }
 
     [Fact]
+    public void A_write_lock_declines_few_direct_reads_of_other_keys_of_its_shard()
+    {
+        const ulong ShardCount = 64;
+        ulong[] hashes =
+        [
+            .. Enumerable.Range(0, 20_000).Select(static i => KeyHash.Compute(BitConverter.GetBytes(i))).Where(static hash => hash % ShardCount == 0),
+        ];
+        WriteLocks locks = new();
+        locks.Add(hashes[0]);
+        Assert.InRange(hashes.Count(locks.MayContain), 1, hashes.Length / 50);
+    }
+
+    [Fact]
     public void The_home_hides_the_keys_that_it_writes_before_it_validates_its_reads()
     {
         _shards.Begin(Batch("SET 0a 1", "GET 1b"));
