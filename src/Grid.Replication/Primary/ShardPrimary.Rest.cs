@@ -13,14 +13,13 @@ public sealed partial class ShardPrimary
     /// Whether the shard is idle, so that <see cref="Tick"/> is needed only every <see cref="Ticks.RestMs"/>. Check this after every event.
     /// </summary>
     internal bool Rests =>
-        LogEnd == _logEndAtTick && Committed == LogEnd && RepliesWaiting == 0 && HasOnlyPlainWrites && AreAllLevel();
+        LogEnd == _logEndAtTick && Committed == LogEnd && RepliesWaiting == 0 && HasOnlyPlainWrites && Transactions.IsIdle && AreAllLevel();
 
     /// <summary>Whether nothing but ordinary replication is in progress, and the settings allow infrequent ticks.</summary>
     private bool HasOnlyPlainWrites =>
         !_hasActivity
         && !_down
         && _executor.Waiting.IsEmpty
-        && Transactions.IsIdle
         && _handOver is null
         && !_clients.HasHoles
         && _term.Options.LeaseMs >= 4 * Ticks.RestMs
@@ -28,7 +27,8 @@ public sealed partial class ShardPrimary
 
     /// <summary>
     /// Takes the place of a <see cref="Tick"/> if the shard has only replicated a few writes since the last one. It then needs the timed
-    /// work no more often than an idle shard, except that its replicas must learn of the last commit.
+    /// work no more often than an idle shard, except that its replicas must learn of the last commit, and that transactions
+    /// have timers.
     /// </summary>
     /// <returns>False if the caller must call <see cref="Tick"/>.</returns>
     internal bool TryTickLightly(Instant now)
@@ -39,6 +39,7 @@ public sealed partial class ShardPrimary
         if (isTickDue || !IsSteady || !HasOnlyPlainWrites || !_replies.AwaitOnlyCommits || !AreAllInSync())
             return false;
         _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
+        TickTransactions(now);
         _sender.SendLastCommit(now);
         _logEndAtTick = LogEnd;
         return true;

@@ -7,10 +7,16 @@ namespace Grid.Replication.Transactions;
 /// <summary>The home's logged decisions. It announces each until every participant has applied it, and then deletes the record.</summary>
 internal sealed class Decisions(PrimaryTerm term, TransactionLog log, Outbox outbox)
 {
+    /// <summary>How long a finished decision waits for the next one, because deleting its record separately costs a round of replication.</summary>
+    private const int MaxLingerMs = 200;
+
     private readonly Dictionary<TransactionId, Decision> _open = [];
 
-    /// <summary>The decisions that no participant needs. Their records are deleted with the next decision or on the next tick.</summary>
+    /// <summary>The decisions that no participant needs. Their records are deleted with the next decision, or on a tick.</summary>
     private readonly List<TransactionId> _finished = [];
+
+    /// <summary>The time from which a tick deletes the records of <see cref="_finished"/>.</summary>
+    private long _forgetAtMs;
 
     /// <summary>The number of decisions that a participant may not have applied.</summary>
     public int Count => _open.Count;
@@ -56,11 +62,13 @@ internal sealed class Decisions(PrimaryTerm term, TransactionLog log, Outbox out
             outbox.SendWhenDurable(vote.Sender, abort, term.LogEnd, now);
     }
 
-    public void OnResolved(in TransactionMessage message)
+    public void OnResolved(in TransactionMessage message, Instant now)
     {
         if (!_open.TryGetValue(message.Id, out Decision? decision) || !decision.TryResolve(message.Sender) || decision.Unresolved > 0)
             return;
         _open.Remove(message.Id);
+        if (_finished.Count == 0)
+            _forgetAtMs = now.MonotonicMs + MaxLingerMs;
         _finished.Add(message.Id);
     }
 
@@ -72,7 +80,7 @@ internal sealed class Decisions(PrimaryTerm term, TransactionLog log, Outbox out
                 SendCommits(id, decision, now);
         }
 
-        if (_finished.Count > 0 && log.Forget(_finished) != PrimaryTerm.NoMemory)
+        if (_finished.Count > 0 && now.MonotonicMs >= _forgetAtMs && log.Forget(_finished) != PrimaryTerm.NoMemory)
             _finished.Clear();
     }
 

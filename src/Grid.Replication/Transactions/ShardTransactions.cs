@@ -92,7 +92,7 @@ internal sealed class ShardTransactions
                 _participant.OnAbort(message);
                 break;
             case TransactionMessageKind.Resolved:
-                _decisions.OnResolved(message);
+                _decisions.OnResolved(message, now);
                 break;
             default:
                 Coordinator.OnAnswer(message, now);

@@ -184,6 +184,32 @@ public sealed class CommitTests
     }
 
     [Fact]
+    public void A_light_tick_sends_applied_changes_to_the_replica()
+    {
+        ShardGroup shards = new(new() { Replicas = 1, ReplicaTimeoutMs = 3000 });
+        PrimaryRig participant = shards[1].With("b");
+        participant.Wait(1000, "b");
+        shards.Begin(Transfer("0a", "1b"));
+        shards.Deliver();
+        participant.Acknowledge("b");
+        shards.Deliver();
+        Assert.True(participant.Core.TryTickLightly(participant.Now));
+        Assert.Equal(participant.Core.LogEnd + 1, participant.Core.Links.Single().NextOffset);
+    }
+
+    [Fact]
+    public void A_finished_decision_is_deleted_with_the_next_one()
+    {
+        _shards.Do(Transfer("0a", "1b"));
+        long end = _shards[0].Core.LogEnd;
+        _shards.Wait(100);
+        Assert.Equal(end, _shards[0].Core.LogEnd);
+        _shards.Do(Transfer("0a", "1b"));
+        Assert.Equal(1, _shards[0].Copy.Store.Staging!.Entries);
+        _shards.AssertNothingRemains();
+    }
+
+    [Fact]
     public void A_handover_lets_a_running_call_end()
     {
         ShardGroup shards = new(new() { Replicas = 1 });
