@@ -49,7 +49,7 @@ internal enum TransactionFlags : byte
 {
     None = 0,
 
-    /// <summary>The call may write, so it does not share its keys with other calls.</summary>
+    /// <summary>The call may write, so it shares only the keys that it is not expected to write.</summary>
     Exclusive = 1,
 
     /// <summary>See <see cref="PrepareRecord.IsPersisted"/>.</summary>

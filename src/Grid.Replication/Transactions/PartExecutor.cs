@@ -18,6 +18,8 @@ internal sealed class PartExecutor(
     private readonly ReusableBuffer _answer = new();
     private readonly CallMemory _memory = new();
 
+    public ReadMostlyKeys ReadMostly { get; } = new();
+
     /// <summary>Reads keys. The entries may be uncommitted, because their versions are validated later.</summary>
     public void Fetch(Participation owner, ReadOnlySpan<byte> request, Instant now)
     {
@@ -68,6 +70,7 @@ internal sealed class PartExecutor(
 
             if (!TryObserve(ref run, transaction))
                 return Reject(owner, run);
+            NoteUses(owner, transaction);
             TransactionMessage validated = new(TransactionMessageKind.Validated, owner.Id) { Round = owner.Round, Flags = owner.Durability };
             outbox.SendWhenDurable(owner.Id.Home, validated, run.Observed, now);
             return true;
@@ -90,6 +93,7 @@ internal sealed class PartExecutor(
             if (!TryLoad(owner, run, transaction, part, PartCheck.Locking))
                 return false;
             transaction.DemandWritable();
+            NoteUses(owner, transaction);
             term.Locks.Claim(owner, transaction, isExclusive: false, now);
             if (!owner.IsGranted)
                 return Conflict(owner, entry: null, now);
@@ -182,6 +186,19 @@ internal sealed class PartExecutor(
         return false;
     }
 
+    private void NoteUses(Participation owner, Transaction transaction)
+    {
+        if (!owner.MayWrite)
+            return;
+        foreach (Entry entry in transaction.Entries)
+        {
+            if (entry.IsChanged)
+                ReadMostly.NoteWritten(entry.Hash);
+            else
+                ReadMostly.NoteRead(entry.Hash);
+        }
+    }
+
     private bool TryObserve(ref BatchRun run, Transaction transaction)
     {
         if (commands.ObserveReads(ref run, transaction))
@@ -194,6 +211,7 @@ internal sealed class PartExecutor(
     {
         if (entry is not null && !KeyPage.IsPage(entry.Keyspace, entry.Key))
             term.Locks.Conflicts.Add(entry.Keyspace, entry.Key, now.MonotonicMs);
+        owner.HasConflicted = true;
         Answer(owner, TransactionMessageKind.Conflict);
         return false;
     }

@@ -27,6 +27,7 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
     {
         Participation transaction = new(prepare.Id, prepare.StartedMs, now)
         {
+            MayWrite = true,
             Round = prepare.Round,
             Version = prepare.Version,
             Durability = prepare.IsPersisted ? TransactionFlags.Persisted : TransactionFlags.None,
@@ -49,14 +50,8 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
             return;
         if (!request.Body.IsEmpty)
         {
-            bool isExclusive = (request.Flags & TransactionFlags.Exclusive) != 0;
             foreach (PartKey key in KeyFetches.KeysOf(request.Body))
-            {
-                if (KeyPage.IsPage(key.Keyspace, key.Key))
-                    Locks.ClaimForListing(transaction, KeyPage.Parse(key.Key));
-                else
-                    Locks.Claim(transaction, key.Keyspace, key.Key, KeyHash.Compute(key.Key), isExclusive, now);
-            }
+                Claim(transaction, key, now);
         }
 
         if (transaction.IsGranted)
@@ -133,6 +128,19 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
     private static bool MayLinger(Participation transaction, Instant now) =>
         transaction.PageVersion != 0 && now.MonotonicMs - transaction.RequestedAtMs < LockTable.MaxWaitMs && !transaction.IsAwaited;
 
+    private void Claim(Participation transaction, in PartKey key, Instant now)
+    {
+        if (KeyPage.IsPage(key.Keyspace, key.Key))
+        {
+            Locks.ClaimForListing(transaction, KeyPage.Parse(key.Key));
+            return;
+        }
+
+        ulong hash = KeyHash.Compute(key.Key);
+        bool isExclusive = transaction.MayWrite && (key.IsWritten || transaction.HasConflicted || !parts.ReadMostly.Contains(hash));
+        Locks.Claim(transaction, key.Keyspace, key.Key, hash, isExclusive, now);
+    }
+
     private void RepeatVote(Participation transaction, Instant now)
     {
         silent.OnAwaited(transaction.Id.Home, now);
@@ -153,7 +161,9 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
         {
             if (_transactions.Count >= MaxTransactions)
                 return null;
-            _transactions.Add(request.Id, transaction = new Participation(request.Id, (long)request.Argument, now));
+            bool mayWrite = (request.Flags & TransactionFlags.Exclusive) != 0;
+            transaction = new Participation(request.Id, (long)request.Argument, now) { MayWrite = mayWrite };
+            _transactions.Add(request.Id, transaction);
         }
 
         if (request.Round < transaction.Round)
