@@ -11,6 +11,11 @@ internal interface IShardRules
     /// <summary>Returns the shard of a key that does not belong to this one, or -1 if calls cannot use the key.</summary>
     int ShardOf(string keyspace, ReadOnlySpan<byte> key) => -1;
 
+    /// <summary>Calls <see cref="RemoteEntry.AcceptLocal"/> if a copy on this silo has the key, and reading it is likely to save a fetch.</summary>
+    void ReadLocalCopy(RemoteEntry entry)
+    {
+    }
+
     /// <summary>Returns the shards that can have keys of a keyspace. There are none if calls cannot use it.</summary>
     ShardRange ShardsOf(string keyspace) => ShardRange.Only;
 

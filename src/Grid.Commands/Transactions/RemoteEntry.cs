@@ -17,6 +17,8 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     private int _sentRequests;
     private bool _wantsValue;
     private bool _mayNeedContents;
+    private bool _isDemanded;
+    private bool _isLocal;
     private ReadOnlyMemory<byte>? _value;
 
     /// <summary>When the last field of a hash expires, or 0 for never.</summary>
@@ -67,6 +69,9 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     /// <summary>The memory of the fetched contents.</summary>
     public long FetchedBytes => (_value?.Length ?? 0) + (Items?.FetchedBytes ?? 0);
 
+    /// <summary>Whether an evaluation has depended on a state that came from a copy on this silo.</summary>
+    public bool IsLocalRead => _isLocal && _isDemanded;
+
     /// <summary>Whether the next fetch includes the entry.</summary>
     public bool IsWanted { get; set; }
 
@@ -102,6 +107,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     public void Demand(bool mayNeedContents)
     {
         _mayNeedContents |= mayNeedContents;
+        _isDemanded = true;
         if (Version != 0)
             return;
         view.Miss(this);
@@ -180,7 +186,42 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
             _value = reply.AsMemory(reader.Position - length, length);
     }
 
+    /// <summary>Takes the state of a string from a copy on this silo, in place of a fetch. It may be stale, which validation detects.</summary>
+    public void AcceptLocal(ulong version, long expiry, byte[] value)
+    {
+        _isLocal = true;
+        _value = value;
+        Version = version;
+        Type = EntryType.String;
+        Expiry = expiry;
+        StoredBytes = Storage.Keyspace.BytesOf(key.Length, value.Length, expiry != 0);
+
+        // Only the primary knows its watchers.
+        NeedsWholeValue = true;
+        view.CountLocalBytes(value.Length);
+    }
+
+    /// <summary>Forgets a state that came from a copy on this silo. If the call has depended on it, that is a miss.</summary>
+    public void DropLocal()
+    {
+        if (!_isLocal)
+            return;
+        view.CountLocalBytes(-FetchedBytes);
+        Clear();
+        if (_isDemanded)
+            view.Miss(this);
+    }
+
     private static bool HasPassed(long expiry, long clockMs) => expiry != 0 && expiry <= clockMs;
 
-    private void Clear() => (Version, Type, Expiry, StoredBytes, Items, _value) = (0, null, 0, 0, null, null);
+    private void Clear()
+    {
+        Version = 0;
+        Type = null;
+        Expiry = 0;
+        StoredBytes = 0;
+        Items = null;
+        _value = null;
+        _isLocal = false;
+    }
 }

@@ -18,6 +18,7 @@ internal sealed class RemoteView(ulong seed)
     public const int MaxFetchedBytes = 256 << 20;
 
     private const int MaxFewKeys = 64;
+    private const int MaxLocalKeys = 16;
     private const int InitialReach = 1024;
     private const int MaxReach = 1 << 22;
 
@@ -39,6 +40,9 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Whether anything has been requested yet.</summary>
     public bool HasFetched => _round > 0;
 
+    /// <summary>Whether the call depends on entries that it has read from copies on this silo.</summary>
+    public bool HasLocalReads => !HasFetched && _entries.Exists(static entry => entry.IsLocalRead);
+
     public long FetchedBytes => _fetchedBytes;
 
     public CallMemoryPool Memory { get; init; } = CallMemoryPool.OfProcess;
@@ -48,6 +52,9 @@ internal sealed class RemoteView(ulong seed)
 
     /// <summary>How many guesses an evaluation may make. It grows geometrically, so that reading n items takes O(log n) rounds.</summary>
     internal int Reach { get; private set; } = InitialReach;
+
+    /// <summary>Whether the call can still do without a fetch, and has so few keys that none is likely to be stale.</summary>
+    internal bool MayReadLocally => !HasFetched && IsComplete && _entries.Count <= MaxLocalKeys;
 
     /// <summary>Whether it is cheap to fetch even the contents of keys that are only tested, which a script often reads next.</summary>
     internal bool HasFewKeys => _entries.Count <= MaxFewKeys;
@@ -62,6 +69,7 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Returns the requests for what the evaluations have missed, one for each shard. Earlier requests become obsolete.</summary>
     public List<(int Shard, byte[] Request)> TakeFetches()
     {
+        DropLocalReads();
         _round++;
         _requested.Clear();
         foreach (RemoteEntry entry in _entries)
@@ -113,9 +121,19 @@ internal sealed class RemoteView(ulong seed)
         }
     }
 
+    /// <summary>Makes the next fetch replace the entries that came from copies on this silo. Call this between evaluations.</summary>
+    public void DropLocalReads()
+    {
+        if (HasFetched)
+            return;
+        foreach (RemoteEntry entry in _entries)
+            entry.DropLocal();
+    }
+
     /// <summary>Makes the next fetch update every key that the last evaluation opened, and forgets the other keys.</summary>
     public void Refresh()
     {
+        DropLocalReads();
         _entries.RemoveAll(entry => entry.Evaluation != _evaluation);
         JudgesExpiry = !HasFewKeys;
         _byHash.Clear();
@@ -144,11 +162,12 @@ internal sealed class RemoteView(ulong seed)
     }
 
     /// <summary>Returns the entry for a key, which has no contents if it is new.</summary>
-    internal RemoteEntry Open(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash)
+    internal RemoteEntry Open(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash, out bool isNew)
     {
         RemoteEntry? entry = _byHash.GetValueOrDefault((keyspace, hash));
         while (entry is not null && !key.SequenceEqual(entry.Key))
             entry = entry.NextWithSameHash;
+        isNew = entry is null;
         if (entry is null)
         {
             _entries.Add(entry = new RemoteEntry(this, keyspace, key.ToArray(), hash));
@@ -162,6 +181,9 @@ internal sealed class RemoteView(ulong seed)
 
     /// <summary>Makes the evaluation void, and the next fetch include an entry.</summary>
     internal void Miss(RemoteEntry entry) => (entry.IsWanted, IsComplete) = (true, false);
+
+    /// <summary>Adds to <see cref="FetchedBytes"/> for a value from a copy on this silo.</summary>
+    internal void CountLocalBytes(long bytes) => _fetchedBytes += bytes;
 
     /// <summary>Counts work of a void evaluation. Guesses can make a loop endless, and can ask for items that the call does not need.</summary>
     /// <exception cref="CommandException">The evaluation must end.</exception>

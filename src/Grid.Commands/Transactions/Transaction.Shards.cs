@@ -117,8 +117,14 @@ internal sealed partial class Transaction
         return entry;
     }
 
-    private RemoteEntry FindRemote(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash) =>
-        (Remote ??= Observer!.CreateRemoteView()).Open(shard, keyspace, key, hash);
+    private RemoteEntry FindRemote(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash)
+    {
+        Remote ??= Observer!.CreateRemoteView();
+        RemoteEntry entry = Remote.Open(shard, keyspace, key, hash, out bool isNew);
+        if (isNew && Remote.MayReadLocally && !IsReplay && keyspace != StagingKeyspace.Name)
+            rules.ReadLocalCopy(entry);
+        return entry;
+    }
 
     private void EndRemote()
     {

@@ -1,4 +1,3 @@
-using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
@@ -20,6 +19,8 @@ internal sealed class Coordinator(
     PrimaryTerm term, BatchExecutor executor, RunningCalls calls, Decisions decisions, Outbox outbox, IWriteAdmission admission)
 {
     public TransactionCounts Counts { get; } = new();
+
+    public LocalCopyReader LocalReads { get; } = new(outbox);
 
     /// <summary>The time on the monotonic clock before which no call starts to change other shards.</summary>
     public long PauseUntilMs { get; set; } = long.MinValue;
@@ -49,7 +50,9 @@ internal sealed class Coordinator(
             IsWide = CrossShardCall.HasWideScope(operation) || evaluation.Transaction.HasProbedOthers,
         };
         call.Batch.Add(call, batch.Reply.Length);
+        call.Bytes += evaluation.Transaction.Remote?.FetchedBytes ?? 0;
         calls.Add(call);
+        LocalReads.OnCallStarted();
         OnEvaluated(call, evaluation);
 
         // The call must not be decided in the middle of its batch, which has looked up the client's session.
@@ -69,6 +72,10 @@ internal sealed class Coordinator(
         Locks.Claim(call, transaction, isExclusive, now);
         if (transaction.HasScanned)
             Locks.ClaimForScan(call);
+
+        // A call that must wait here also queues on the other shards, whose keys would change in the meantime.
+        if (!call.IsGranted)
+            call.View?.DropLocalReads();
         if (call.View is { IsComplete: false })
             Fetch(call, now);
         else if (call.IsGranted)
@@ -210,6 +217,7 @@ internal sealed class Coordinator(
     {
         Counts.Retried++;
         Locks.Unpin(call);
+        LocalReads.OnConflict(call.View!);
         call.View!.Refresh();
         Fetch(call, now);
         call.Peers.RequeueOthers(call, outbox, now);
@@ -290,6 +298,7 @@ internal sealed class Coordinator(
 
     private void Conclude(CrossShardCall call, Instant now)
     {
+        LocalReads.OnValidated(call.View);
         if (!call.IsPinned)
         {
             Counts.ReadOnly++;
@@ -387,14 +396,4 @@ internal sealed class Coordinator(
         call.Batch.OnCallEnded();
         executor.ReplyIfComplete(call.Batch, call.Run.Now);
     }
-}
-
-/// <summary>A command's evaluation, while its transaction is open.</summary>
-internal readonly ref struct Evaluation(Transaction transaction, ReadOnlySpan<byte> reply, LimitExemption exemption)
-{
-    public Transaction Transaction { get; } = transaction;
-
-    public ReadOnlySpan<byte> Reply { get; } = reply;
-
-    public LimitExemption Exemption { get; } = exemption;
 }

@@ -1,3 +1,5 @@
+using Grid.Replication.Copies;
+
 namespace Grid.Replication.Transactions;
 
 /// <summary>Carries messages between the primaries of a transaction.</summary>
@@ -8,4 +10,7 @@ internal interface IShardMessenger
     /// The caller holds its copy's lock, so this method must not block or call any primary.
     /// </summary>
     void Send(int shard, ReadOnlySpan<byte> message);
+
+    /// <summary>Returns this silo's current copy of a shard, or null. A copy must stop being current before its memory is freed.</summary>
+    ShardCopy? FindLocalCopy(int shard) => null;
 }

@@ -1,4 +1,6 @@
+using Grid.Node.Copies;
 using Grid.Node.Primaries;
+using Grid.Replication.Copies;
 using Grid.Replication.Transactions;
 using Grid.Silo.Contracts;
 using Grid.Transport;
@@ -23,6 +25,7 @@ internal sealed class ShardMessenger : IShardMessenger
     private const int MinCallBytes = 16 << 10;
 
     private readonly LocalShards _shards;
+    private readonly CopyHost _copies;
     private readonly PrimaryMap _primaries;
     private readonly ISiloConnections _connections;
     private readonly IGrainFactory _grains;
@@ -31,9 +34,13 @@ internal sealed class ShardMessenger : IShardMessenger
     private readonly MessageQueue[] _queues;
     private long _callBytes;
 
-    public ShardMessenger(LocalShards shards, PrimaryMap primaries, ISiloConnections connections, IGrainFactory grains)
+    public ShardMessenger(LocalShards shards, CopyHost copies, PrimaryMap primaries, ISiloConnections connections, IGrainFactory grains)
     {
-        (_shards, _primaries, _connections, _grains) = (shards, primaries, connections, grains);
+        _shards = shards;
+        _copies = copies;
+        _primaries = primaries;
+        _connections = connections;
+        _grains = grains;
         _queues = [.. Enumerable.Range(0, 4 * Environment.ProcessorCount).Select(_ => new MessageQueue(Deliver, ThreadPoolWorkQueue.Instance))];
     }
 
@@ -42,6 +49,8 @@ internal sealed class ShardMessenger : IShardMessenger
         if (_shards.Find(shard) is not null || Connection(shard)?.TryPost(FrameKind.ShardMessage, shard, message) is not true)
             Receive(shard, message);
     }
+
+    public ShardCopy? FindLocalCopy(int shard) => _copies.Find(shard) is { IsFreed: false } hosted ? hosted.Copy : null;
 
     /// <summary>Queues a message for a primary that is probably on this silo. It never uses a connection, so messages cannot circle.</summary>
     public void Receive(int shard, ReadOnlySpan<byte> message) => _queues[Environment.CurrentManagedThreadId % _queues.Length].Add(shard, message);

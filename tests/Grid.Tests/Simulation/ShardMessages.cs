@@ -1,4 +1,6 @@
+using Grid.Commands.Transactions;
 using Grid.Formats.Transactions;
+using Grid.Replication.Copies;
 using Grid.Replication.Transactions;
 
 namespace Grid.Tests.Simulation;
@@ -20,12 +22,29 @@ internal sealed class ShardMessages(SimPrimary sender) : IShardMessenger
             return;
         TransactionMessage read = TransactionMessage.Read(message);
         _world.Count($"Message{read.Kind}");
+        if (HasUnfetchedRead(read))
+            _world.Count("UnfetchedRead");
         _world.Note($"{sender.Silo.Name} shard {read.Sender} sends {read.Kind} of {read.Id}, round {read.Round}, to shard {shard}");
         _world.Oracles[read.Sender].OnMessage(sender, shard, read);
         byte[] bytes = message.ToArray();
         Route(shard, bytes);
         if (_world.Happens(_world.Plan.CallLost))
             _world.After(_world.Random.Below(_world.Random.Chance(0.5) ? 10_000 : MaxRepeatDelayUs), null, () => Route(shard, bytes));
+    }
+
+    public ShardCopy? FindLocalCopy(int shard) => sender.Silo.Slots.FirstOrDefault(slot => slot.Shard == shard)?.Copy;
+
+    private static bool HasUnfetchedRead(in TransactionMessage message)
+    {
+        if (message.Round != 1 || message.Kind is not (TransactionMessageKind.Prepare or TransactionMessageKind.Validate))
+            return false;
+        for (TransactionPart part = new(message.Body); part.MoveNext();)
+        {
+            if (part.Read != KeyRead.None)
+                return true;
+        }
+
+        return false;
     }
 
     private void Route(int shard, byte[] message)

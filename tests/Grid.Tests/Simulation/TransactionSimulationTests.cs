@@ -39,7 +39,7 @@ public sealed class TransactionSimulationTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(FaultProfile.Transactions, "PartAborted", "MessageValidated", "MessageConflict", "DirectRead")]
+    [InlineData(FaultProfile.Transactions, "PartAborted", "MessageValidated", "MessageConflict", "DirectRead", "UnfetchedRead")]
     [InlineData(FaultProfile.TransactionFailovers, "PartAborted", "Coup")]
     [InlineData(FaultProfile.PersistedTransactions, "Restored")]
     [InlineData(FaultProfile.TransactionLosses, "LossAccepted")]

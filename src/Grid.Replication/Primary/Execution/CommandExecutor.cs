@@ -160,6 +160,8 @@ internal sealed class CommandExecutor(
         return KeyCheck.ShardOf(keyspace, key);
     }
 
+    void IShardRules.ReadLocalCopy(RemoteEntry entry) => Coordinator?.LocalReads.Read(entry, _now);
+
     ShardRange IShardRules.ShardsOf(string keyspace) =>
         KeyCheck is null ? ShardRange.Only : Coordinator is null ? default : KeyCheck.ShardsOf(keyspace);
 

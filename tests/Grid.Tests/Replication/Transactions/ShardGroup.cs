@@ -51,6 +51,9 @@ internal sealed class ShardGroup : IShardMessenger
     /// <summary>The timeout of further requests.</summary>
     public int TimeoutMs { get; set; } = int.MaxValue;
 
+    /// <summary>The copies of other shards that each home finds on its silo.</summary>
+    public Dictionary<int, ShardCopy> LocalCopies { get; } = [];
+
     public PrimaryRig this[int shard] => _rigs[shard];
 
     /// <summary>Returns a command whose home is the shard of its first key.</summary>
@@ -156,6 +159,8 @@ internal sealed class ShardGroup : IShardMessenger
         InFlight.Add(new Envelope(shard, message.ToArray()));
         Sent.Add(InFlight[^1]);
     }
+
+    ShardCopy? IShardMessenger.FindLocalCopy(int shard) => LocalCopies.GetValueOrDefault(shard);
 
     private void Start(ShardCopy copy, ShardRecord before, long epoch, long nowMs = 0)
     {
