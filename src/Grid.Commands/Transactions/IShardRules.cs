@@ -11,7 +11,7 @@ internal interface IShardRules
     /// <summary>Returns the shard of a key that does not belong to this one, or -1 if calls cannot use the key.</summary>
     int ShardOf(string keyspace, ReadOnlySpan<byte> key) => -1;
 
-    /// <summary>Calls <see cref="RemoteEntry.AcceptLocal"/> if a copy on this silo has the key, and reading it is likely to save a fetch.</summary>
+    /// <summary>Calls <see cref="RemoteEntry.AcceptLocal"/> if a copy on this silo has the key, and that may save a fetch.</summary>
     void ReadLocalCopy(RemoteEntry entry)
     {
     }

@@ -186,7 +186,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
             _value = reply.AsMemory(reader.Position - length, length);
     }
 
-    /// <summary>Takes the state of a string from a copy on this silo, in place of a fetch. It may be stale, which validation detects.</summary>
+    /// <summary>Takes a string from a copy on this silo, in place of a fetch. It may be stale, which validation detects.</summary>
     public void AcceptLocal(ulong version, long expiry, byte[] value)
     {
         _isLocal = true;

@@ -20,7 +20,7 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
 
     public string ConnectionString => $"Host=127.0.0.1;Port={port};Username=grid;Password={password};Database=postgres";
 
-    /// <summary>Creates a database in a new directory and starts its server, and optionally streaming standbys with the same settings.</summary>
+    /// <summary>Creates a database in a new directory and starts its server, and any streaming standbys with the same settings.</summary>
     /// <exception cref="CommandException">The server did not start. The message contains its output.</exception>
     public static async Task<PostgreSqlProcess> StartAsync(
         string folder, IReadOnlyList<string> settings, CancellationToken cancellation, int standbys = 0)

@@ -7,7 +7,7 @@ namespace Grid.Replication.Transactions;
 /// <summary>The home's logged decisions. It announces each until every participant has applied it, and then deletes the record.</summary>
 internal sealed class Decisions(PrimaryTerm term, TransactionLog log, Outbox outbox)
 {
-    /// <summary>How long a finished decision waits for the next one, because deleting its record separately costs a round of replication.</summary>
+    /// <summary>How long a finished decision waits for the next one. Deleting its record alone costs a round of replication.</summary>
     private const int MaxLingerMs = 200;
 
     private readonly Dictionary<TransactionId, Decision> _open = [];

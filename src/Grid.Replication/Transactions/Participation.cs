@@ -26,7 +26,7 @@ internal sealed class Participation(TransactionId id, long startedMs, Instant no
     /// <summary>Whether the call can write any of its keys.</summary>
     public bool MayWrite { get; init; }
 
-    /// <summary>Whether this shard has reported a conflict. A call that can write then shares no key, so it cannot starve (invariant T8).</summary>
+    /// <summary>Whether this shard has reported a conflict. A writing call then shares no key, so it cannot starve (T8).</summary>
     public bool HasConflicted { get; set; }
 
     /// <summary>The ledger's first round after the part began to wait for memory, or 0.</summary>

@@ -1,6 +1,6 @@
 namespace Grid.Replication.Transactions;
 
-/// <summary>Remembers the keys that recent calls have only read although they could write, so that the next such calls share them.</summary>
+/// <summary>Remembers the keys that recent writing calls have only read, so that the next such calls share them.</summary>
 /// <remarks>
 /// A script's first fetch precedes its evaluation, so it cannot say which keys the script writes. Sharing all of them would make the
 /// writers of a key conflict instead of queue. A wrong prediction costs only an attempt or a wait. The size is fixed.

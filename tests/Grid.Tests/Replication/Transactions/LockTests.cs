@@ -43,10 +43,8 @@ public sealed class LockTests
     public void A_write_lock_declines_few_direct_reads_of_other_keys_of_its_shard()
     {
         const ulong ShardCount = 64;
-        ulong[] hashes =
-        [
-            .. Enumerable.Range(0, 20_000).Select(static i => KeyHash.Compute(BitConverter.GetBytes(i))).Where(static hash => hash % ShardCount == 0),
-        ];
+        IEnumerable<ulong> ofAllShards = Enumerable.Range(0, 20_000).Select(static i => KeyHash.Compute(BitConverter.GetBytes(i)));
+        ulong[] hashes = [.. ofAllShards.Where(static hash => hash % ShardCount == 0)];
         WriteLocks locks = new();
         locks.Add(hashes[0]);
         Assert.InRange(hashes.Count(locks.MayContain), 1, hashes.Length / 50);
