@@ -313,6 +313,9 @@ internal sealed class Coordinator(
         {
             Counts.Committed++;
             End(call, isCommitted: true);
+
+            // The reply and the announcement wait for the same offset. The reply leaves first, because a client waits for it.
+            decisions.Announce(call.Id, now);
         }
         else
         {
@@ -361,9 +364,7 @@ internal sealed class Coordinator(
         bool isVote = answer.Kind == TransactionMessageKind.Vote;
         if (isVote && call is null)
             decisions.OnVote(answer, now);
-        else if (isVote && !call!.Peers.MayCommit(answer))
-            outbox.Send(answer.Sender, new TransactionMessage(TransactionMessageKind.Abort, answer.Id) { Round = answer.Round });
-        else if (call is null && answer.Kind is TransactionMessageKind.Fetched)
+        else if (call is null ? answer.Kind == TransactionMessageKind.Fetched : isVote && !call.Peers.MayCommit(answer))
             outbox.Send(answer.Sender, new TransactionMessage(TransactionMessageKind.Abort, answer.Id) { Round = answer.Round });
     }
 

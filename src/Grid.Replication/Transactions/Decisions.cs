@@ -26,7 +26,8 @@ internal sealed class Decisions(PrimaryTerm term, TransactionLog log, Outbox out
     /// <summary>The number of decisions that were logged in this term.</summary>
     public long Logged { get; private set; }
 
-    /// <summary>Commits a transaction. Returns the offset of its mutation, or <see cref="PrimaryTerm.NoMemory"/>.</summary>
+    /// <summary>Commits a transaction. The caller must then call <see cref="Announce"/>.</summary>
+    /// <returns>The offset of its mutation, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
     public long Commit(TransactionId id, in DecisionRecord record, ReadOnlySpan<byte> changes, in RecordedCall call, Instant now)
     {
         long offset = log.Decide(id, record, changes, call, _finished, now);
@@ -36,16 +37,22 @@ internal sealed class Decisions(PrimaryTerm term, TransactionLog log, Outbox out
         if (record.Parts.Length == 0)
             return offset;
         Logged++;
-        Announce(id, record, now);
+        Add(id, record, now);
         return offset;
     }
 
-    /// <summary>Starts announcing a decision that is in the log, once it is durable (invariant T3).</summary>
-    public void Announce(TransactionId id, in DecisionRecord record, Instant now)
+    /// <summary>Takes over a decision in the adopted log.</summary>
+    public void Restore(TransactionId id, in DecisionRecord record, Instant now)
     {
-        Decision decision = new(record, term.LogEnd) { Timer = new ResendTimer(now), Unresolved = record.Parts.Length };
-        _open.Add(id, decision);
-        SendCommits(id, decision, now);
+        Add(id, record, now);
+        Announce(id, now);
+    }
+
+    /// <summary>Sends a decision to its participants, if it has any, once it is durable (invariant T3).</summary>
+    public void Announce(TransactionId id, Instant now)
+    {
+        if (_open.TryGetValue(id, out Decision? decision))
+            SendCommits(id, decision, now);
     }
 
     /// <summary>Answers a vote for a transaction that is not running. Without a decision it never commits (invariant T4).</summary>
@@ -83,6 +90,9 @@ internal sealed class Decisions(PrimaryTerm term, TransactionLog log, Outbox out
         if (_finished.Count > 0 && now.MonotonicMs >= _forgetAtMs && log.Forget(_finished) != PrimaryTerm.NoMemory)
             _finished.Clear();
     }
+
+    private void Add(TransactionId id, in DecisionRecord record, Instant now) =>
+        _open.Add(id, new Decision(record, term.LogEnd) { Timer = new ResendTimer(now), Unresolved = record.Parts.Length });
 
     private void SendCommits(TransactionId id, Decision decision, Instant now)
     {

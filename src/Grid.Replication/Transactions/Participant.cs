@@ -16,9 +16,14 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
     /// <summary>Requests of further transactions are dropped, and their homes repeat them.</summary>
     private const int MaxTransactions = 16_384;
 
+    private const int MaxUnanswered = 64;
+
     private readonly Dictionary<TransactionId, Participation> _transactions = [];
 
-    public bool IsEmpty => _transactions.Count == 0;
+    /// <summary>The commits that the next tick answers. No call waits for that, so the answers to one silo share a write.</summary>
+    private readonly List<TransactionId> _unanswered = [];
+
+    public bool IsEmpty => _transactions.Count == 0 && _unanswered.Count == 0;
 
     private LockTable Locks => term.Locks;
 
@@ -101,7 +106,11 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
             Remove(transaction);
         }
 
-        outbox.SendWhenDurable(commit.Id.Home, new(TransactionMessageKind.Resolved, commit.Id) { Flags = commit.Flags }, term.LogEnd, now);
+        bool waitsForReplicas = !commit.IsPersisted && !term.InSync.IsAlone;
+        if (waitsForReplicas && _unanswered.Count < MaxUnanswered)
+            _unanswered.Add(commit.Id);
+        else
+            SendResolved(commit.Id, commit.Flags, now);
     }
 
     public void OnAbort(in TransactionMessage abort)
@@ -110,9 +119,12 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
             Remove(transaction);
     }
 
-    /// <summary>Repeats votes and drops abandoned intents. A lock never times out (invariant T2).</summary>
+    /// <summary>Answers commits, repeats votes and drops abandoned intents. A lock never times out (invariant T2).</summary>
     public void Tick(Instant now)
     {
+        foreach (TransactionId id in _unanswered)
+            SendResolved(id, TransactionFlags.None, now);
+        _unanswered.Clear();
         foreach (Participation transaction in _transactions.Values)
         {
             if (transaction.IsPinned && transaction.Timer.TryFire(now))
@@ -140,6 +152,9 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
         bool isExclusive = transaction.MayWrite && (key.IsWritten || transaction.HasConflicted || !parts.ReadMostly.Contains(hash));
         Locks.Claim(transaction, key.Keyspace, key.Key, hash, isExclusive, now);
     }
+
+    private void SendResolved(TransactionId id, TransactionFlags flags, Instant now) =>
+        outbox.SendWhenDurable(id.Home, new TransactionMessage(TransactionMessageKind.Resolved, id) { Flags = flags }, term.LogEnd, now);
 
     private void RepeatVote(Participation transaction, Instant now)
     {

@@ -67,7 +67,7 @@ internal sealed class ShardTransactions
         foreach (StoredPrepare prepare in records.Prepares)
             _participant.Restore(prepare, now);
         foreach ((TransactionId id, DecisionRecord decision) in records.Decisions)
-            _decisions.Announce(id, decision, now);
+            _decisions.Restore(id, decision, now);
         _term.Copy.Store.WriteLocks = _term.Locks.Written;
     }
 

@@ -198,6 +198,23 @@ public sealed class CommitTests
     }
 
     [Fact]
+    public void A_participant_with_replicas_answers_a_commit_on_its_next_tick()
+    {
+        ShardGroup shards = new(new() { Replicas = 1 });
+        PrimaryRig participant = shards[1].With("b");
+        shards.Begin(Transfer("0a", "1b"));
+        shards.Deliver();
+        participant.Acknowledge("b");
+        shards.Deliver();
+        shards.Begin(Op.Set("1c"));
+        participant.Acknowledge("b");
+        Assert.Equal(Commit, shards.Sent[^1].Kind);
+        Assert.False(participant.Core.Transactions.IsIdle);
+        participant.Wait(50);
+        Assert.Equal(Resolved, shards.Sent[^1].Kind);
+    }
+
+    [Fact]
     public void A_finished_decision_is_deleted_with_the_next_one()
     {
         _shards.Do(Transfer("0a", "1b"));
