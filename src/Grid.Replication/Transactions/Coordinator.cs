@@ -142,7 +142,7 @@ internal sealed class Coordinator(
         foreach (CrossShardCall call in calls.ToArray())
         {
             call.Run.Now = now;
-            if (call.IsOverdue(now.MonotonicMs) || WaitsForSilentShard(call))
+            if (call.IsOverdue(now.MonotonicMs) || Silent.Blocks(call))
                 TimeOut(call);
             else if (call.Phase == CallPhase.Delayed)
                 Evaluate(call, now);
@@ -191,7 +191,7 @@ internal sealed class Coordinator(
     {
         if (call.Run.Reply.Length > 0)
             Abort(call);
-        else if (WaitsForSilentShard(call))
+        else if (Silent.Blocks(call))
             TimeOut(call);
         else if (call.Run.MustWait)
             call.Phase = call.Run.HasYielded ? CallPhase.Yielded : CallPhase.Delayed;
@@ -199,10 +199,6 @@ internal sealed class Coordinator(
             return false;
         return true;
     }
-
-    private bool WaitsForSilentShard(CrossShardCall call) =>
-        !Silent.IsEmpty
-        && (call.Peers.FindSilent(Silent, call.Run.MaxWaitMs) is not null || Silent.FindBlocker(call, call.Run.MaxWaitMs) is not null);
 
     private void Fetch(CrossShardCall call, Instant now)
     {

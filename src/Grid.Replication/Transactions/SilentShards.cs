@@ -31,6 +31,10 @@ internal sealed class SilentShards(LockTable locks)
     public LockOwner? FindBlocker(LockOwner owner, int maxWaitMs) =>
         !IsEmpty && !owner.IsGranted && locks.FindBlocker(owner) is { } blocker && Contains(blocker.Id.Home, maxWaitMs) ? blocker : null;
 
+    /// <summary>Returns whether a call waits for a silent shard, or for a lock that such a shard must decide.</summary>
+    public bool Blocks(CrossShardCall call) =>
+        !IsEmpty && (call.Peers.FindSilent(this, call.Run.MaxWaitMs) is not null || FindBlocker(call, call.Run.MaxWaitMs) is not null);
+
     /// <summary>Reports that a message to a shard had to be repeated. The shard is observed until its next message.</summary>
     public void OnAwaited(int shard, Instant now)
     {
