@@ -10,7 +10,7 @@ using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
 
-/// <summary>Scripts by hash. The port keeps their texts, and a shard's silo fetches one when it first needs it (<see cref="ScriptFetches"/>).</summary>
+/// <summary>Scripts by hash. The port keeps their texts, and other silos <see cref="ScriptFetches">fetch</see> them.</summary>
 /// <remarks>
 /// SCRIPT LOAD also adds the script to the <see cref="SharedScripts"/>, where the other ports find it. If that shard is unavailable or too old,
 /// they answer NOSCRIPT, and their clients send the text. A transaction carries the text, so that SCRIPT FLUSH cannot fail a part of it.
@@ -89,7 +89,8 @@ internal static class ScriptLoading
         PooledBuffer buffer = PooledBuffer.Rent(encoded.Length + 64);
         try
         {
-            CommandWriter writer = new CommandWriter(buffer).Add(command.Spec!.CanWrite ? ScriptCommands.ByHash : ScriptCommands.ByHashReadOnly);
+            CommandWriter writer = new(buffer);
+            writer.Add(command.Spec!.CanWrite ? ScriptCommands.ByHash : ScriptCommands.ByHashReadOnly);
             ScriptFetches.WriteReference(writer, arguments[1], server.Cluster.Topology.Local.Silo);
             writer.AddFrom(arguments, 2);
             ShardCommands.Forward(session, command, CommandArguments.Parse(buffer.Span, new(arguments.Count)), buffer.Span);

@@ -70,7 +70,8 @@ internal sealed class ScriptCache
             text = text[end..];
         }
 
-        return ScriptCompiler.TryCompile(text, ScriptCompiler.ChunkName, out string error, StandardLibraries.Environment.Globals) is { } code
+        LuaTable libraries = StandardLibraries.Environment.Globals;
+        return ScriptCompiler.TryCompile(text, ScriptCompiler.ChunkName, out string error, libraries) is { } code
             ? new CompiledScript(code, isReadOnly)
             : throw new CommandException($"ERR Error compiling script (new function): {LuaValues.ToUnicode(error)}");
     }

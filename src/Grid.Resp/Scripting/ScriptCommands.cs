@@ -12,7 +12,7 @@ namespace Grid.Resp.Scripting;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ScriptCommands
 {
-    /// <summary>The variants of EVAL and EVAL_RO whose first argument is a <see cref="ScriptFetches.WriteReference">reference</see>.</summary>
+    /// <summary>The variants of EVAL and EVAL_RO that take a <see cref="ScriptFetches.WriteReference">reference</see>.</summary>
     public const string ByHash = "GRID.EVALSHA", ByHashReadOnly = "GRID.EVALSHA_RO";
 
     private const int FirstKey = 3;

@@ -1,6 +1,9 @@
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
+using Grid.Formats.Operations;
 using Grid.Resp.Commands;
+using Grid.Resp.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp;
@@ -19,6 +22,8 @@ public sealed class ScriptByHashTests
             options.RespPort = Ports.Free(1)[0];
         });
         await cluster.UntilHealthyAsync(copies: 2);
+        IRespCluster ports = cluster.Silos[0].ServiceProvider.GetRequiredService<IRespCluster>();
+        await Until.TrueAsync("the port knows the other silos' versions", () => ports.AllSilosSupport(FormatLevels.Fourth));
         using RespClient client = await RespClient.ConnectAsync(cluster.SettingsOf(cluster.Silos[0]).Current.RespPort);
 
         // Each key has a script of its own, so every call on another silo needs a fetch.
@@ -35,6 +40,7 @@ public sealed class ScriptByHashTests
 
         // The shards of the lost silo move to silos that have never run their scripts.
         await cluster.KillAsync(cluster.Silos[1]);
+        await cluster.UntilHealthyAsync(copies: 2);
         string[] reads = [.. Enumerable.Range(0, Keys).Select(static key => $"GET k{key}")];
         await Until.AnswersAsync("every shard has a primary", async () => (await client.CallAsync(reads)).Split(';').All("abc".Equals));
         Assert.Equal(string.Join(';', Enumerable.Repeat("4;5;6;abcabc", Keys)), await client.CallAsync(pipeline));

@@ -15,10 +15,10 @@ internal sealed class ConstantLocals(FunctionBuilder script, LuaTable libraries)
     private readonly List<(int Register, int First, int End)> _declarations = [];
     private readonly Dictionary<int, Upvalue> _constants = [];
 
-    /// <summary>Records that the instructions from <paramref name="first"/> to the latest one initialize a local outside all blocks.</summary>
+    /// <summary>Records that the instructions from <paramref name="first"/> on initialize a local outside all blocks.</summary>
     public void OnDeclared(int register, int first) => _declarations.Add((register, first, script.Next));
 
-    /// <summary>Replaces the creation of each constant closure. Call this at the end of the script, when all assignments are known.</summary>
+    /// <summary>Replaces the creation of each constant closure. Call this at the end, when all assignments are known.</summary>
     public void Fold()
     {
         foreach ((int register, int first, int end) in _declarations)
@@ -44,7 +44,7 @@ internal sealed class ConstantLocals(FunctionBuilder script, LuaTable libraries)
         script[index] = new Instruction(Operation.Move, register, script.Constant(variable.Value).Index);
     }
 
-    /// <summary>Returns the value of a literal, of a global such as <c>tonumber</c> or of a field such as <c>redis.call</c>, or nil.</summary>
+    /// <summary>Returns the value of a literal, a global such as <c>tonumber</c> or a field such as <c>redis.call</c>, or nil.</summary>
     private LuaValue Evaluate(int first, int end)
     {
         Instruction load = script[first];

@@ -86,7 +86,7 @@ internal static class RedisLibrary
         return Error(text.Contains(' ', StringComparison.Ordinal) ? text : $"ERR {text}");
     }
 
-    /// <summary>Writes the arguments to <see cref="ScriptCall.Command"/> and their ranges, and returns an error text if they are invalid.</summary>
+    /// <summary>Encodes <see cref="ScriptCall.Arguments"/>, and returns an error text if they are invalid.</summary>
     private static string? Encode(LuaArguments a, ScriptCall run, ScriptBudget budget)
     {
         if (a.Count == 0)

@@ -88,7 +88,7 @@ internal readonly struct LuaValue
         : _object is string text && other._object is string otherText && (_bits == other._bits || _bits == 0 || other._bits == 0)
             && AreEqual(text, otherText);
 
-    /// <summary>Compares a key with a string that <see cref="WithHash"/> returned. It reads neither object unless the hashes match.</summary>
+    /// <summary>Compares a key with a string that <see cref="WithHash"/> returned. It compares the hashes first.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool IsString(in LuaValue hashed) =>
         _bits == hashed._bits && (_object == hashed._object || (_object is string text && AreEqual(text, (string)hashed._object!)));
