@@ -4,6 +4,7 @@ using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Transactions;
 using Grid.Silo.Operators;
 using Grid.Silo.Time;
