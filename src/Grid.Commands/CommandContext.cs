@@ -81,7 +81,10 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             using CallMemory.Scope memory = _memory.Begin(transaction.IsReplay ? null : call.Host.Memory);
             transaction.Events = transaction.NeedsEvents && TryUseFormatLevel(FormatLevels.Extended) ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
-            Call(call.Keyspace, command, reply);
+            if (call.IsSequence)
+                CallEach(call.Keyspace, command, reply);
+            else
+                Call(call.Keyspace, command, reply);
             if (transaction is { UniqueIndexes: { } unique, WrittenBytes: > 0 } && !HasYielded)
                 UniqueCheck.Run(this, unique);
             if (transaction.Remote is not null)
@@ -317,6 +320,12 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             transaction.CheckRemoteLimits(replyBytes);
         else
             transaction.Rollback();
+    }
+
+    private void CallEach(string keyspace, ReadOnlySpan<byte> sequence, RespWriter reply)
+    {
+        for (SpanReader commands = new(sequence); commands.Remaining > 0;)
+            Call(keyspace, commands.ReadBytes(), reply);
     }
 
     private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)

@@ -45,4 +45,7 @@ internal readonly record struct CommandCall(CommandHost Host, string Keyspace, u
 {
     /// <inheritdoc cref="OperationFlags.LenientIntegers"/>
     public bool HasLenientIntegers { get; init; }
+
+    /// <summary>Whether the call is several commands, each preceded by its length. Their replies follow each other, unless one fails.</summary>
+    public bool IsSequence { get; init; }
 }

@@ -68,6 +68,13 @@ public sealed partial class GridOptions : IRespSettings
     [Setting(FixedBecause = ReadAtStart)]
     public bool RespPersistedWrites { get; set; }
 
+    /// <summary>
+    /// Whether all pipelined writes of a Redis connection take effect in its order, also across silos. A write then waits until the earlier
+    /// ones in other shards are acknowledged, so a pipeline of writes is little faster than single commands.
+    /// </summary>
+    [Setting]
+    public bool RespOrderedWrites { get; set; }
+
     /// <summary>The keyspace notifications for Redis clients, in the letters of notify-keyspace-events, such as Ex. Empty = none.</summary>
     [Setting(FixedBecause = ReadAtStart)]
     public string RespKeyspaceEvents { get; set; } = "";

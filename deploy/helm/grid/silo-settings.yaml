@@ -107,6 +107,7 @@ Grid:RespAdvertisedPortOffset: restart
 Grid:RespDatabases: restart
 Grid:RespSingleShard: restart
 Grid:RespPersistedWrites: restart
+Grid:RespOrderedWrites: reload
 Grid:RespKeyspaceEvents: restart
 Grid:MaxRespConnections: reload
 Grid:Keyspaces:NAME:EntriesMax: reload

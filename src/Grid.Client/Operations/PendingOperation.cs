@@ -31,12 +31,15 @@ internal abstract class PendingOperation
     /// <summary>The caller of a command that the pipeline must withdraw or resolve instead of abandoning it, or null.</summary>
     public virtual IRecipient? Recipient => null;
 
-    /// <summary>Whether the thread that starts the call may also send and complete it, and whether it may be a direct read.</summary>
+    /// <summary>Whether the thread that starts the call may also send and complete it.</summary>
     /// <remarks>True for a call that only resumes its awaiter. False for one whose callbacks take locks or start other calls.</remarks>
     public virtual bool CanCompleteInline => false;
 
-    /// <summary>Whether the thread that starts a get may read a local primary, which completes no other call.</summary>
-    public virtual bool CanReadLocally => CanCompleteInline;
+    /// <summary>Whether a get may be a direct read. The thread that starts it then reads a local primary, which completes no other call.</summary>
+    public virtual bool CanReadDirectly => CanCompleteInline;
+
+    /// <summary>Whether a local primary may execute the call on a shared thread even if its scope is wider than a key.</summary>
+    public virtual bool IsShortInAnyScope => false;
 
     /// <summary>Whether the call has several keys. False for a call on all shards.</summary>
     public bool IsOfManyKeys { get; private set; }

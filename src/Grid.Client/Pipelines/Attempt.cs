@@ -16,7 +16,7 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
 
     private int _operations;
     private bool _isAgain;
-    private bool _hasWideScope;
+    private bool _mayRunLong;
 
     public Batch Batch { get; private set; } = null!;
 
@@ -35,7 +35,7 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
         Batch = batch;
         Epoch = epoch;
         _operations = batch.Count;
-        _hasWideScope = batch.HasWideScope;
+        _mayRunLong = batch.MayRunLong;
         _isAgain = batch.Sends > 1 || batch.Repeats;
         if (batch.IsTraced && StartSpan(shard, batch.Entries.AsSpan(0, batch.Count), batch.Sends) is { } span)
         {
@@ -54,7 +54,7 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
     public IContinuations? Start(ShardRouter router, ClientMeter meter, int shard, bool inline)
     {
         meter.OnSent(_operations, _isAgain);
-        return router.Send(shard, Request, this, inline ? SendMode.Inline : _hasWideScope ? SendMode.LongRunning : SendMode.Queued);
+        return router.Send(shard, Request, this, inline ? SendMode.Inline : _mayRunLong ? SendMode.LongRunning : SendMode.Queued);
     }
 
     public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => pipeline.OnReply(this, reply, ref continuations);

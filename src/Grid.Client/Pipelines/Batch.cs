@@ -114,8 +114,8 @@ internal sealed class Batch
     /// <summary>Whether any operation in the batch writes.</summary>
     public bool HasWrites { get; private set; }
 
-    /// <summary>Whether any operation in the batch can use more than one key, like a query, a clear or a procedure.</summary>
-    public bool HasWideScope { get; private set; }
+    /// <summary>Whether any operation in the batch may run for long, like a query, a clear or a procedure.</summary>
+    public bool MayRunLong { get; private set; }
 
     /// <summary>Initializes an empty batch with a new buffer.</summary>
     public void Open(in BatchAddress address, in CallSettings settings, int capacity, int abandonedStamp)
@@ -153,7 +153,7 @@ internal sealed class Batch
         LargestCall = Math.Max(LargestCall, operation.OperationCount);
         IsTraced |= operation.Span is not null;
         HasWrites |= operation.IsWrite;
-        HasWideScope |= data.Scope != OperationScope.Key;
+        MayRunLong |= data.Scope != OperationScope.Key && !operation.IsShortInAnyScope;
         HasRecipients |= data.IsCommand && operation.Recipient is not null;
         EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
         LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
@@ -291,7 +291,7 @@ internal sealed class Batch
         _writer = new OperationWriter(Request);
         Count = LargestCall = 0;
         Bytes = 0;
-        IsTraced = HasRecipients = HasWrites = HasWideScope = false;
+        IsTraced = HasRecipients = HasWrites = MayRunLong = false;
         EarliestDeadlineMs = long.MaxValue;
         LatestDeadlineMs = 0;
     }

@@ -20,11 +20,7 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
 
     /// <summary>Returns whether an operation may bypass its pipeline. A traced read may not, because spans belong to batches.</summary>
     public static bool Allows(PendingOperation operation) =>
-        operation is { Kind: OperationKind.Get or OperationKind.Peek, Span: null, CanCompleteInline: true };
-
-    /// <summary>The same for a read of a primary in this process.</summary>
-    public static bool AllowsLocally(PendingOperation operation) =>
-        operation is { Kind: OperationKind.Get or OperationKind.Peek, Span: null, CanReadLocally: true };
+        operation is { Kind: OperationKind.Get or OperationKind.Peek, Span: null, CanReadDirectly: true };
 
     /// <summary>Starts an operation whose capacity is reserved. Returns false if it must use the shard's pipeline.</summary>
     public bool TryStart(int shard, PendingOperation operation, int index, in Operation data)

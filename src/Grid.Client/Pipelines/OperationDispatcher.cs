@@ -137,7 +137,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
-        if (Router.HasLocalShards && DirectReads.AllowsLocally(operation) && TryReadLocally(operation, data.Key))
+        if (Router.HasLocalShards && DirectReads.Allows(operation) && TryReadLocally(operation, data.Key))
             return;
         bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);

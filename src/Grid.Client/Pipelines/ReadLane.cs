@@ -45,14 +45,14 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
             (wasSending, _isSending) = (_isSending, true);
         }
 
-        if (!wasSending && dispatcher.IsOnlyOperation)
-            SendNext();
-        else if (!wasSending)
-            dispatcher.Work.QueueSending(this);
+        if (wasSending)
+            return;
 
-        // The client may have been disposed since the call began, and nothing else would fail the call.
-        if (dispatcher.IsClosed)
-            Expire(long.MaxValue);
+        // Sending can end other reads, which a caller that holds a lock must leave to the work queue.
+        if (dispatcher.IsOnlyOperation && read.Operation!.CanCompleteInline)
+            SendNext();
+        else
+            dispatcher.Work.QueueSending(this);
     }
 
     void IThreadPoolWorkItem.Execute() => SendNext();
@@ -148,6 +148,10 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
             hasMore = _isSending = _unsent is not null;
         if (hasMore)
             dispatcher.Work.QueueSending(this);
+
+        // The client may have been disposed since a call began, and nothing else would fail the call.
+        if (dispatcher.IsClosed)
+            Expire(long.MaxValue);
     }
 
     /// <summary>Returns the reads of the sent frames to their pipelines, oldest first.</summary>

@@ -10,7 +10,7 @@ namespace Grid.Commands.Transactions;
 /// <remarks>
 /// <para>
 /// A write only records an edit. The first read after a write applies the edits to a private draft, which copies tree nodes, so a command
-/// is fastest if it does all of its reading first. <see cref="Count"/> is not a read.
+/// is fastest if it does all of its reading first. <see cref="Count"/> is not a read, and <see cref="Find"/> needs no draft after a few inserts.
 /// </para>
 /// <para>
 /// The spans of an item are valid until the first read after a write, and those of a stream's entry until the next read. Reading
@@ -23,6 +23,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     private const int MaxFreeReplacementBytes = 64;
 
     private readonly OpenCollection _draft = transaction.Store.CreateOpenCollection();
+    private readonly InsertedKeys _inserted = new();
 
     /// <summary>Takes the place of <see cref="_draft"/> for a stored collection of another shard.</summary>
     private RemoteDraft? _remote;
@@ -68,8 +69,15 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>Returns whether a key exists.</summary>
     /// <param name="key">The key.</param>
     /// <param name="rank">The number of items with a lower key.</param>
-    public bool Find(ReadOnlySpan<byte> key, out long rank) =>
-        ApplyEdits() is { } remote ? remote.Find(key, out rank) : _draft.Find(key, out rank);
+    public bool Find(ReadOnlySpan<byte> key, out long rank)
+    {
+        if (!_hasNewEdits || !_inserted.IsComplete || _remote is not null)
+            return ApplyEdits() is { } remote ? remote.Find(key, out rank) : _draft.Find(key, out rank);
+        transaction.NoteWork(1);
+        bool isStored = _draft.Find(key, out rank);
+        rank += _inserted.CountBelow(key, out bool isInserted);
+        return isStored || isInserted;
+    }
 
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
@@ -138,6 +146,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     internal void Open(in EntryView stored)
     {
         _draft.Open(stored);
+        _inserted.Reset();
         (_type, _remote, Count, Growth, _appliedEditBytes) = (_draft.Type, null, _draft.Count, 0, 0);
     }
 
@@ -147,6 +156,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     internal void Create(EntryType type)
     {
         _draft.Create(type);
+        _inserted.Reset();
         (_type, _remote, Count, Growth, _appliedEditBytes) = (type, null, 0, 0, 0);
     }
 
@@ -161,6 +171,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
             throw CommandException.Limit($"a field or member can have at most {Item.MaxMemberBytes >> 20} MiB, and a value {Item.MaxValueBytes >> 20} MiB");
         transaction.NoteWork(1);
         Entry.AddEdit(edit);
+        _inserted.Add(edit);
         _hasNewEdits = true;
     }
 
@@ -177,6 +188,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void ApplyNewEdits()
     {
+        _inserted.IsComplete = false;
         for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
         {
             transaction.NoteWork(1);

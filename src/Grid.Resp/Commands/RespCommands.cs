@@ -46,13 +46,17 @@ internal static class RespCommands
     private static RespCommand Expose(CommandSpec spec)
     {
         RespCommand command = new(spec.Name, spec.Arity) { Spec = spec };
+        RespCommand direct = command with { Traits = CommandTraits.Direct };
         return spec.Name switch
         {
-            "GET" => command with { Router = ShardCommands.ForwardString, Traits = CommandTraits.DirectGet },
-            "SET" => command with { Router = ShardCommands.ForwardString },
-            "MGET" => command with { Splitter = SplitCommands.Values },
-            "MSET" or "DEL" or "UNLINK" or "EXISTS" or "TOUCH" => command with { Splitter = SplitCommands.Sum },
-            "SUNION" or "SINTER" or "SDIFF" or "SINTERCARD" => command with { Splitter = SplitCommands.Sets },
+            "GET" or "SET" => direct with { Router = ShardCommands.ForwardString },
+            "MGET" => direct with { Splitter = SplitCommands.Values },
+            "MSET" or "DEL" or "UNLINK" or "EXISTS" or "TOUCH" => direct with { Splitter = SplitCommands.Sum },
+            "SUNION" or "SINTER" or "SDIFF" or "SINTERCARD" => direct with { Splitter = SplitCommands.Sets },
+            "LPUSH" or "RPUSH" => command with { Traits = CommandTraits.Direct | CommandTraits.Insertion | CommandTraits.Sequence },
+            "HSET" or "HMSET" => command with { Traits = CommandTraits.Direct | CommandTraits.Sequence },
+            "LPUSHX" or "RPUSHX" or "LINSERT" or "LMOVE" or "RPOPLPUSH" or "SADD" or "SMOVE" or "ZADD" or "XADD" =>
+                command with { Traits = CommandTraits.Direct | CommandTraits.Insertion },
             "BLPOP" or "BRPOP" or "BZPOPMIN" or "BZPOPMAX" => command with { Router = BlockingCommands.Pop },
             "BLMPOP" or "BZMPOP" => command with { Router = BlockingCommands.PopMany },
             "BLMOVE" or "BRPOPLPUSH" => command with { Router = BlockingCommands.Move },
@@ -61,7 +65,7 @@ internal static class RespCommands
             "EVAL" or "EVAL_RO" => command with { Translator = ScriptLoading.Remember, Traits = CommandTraits.Barrier },
             "MEMORY" => new RespCommand("MEMORY USAGE", -3) { Spec = spec },
             "SORT" or "SORT_RO" => command with { Traits = CommandTraits.Barrier },
-            _ => command,
+            _ => direct,
         };
     }
 }

@@ -14,6 +14,8 @@ internal interface IRespSettings
 
     bool RespPersistedWrites { get; }
 
+    bool RespOrderedWrites { get; }
+
     string RespKeyspaceEvents { get; }
 
     string RespSentinelName { get; }

@@ -1,16 +1,30 @@
 namespace Grid.Resp.Sessions;
 
-/// <summary>Tracks a connection's calls in flight, and decides whether the next one can start without overtaking any of them.</summary>
+/// <summary>When a call can start without overtaking a call that it must follow.</summary>
+internal enum CallStart
+{
+    Now,
+
+    /// <summary>Now, if it states the whole shard as its scope. All the calls that it must follow are in that shard.</summary>
+    InShardOrder,
+
+    Later,
+}
+
+/// <summary>Tracks a connection's calls in flight, and decides whether the next one can start.</summary>
 /// <remarks>
-/// Calls with the same routing key take effect in order. All connections share one client, so a call states only that key as its scope: a
-/// wider one would hold up other connections while it waits. A call therefore waits here if it may share a key with an earlier one that has
-/// another routing key. A barrier may use any key of any shard. Not thread-safe.
+/// Calls with the same routing key take effect in order. All connections share one client, so a call normally states only that key as its
+/// scope: a wider one holds up other connections while it waits. A call must follow an earlier one with another routing key if they may
+/// share a key, or if both write and it may tell another client of the earlier one. Not thread-safe.
 /// </remarks>
 internal sealed class CommandOrder
 {
     private readonly List<ShardCall> _calls = [];
     private int _wide;
     private int _writes;
+
+    /// <summary>The command of all writes in flight, or null if they may differ.</summary>
+    private string? _onlyWrite;
 
     public bool IsEmpty => _calls.Count == 0;
 
@@ -19,21 +33,36 @@ internal sealed class CommandOrder
     /// <summary>The total size of the requests.</summary>
     public long Bytes { get; private set; }
 
-    public bool MayStart(ShardCall call)
+    /// <param name="call">The next call.</param>
+    /// <param name="ordersAllWrites">Whether every write must follow all earlier ones.</param>
+    public CallStart StartOf(ShardCall call, bool ordersAllWrites)
     {
-        if (_wide == 0 && !call.IsWide)
-            return true;
+        bool followsWrites = call.IsWrite && HasWrites && (ordersAllWrites || (call.IsInsertion && call.Command != _onlyWrite));
+        if (_wide == 0 && !call.IsWide && !followsWrites)
+            return CallStart.Now;
+        CallStart start = CallStart.Now;
         foreach (ShardCall earlier in _calls)
         {
-            if ((call.IsWrite || earlier.IsWrite) && !call.HasSameRoute(earlier) && call.Overlaps(earlier))
-                return false;
+            if ((!call.IsWrite && !earlier.IsWrite) || call.HasSameRoute(earlier))
+                continue;
+            bool overlaps = call.Overlaps(earlier);
+            bool isLaterWrite = followsWrites && earlier.IsWrite && (ordersAllWrites || MayWriteValueFor(earlier, call));
+            if (!overlaps && !isLaterWrite)
+                continue;
+
+            // Named keys of two commands often span shards, and a transaction with a wide scope would hold up its whole shard.
+            if (!call.SharesPipelineWith(earlier) || (!call.IsBarrier && (overlaps || call.IsWide)))
+                return CallStart.Later;
+            start = CallStart.InShardOrder;
         }
 
-        return true;
+        return start;
     }
 
     public void Add(ShardCall call)
     {
+        if (call.IsWrite)
+            _onlyWrite = !HasWrites || _onlyWrite == call.Command ? call.Command : null;
         call.Index = _calls.Count;
         _calls.Add(call);
         Count(call, 1);
@@ -46,6 +75,9 @@ internal sealed class CommandOrder
         _calls.RemoveAt(_calls.Count - 1);
         Count(call, -1);
     }
+
+    /// <summary>A run of one command is a bulk load or a fan-out, which would lose its pipelining.</summary>
+    private static bool MayWriteValueFor(ShardCall earlier, ShardCall insertion) => earlier.Command != insertion.Command && !earlier.IsTake;
 
     private void Count(ShardCall call, int sign)
     {

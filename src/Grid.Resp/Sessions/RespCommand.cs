@@ -57,8 +57,14 @@ internal enum CommandTraits
     /// <summary>Its reply is a message, which CLIENT REPLY does not suppress.</summary>
     NeverMuted = 32,
 
-    /// <summary>It may join the connection's <see cref="DirectGets"/>. Every other command flushes them before it starts.</summary>
-    DirectGet = 64,
+    /// <summary>It may join the connection's <see cref="DirectCommands"/>. Every other command flushes them before it starts.</summary>
+    Direct = 64,
+
+    /// <summary>It adds an element where other clients look for work; see <see cref="ShardCall.IsInsertion"/>.</summary>
+    Insertion = 128,
+
+    /// <summary>It needs no draft of its collection, so several in a row on one key are cheaper in one transaction.</summary>
+    Sequence = 256,
 }
 
 /// <summary>A command of the RESP port. It has a <see cref="Spec"/> if a shard runs it, and otherwise a handler.</summary>

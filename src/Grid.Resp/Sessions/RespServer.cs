@@ -14,7 +14,7 @@ namespace Grid.Resp.Sessions;
 internal sealed partial class RespServer(
     RespCommandTable commands,
     IRespData data,
-    IDirectReader reader,
+    ILocalPrimaries local,
     IRespHost host,
     IRespCluster cluster,
     TimeProvider time,
@@ -37,7 +37,7 @@ internal sealed partial class RespServer(
 
     public IRespData Data => data;
 
-    public IDirectReader Reader => reader;
+    public ILocalPrimaries Local => local;
 
     public IRespHost Host => host;
 
@@ -136,8 +136,8 @@ internal sealed partial class RespServer(
         {
             command = commands.Identify(arguments, state.Role);
             RespCommandTable.CheckArity(command, arguments);
-            if (!command.Has(CommandTraits.DirectGet))
-                session.Gets.Flush();
+            if (!command.Has(CommandTraits.Direct))
+                session.Direct.Flush();
             state.LastCommand = command.FullName;
             state.IsMuted &= !command.Has(CommandTraits.NeverMuted);
             Admit(state, command, arguments);
@@ -173,9 +173,24 @@ internal sealed partial class RespServer(
 
         if (read is not null && (read.Keys.Count > 0 || state.Tracker?.CachedScript == read))
         {
-            session.Gets.Flush();
+            session.Direct.Flush();
             session.Replies.EndRead(read);
         }
+    }
+
+    /// <summary>Starts a command that has passed its checks.</summary>
+    public static void Start(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        if (command.Router is { } router)
+            router(session, command, arguments, encoded);
+        else if (command.Handler is { } handler)
+            session.Reply(handler, arguments);
+        else if (command.AsyncHandler is { } deferred)
+            session.Defer(command, new RespRequest(encoded), deferred, command.Scheduling);
+        else if (command.Translator?.Invoke(session, new RespRequest(encoded)) is { } translated)
+            ShardCommands.Forward(session, command, translated.Arguments, translated.Encoded);
+        else
+            ShardCommands.Forward(session, command, arguments, encoded);
     }
 
     /// <summary>Returns the error reply for an exception, and logs the exception if it is a bug.</summary>
@@ -207,20 +222,6 @@ internal sealed partial class RespServer(
         state.Transaction = null;
         state.Watched = null;
         return "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command";
-    }
-
-    private static void Start(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
-    {
-        if (command.Router is { } router)
-            router(session, command, arguments, encoded);
-        else if (command.Handler is { } handler)
-            session.Reply(handler, arguments);
-        else if (command.AsyncHandler is { } deferred)
-            session.Defer(command, new RespRequest(encoded), deferred, command.Scheduling);
-        else if (command.Translator?.Invoke(session, new RespRequest(encoded)) is { } translated)
-            ShardCommands.Forward(session, command, translated.Arguments, translated.Encoded);
-        else
-            ShardCommands.Forward(session, command, arguments, encoded);
     }
 
     private void Admit(ClientState state, RespCommand command, CommandArguments arguments)

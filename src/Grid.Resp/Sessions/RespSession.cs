@@ -42,9 +42,6 @@ internal sealed class RespSession : IDisposable
     private bool _isInputOver;
     private bool _isEnding;
 
-    /// <summary>Whether a write may still take effect although it was answered. Only the shard's pipeline can order a read after it.</summary>
-    private bool _hasUnknownWrite;
-
     public RespSession(RespServer server, IRespPeer peer)
     {
         (Server, Peer) = (server, peer);
@@ -52,7 +49,7 @@ internal sealed class RespSession : IDisposable
         _account = new RespBuffers.Account(server.Buffers, peer);
         _backlog = new InputBacklog(_account);
         Replies = new ReplyQueue(peer.OnOutput, _account);
-        Gets = new DirectGets(this);
+        Direct = new DirectCommands(this);
         Presence = new ClientPresence(State, server.Time);
         Disconnected = _disconnected.Token;
     }
@@ -65,12 +62,14 @@ internal sealed class RespSession : IDisposable
 
     public ReplyQueue Replies { get; }
 
-    public DirectGets Gets { get; }
+    public DirectCommands Direct { get; }
 
     public ClientPresence Presence { get; }
 
     /// <summary>Canceled when the client has stopped sending.</summary>
     public CancellationToken Disconnected { get; }
+
+    public bool HasCalls => !_order.IsEmpty;
 
     private bool IsOutputFull => Replies.Bytes >= Server.Buffers.PauseOutputBytes;
 
@@ -157,7 +156,7 @@ internal sealed class RespSession : IDisposable
     /// <summary>Runs a command at the port and queues its reply.</summary>
     public void Reply(RespHandler handler, CommandArguments arguments)
     {
-        Gets.Flush();
+        Direct.Flush();
         _reply.Clear();
         handler(this, arguments, new RespWriter(_reply.Buffer, State.IsResp3));
         Server.Counters.OnReply(_reply.Buffer.Span);
@@ -170,7 +169,7 @@ internal sealed class RespSession : IDisposable
     {
         lock (_lock)
         {
-            Gets.Flush();
+            Direct.Flush();
             if (Replies.Bytes > MaxOutputBytes)
                 Peer.Close($"more than {MaxOutputBytes >> 20} MiB of replies were waiting for the client");
             else
@@ -178,19 +177,14 @@ internal sealed class RespSession : IDisposable
         }
     }
 
-    /// <summary>Adds a GET to <see cref="Gets"/>, unless it could overtake an earlier command or its primary is elsewhere.</summary>
-    public bool TryGetDirectly(ReadOnlySpan<byte> key)
-    {
-        if (!_order.IsEmpty || _hasUnknownWrite || State.IsMuted || !Server.Reader.CanRead(Server.Data.ShardOf(State.Keyspace, key)))
-            return false;
-        Gets.Add(key);
-        return true;
-    }
+    /// <summary>Starts a command again when no call is in flight. No later command starts before it.</summary>
+    public void HoldUntilIdle(RespCommand command, RespRequest request) =>
+        _held.Enqueue((() => _order.IsEmpty, () => RespServer.Start(this, command, request.Arguments, request.Encoded)));
 
     /// <summary>Sends an operation whose reply goes to the client as it is.</summary>
     public void Forward(ShardCall call, in Operation operation)
     {
-        Gets.Flush();
+        Direct.Flush();
         (call.StartedAt, call.IsMuted) = (State.ActiveAt, State.IsMuted);
         Replies.Reserve(call);
         Send(call, operation);
@@ -231,7 +225,7 @@ internal sealed class RespSession : IDisposable
         lock (_lock)
         {
             _order.Remove(call);
-            _hasUnknownWrite |= RespErrors.IsIndeterminate(reply);
+            Direct.HasUnknownWrite |= RespErrors.IsIndeterminate(reply);
             Presence.OnProgress();
             if (call.Result is null)
                 Replies.Complete(call, reply);
@@ -261,7 +255,7 @@ internal sealed class RespSession : IDisposable
         lock (_lock)
         {
             Replies.Complete(slot, reply.Buffer.Span);
-            _hasUnknownWrite |= RespErrors.IsIndeterminate(reply.Buffer.Span);
+            Direct.HasUnknownWrite |= RespErrors.IsIndeterminate(reply.Buffer.Span);
             _isExclusive &= !isExclusive;
             Advance();
         }
@@ -272,11 +266,18 @@ internal sealed class RespSession : IDisposable
     private void Send(ShardCall call, in Operation operation)
     {
         call.RequestBytes = operation.Key.Length + operation.Value.Length;
-        if (_held.Count == 0 && _order.MayStart(call))
+        call.CanWiden = operation.IsCommand && Server.FormatLevel >= FormatLevels.Extended;
+        CallStart start = _held.Count == 0 ? StartOf(call) : CallStart.Later;
+        if (start == CallStart.Now)
             Start(call, operation);
+        else if (start == CallStart.InShardOrder)
+            Start(call, operation with { Scope = OperationScope.Shard });
         else
             Hold(call, operation);
     }
+
+    private CallStart StartOf(ShardCall call) =>
+        _order.StartOf(call, call.IsWrite && _order.HasWrites && (Server.Options.RespOrderedWrites || Server.Local.IsEverything));
 
     private void Start(ShardCall call, in Operation operation)
     {
@@ -296,7 +297,7 @@ internal sealed class RespSession : IDisposable
         (OperationKind kind, OperationFlags flags, ulong principal) = (operation.Kind, operation.Flags, operation.Principal);
         (byte[] key, byte[] value) = (operation.Key.ToArray(), operation.Value.ToArray());
         _held.Enqueue((
-            () => _order.MayStart(call),
+            () => StartOf(call) == CallStart.Now,
             () => Start(call, new Operation { Kind = kind, Flags = flags, Principal = principal, Key = key, Value = value })));
     }
 
@@ -353,11 +354,11 @@ internal sealed class RespSession : IDisposable
         {
             while (StartHeld() && !input.IsEmpty && HasCapacity() && _parser.TryRead(ref input, isAnonymous: !Server.IsAuthenticated(State)))
                 Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
-            Gets.Flush();
+            Direct.Flush();
         }
         catch (ProtocolException violation)
         {
-            Gets.Flush();
+            Direct.Flush();
             (_isEnding, State.IsMuted) = (true, false);
             if (violation.IsHttp)
                 Peer.Close("it sent HTTP to the RESP port");

@@ -31,6 +31,15 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>Whether it is a script or a transaction, which may touch any key and follows all earlier writes.</summary>
     public bool IsBarrier { get; init; }
 
+    /// <summary>
+    /// Whether it adds to a list, set, sorted set or stream. The element may name a value that the connection has just written, so the
+    /// call follows the earlier writes of other commands, except for those that take elements.
+    /// </summary>
+    public bool IsInsertion { get; init; }
+
+    /// <summary>Whether it is a command that may state a wider scope than its key. A get or a set can't.</summary>
+    public bool CanWiden { get; set; }
+
     /// <summary>Whether it must run as a <see cref="TrackedScriptCall"/>.</summary>
     public bool HasTrackedScript => IsBarrier && CachedScript is not null;
 
@@ -68,7 +77,8 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>The hashes of the keys that it names.</summary>
     public IEnumerable<ulong> KeyHashes => _otherKeys?.Prepend(KeyHash) ?? [KeyHash];
 
-    private bool IsTake =>
+    /// <summary>Whether it removes or claims elements for its client.</summary>
+    public bool IsTake =>
         isWrite && (PutBackCommand.IsPop(Command) || Command is "LMOVE" or "RPOPLPUSH" or "XREADGROUP" or "XAUTOCLAIM" or "XCLAIM");
 
     private ulong KeyHash { get; } = XxHash3.HashToUInt64(key);
@@ -86,6 +96,10 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
 
     /// <summary>Returns whether two calls take effect in the order in which they are sent.</summary>
     public bool HasSameRoute(ShardCall other) => KeyHash == other.KeyHash && Keyspace == other.Keyspace && Line == other.Line;
+
+    /// <summary>Returns whether the shard's pipeline can order this call after an earlier one. A line's calls wait outside it.</summary>
+    public bool SharesPipelineWith(ShardCall earlier) =>
+        CanWiden && Shard == earlier.Shard && Keyspace == earlier.Keyspace && Line is null && earlier.Line is null;
 
     /// <summary>Returns whether two calls with different routes may touch the same key.</summary>
     public bool Overlaps(ShardCall other) =>

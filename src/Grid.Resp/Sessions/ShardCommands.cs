@@ -34,12 +34,13 @@ internal static class ShardCommands
             && (session.Server.FormatLevel < FormatLevels.Extended || ExceedsTransaction(command.Spec!, arguments, encoded))
             && SpansShards(session, command.Spec!, arguments))
         {
+            session.Direct.Flush();
             splitter(session, command, arguments, encoded);
             return;
         }
 
-        ShardCall call = Prepare(session, command, arguments, out ReadOnlySpan<byte> key);
-        session.Forward(call, ToOperation(session, call, key, encoded));
+        if (!command.Has(CommandTraits.Direct) || !TryRunDirectly(session, command, arguments, encoded))
+            ForwardCall(session, command, arguments, encoded);
     }
 
     /// <summary>Runs GET, or SET without options, as the shard's own operation, which is faster but has no user to check.</summary>
@@ -48,16 +49,26 @@ internal static class ShardCommands
         // Only a command records whether it has created its key.
         bool needsEvents = command.Spec!.CanWrite && session.Server.Events.Classes.ReportsNewKeys;
         if (arguments.Count > 3 || needsEvents || session.Server.Users.PrincipalOf(session.State.User) != 0)
+        {
             Forward(session, command, arguments, encoded);
-        else if (command.Spec.CanWrite)
-            ForwardOperation(session, "SET", new Operation { Kind = OperationKind.Set, Key = CheckKey(arguments[1]), Value = arguments[2] });
-        else if (!session.TryGetDirectly(CheckKey(arguments[1])))
-            ForwardGet(session, arguments[1]);
+            return;
+        }
+
+        Operation operation = command.Spec.CanWrite
+            ? new Operation { Kind = OperationKind.Set, Key = CheckKey(arguments[1]), Value = arguments[2] }
+            : new Operation { Kind = OperationKind.Get, Key = CheckKey(arguments[1]) };
+        if (!session.Direct.TryAdd(command, operation, encoded))
+            ForwardOperation(session, command.Name, operation);
     }
 
-    /// <summary>Sends a GET whose key and permission have been checked.</summary>
-    public static void ForwardGet(RespSession session, ReadOnlySpan<byte> key) =>
-        ForwardOperation(session, "GET", new Operation { Kind = OperationKind.Get, Key = key });
+    /// <summary>Sends the operation of a command that <see cref="ILocalPrimaries"/> has declined.</summary>
+    public static void ForwardDeclined(RespSession session, RespCommand command, in Operation operation)
+    {
+        if (operation.IsCommand)
+            ForwardCall(session, command, CommandArguments.Parse(operation.Value, []), operation.Value);
+        else
+            ForwardOperation(session, command.Name, operation);
+    }
 
     /// <summary>Sends a command for a handler.</summary>
     /// <returns>The reply, which may be an error.</returns>
@@ -116,6 +127,27 @@ internal static class ShardCommands
         ? encoded
         : throw CommandException.Limit($"a command can have at most {GridLimits.ValueBytesMax >> 20} MiB");
 
+    private static bool TryRunDirectly(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        CommandSpec spec = command.Spec!;
+        ReadOnlySpan<int> keys = FindKeys(spec, arguments);
+        if (keys.IsEmpty || (spec.FormatLevel != 0 && spec.FormatLevel > session.Server.FormatLevel))
+            return false;
+        Operation operation = new()
+        {
+            Kind = spec.CanWrite ? OperationKind.WriteCommand : OperationKind.ReadCommand,
+            Key = CheckKey(arguments[keys[0]]),
+            Value = encoded,
+        };
+        return (keys.Length == 1 || !SpansShards(session, spec, arguments)) && session.Direct.TryAdd(command, operation, encoded);
+    }
+
+    private static void ForwardCall(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        ShardCall call = Prepare(session, command, arguments, out ReadOnlySpan<byte> key);
+        session.Forward(call, ToOperation(session, call, key, encoded));
+    }
+
     private static void ForwardOperation(RespSession session, string name, in Operation operation)
     {
         string keyspace = session.State.Keyspace;
@@ -134,6 +166,7 @@ internal static class ShardCommands
         {
             Command = command.Name,
             FormatLevel = command.Spec.FormatLevel,
+            IsInsertion = command.Has(CommandTraits.Insertion),
             IsBarrier = command.Has(CommandTraits.Barrier) || (keys.Length > MaxQuickKeys && SpansShards(session, command.Spec, arguments)),
         };
         if (keys.Length > 1)

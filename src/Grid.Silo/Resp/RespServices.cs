@@ -1,5 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
+using Grid.Node.Primaries;
+using Grid.Node.Time;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 using Grid.Resp.Scripting;
@@ -7,6 +9,7 @@ using Grid.Resp.Scripting.Runtime;
 using Grid.Resp.Sessions;
 using Grid.Silo.Commands;
 using Grid.Silo.Resp.Data;
+using Grid.Silo.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -24,7 +27,7 @@ internal static class RespServices
 
         services.AddSingleton<RespData>();
         services.AddSingleton<IRespData>(static provider => provider.GetRequiredService<RespData>());
-        services.AddSingleton<IDirectReader, RespDirectReader>();
+        services.AddSingleton<ILocalPrimaries>(CreatePrimaries);
         services.AddSingleton(static provider =>
             RespCommands.Create(provider.GetRequiredService<SiloCommands>().Table, provider.GetRequiredService<ScriptCommands>()));
         services.AddSingleton<RespCluster>();
@@ -38,6 +41,18 @@ internal static class RespServices
         // Orleans logs every start, stop and ring change under the name of a grain service.
         services.Configure<LoggerFilterOptions>(static log =>
             log.Rules.Insert(0, new LoggerFilterRule(null, typeof(RespPeerService).FullName, LogLevel.Warning, null)));
+    }
+
+    private static PortPrimaries CreatePrimaries(IServiceProvider provider)
+    {
+        GridSettings settings = provider.GetRequiredService<GridSettings>();
+        SiloClock clock = SiloClock.Of(provider.GetRequiredService<TimeProvider>());
+        return new PortPrimaries(
+            provider.GetRequiredService<LocalShards>(),
+            () => (settings.Current.ShardCount, settings.Current.Routing),
+            provider.GetRequiredService<OperationMeter>(),
+            () => clock.Now,
+            provider.GetRequiredService<RespData>().IsPersisted);
     }
 
     private static ScriptCommands CreateScripts(IServiceProvider provider)

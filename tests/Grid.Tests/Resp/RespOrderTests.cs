@@ -68,6 +68,68 @@ public sealed class RespOrderTests : IDisposable
         Assert.True(_rig.InFlight.Length >= 2);
     }
 
+    [Theory]
+    [InlineData("SET b 1", "LPUSH a b")]
+    [InlineData("HSET b f 1", "XADD a * name b")]
+    [InlineData("SADD b 1", "ZADD a 0 b")]
+    [InlineData("MSET b 1 c 1", "SADD a b")]
+    public void A_name_is_not_added_before_its_value_is_written(string value, string name)
+    {
+        _rig.Connect().Send(value, name);
+        _rig.Run(Assert.Single(_rig.InFlight));
+        Assert.Single(_rig.InFlight);
+    }
+
+    [Fact]
+    public void Insertions_wait_neither_for_reads_nor_for_the_same_command()
+    {
+        _rig.Connect().Send("GET c", "LPUSH b 1", "LPUSH a 1", "SET d 1", "LPUSH c 1");
+        Assert.Equal(["GET c", "LPUSH b", "LPUSH a", "SET d"], _rig.InFlight);
+    }
+
+    [Theory]
+    [InlineData("SET e 1", "EVAL return 1 a")]
+    [InlineData("EVAL return 1 e", "EVAL return 1 a")]
+    [InlineData("SET e 1", "LPUSH a e")]
+    public void A_shard_orders_a_call_after_the_earlier_ones_that_it_has_itself(string first, string second)
+    {
+        RespRig.Client client = _rig.Connect();
+        client.Send(first);
+        Assert.Equal(OperationScope.Key, _rig.LastScope);
+        client.Send(second);
+        Assert.Equal(2, _rig.InFlight.Length);
+        Assert.Equal(OperationScope.Shard, _rig.LastScope);
+    }
+
+    [Fact]
+    public void With_ordered_writes_every_write_follows_the_earlier_ones()
+    {
+        using RespRig rig = new(new GridOptions { RespOrderedWrites = true });
+        rig.Connect().Send("SET a 1", "GET c", "INCR a", "SET b 1", "DEL c");
+        Assert.Equal(["SET a", "GET c", "INCR a"], rig.InFlight);
+        rig.Run("SET a");
+        rig.Run("INCR a");
+        Assert.Equal(["GET c", "SET b"], rig.InFlight);
+    }
+
+    [Fact]
+    public void A_single_silo_orders_all_writes_and_returns_to_direct_commands()
+    {
+        _rig.LocalShards.UnionWith([0, 1, 2, 3]);
+        _rig.CommitsAlone = true;
+        _rig.DeclinedKey = "b";
+        RespRig.Client client = _rig.Connect();
+        client.Send("SET a 1", "SET b 1", "SET c 1", "MSET a 2 d 2", "SET d 3", "GET d");
+        foreach (string call in new[] { "SET b", "SET c", "MSET a" })
+        {
+            Assert.Equal([call], _rig.InFlight);
+            _rig.Run(call);
+        }
+
+        Assert.Empty(_rig.InFlight);
+        Assert.Equal("+OK +OK +OK +OK +OK $1 3", client.Read());
+    }
+
     [Fact]
     public void A_publish_waits_for_earlier_writes_but_not_for_reads()
     {

@@ -31,7 +31,7 @@ namespace Grid.Tests.Resp;
 /// b and f. Calls stay in flight until the test runs them. An older silo keeps the format level at 2 until a test adopts another. Text is
 /// Latin-1.
 /// </summary>
-internal sealed class RespRig : IRespData, IDirectReader, IDisposable
+internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
 {
     private const int ShardCount = 4;
 
@@ -69,6 +69,9 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     /// <summary>The last operation that the port sent.</summary>
     public (byte[] Command, int FormatLevel) LastSent { get; private set; }
 
+    /// <summary>The scope of that operation.</summary>
+    public OperationScope LastScope { get; private set; }
+
     public RespServer Server { get; }
 
     public RigNode Node { get; }
@@ -79,19 +82,27 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
     /// <summary>The calls in flight.</summary>
     public ShardCall[] Calls => [.. _inFlight.Select(static call => call.Call)];
 
-    /// <summary>The shards whose primaries answer direct reads. By default there are none.</summary>
+    /// <summary>The shards whose primaries answer directly. By default there are none.</summary>
     public HashSet<int> LocalShards { get; } = [];
 
-    /// <summary>A key whose direct reads are declined.</summary>
+    /// <summary>Whether those primaries have no replicas, so that they also answer writes.</summary>
+    public bool CommitsAlone { get; set; }
+
+    public bool IsEverything => CommitsAlone && LocalShards.Count == ShardCount;
+
+    /// <summary>A key whose direct commands are declined.</summary>
     public string DeclinedKey { get; set; } = "";
 
-    /// <summary>The number of keys in each request for direct reads.</summary>
+    /// <summary>The number of gets, which check no permission, in each window of direct commands that has any.</summary>
     public List<int> DirectReads { get; } = [];
 
     /// <summary>Writes the file for SYNC.</summary>
     public Func<SnapshotContents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask>, CancellationToken, Task>? Export { get; set; }
 
-    public long RoutingVersion => 0;
+    /// <summary>Takes the place of <see cref="LocalShards"/>.</summary>
+    public ILocalPrimaries? Primaries { get; set; }
+
+    public long RoutingVersion => Primaries?.RoutingVersion ?? 0;
 
     public Client Connect(PortRole role = PortRole.Standalone)
     {
@@ -129,35 +140,33 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
 
     public int[] ShardsOf(string keyspace) => [.. Enumerable.Range(0, ShardCount)];
 
-    public bool CanRead(int shard) => LocalShards.Contains(shard);
+    public bool CanExecute(int shard, bool isWrite) =>
+        Primaries?.CanExecute(shard, isWrite) ?? (LocalShards.Contains(shard) && (!isWrite || CommitsAlone));
 
-    public ReadOnlySpan<byte> Read(ReadOnlySpan<byte> request)
+    public int Execute(DirectWindow window, RespWriter replies)
     {
-        PooledBuffer results = PooledBuffer.Rent(1);
-        DirectReads.Add(0);
-        for (DirectReadReader reads = new(request); reads.MoveNext(); DirectReads[^1]++)
+        if (Primaries is not null)
+            return Primaries.Execute(window, replies);
+        if (window.Commands.ToArray().Count(static command => command.Kind == OperationKind.Get) is > 0 and var gets)
+            DirectReads.Add(gets);
+        for (int i = 0; i < window.Commands.Length; i++)
         {
-            (string key, CommandRig shard) = (Encoding.Latin1.GetString(reads.Key), _shards[ShardOf("", reads.Key)]);
-            (shard.Keyspace, shard.Principal) = (Encoding.UTF8.GetString(reads.Keyspace), 0);
-            RespValue value = new RespReader(shard.Run(CommandRig.Encode("GET", key))).Read();
-            OperationResult result = key == DeclinedKey || value.Type == RespType.Error ? new() { Status = DirectReadReader.Declined }
-                : value.IsNull ? new() { Status = OperationStatus.NotFound }
-                : new() { HasValue = true, Value = value.Text };
-            result.Write(results);
+            Operation operation = window.OperationAt(i);
+            if (Encoding.Latin1.GetString(operation.Key) == DeclinedKey)
+                return i;
+            CommandRig shard = _shards[window.Commands[i].Shard];
+            (shard.Keyspace, shard.Principal, shard.IsResp3) = (window.Keyspace, window.Principal, replies.IsResp3);
+            window.Commands[i].ReplyStart = replies.Buffer.Length;
+            replies.Raw(_cluster.Run(shard, CommandOf(operation)));
         }
 
-        return results.Span;
+        return window.Commands.Length;
     }
 
     public void Send(ShardCall call, in Operation operation)
     {
-        (string key, string value) = (Encoding.Latin1.GetString(operation.Key), Encoding.Latin1.GetString(operation.Value));
-        byte[] command = operation.Kind switch
-        {
-            OperationKind.Get => CommandRig.Encode("GET", key),
-            OperationKind.Set => CommandRig.Encode("SET", key, value),
-            _ => operation.Value.ToArray(),
-        };
+        byte[] command = CommandOf(operation);
+        LastScope = operation.Scope;
         LastSent = (command, call.FormatLevel);
         _inFlight.Add((call, command, operation.Principal));
     }
@@ -179,6 +188,13 @@ internal sealed class RespRig : IRespData, IDirectReader, IDisposable
         _topics.Dispose();
         _cluster.Dispose();
     }
+
+    private static byte[] CommandOf(in Operation operation) => operation.Kind switch
+    {
+        OperationKind.Get => CommandRig.Encode("GET", Encoding.Latin1.GetString(operation.Key)),
+        OperationKind.Set => CommandRig.Encode("SET", Encoding.Latin1.GetString(operation.Key), Encoding.Latin1.GetString(operation.Value)),
+        _ => operation.Value.ToArray(),
+    };
 
     private static string Summary(byte[] command)
     {

@@ -88,6 +88,16 @@ internal sealed partial class BatchExecutor
             Waiting.Add(token, request, run);
     }
 
+    /// <summary>Executes the only operation of a direct run. Returns false if it was rejected or would have to wait, and had no effect.</summary>
+    public bool TryExecuteDirectly(ref BatchRun run, in Operation operation)
+    {
+        FixRouting(ref run);
+        if (run.NeedsRoutingCheck)
+            return false;
+        ExecuteOperation(ref run, operation);
+        return !run.MustWait && run.Reply.Span[0] == (byte)OperationStatus.Ok;
+    }
+
     /// <summary>Continues the batches that wait for room or for another thread.</summary>
     public void ContinueWaiting(Instant now) => Waiting.Continue(
         (object token, PooledBuffer request, ref BatchRun run) =>
@@ -124,9 +134,7 @@ internal sealed partial class BatchExecutor
             run.Session = _term.Copy.Sessions.Find(header.Client);
         if (header.Durability == WriteDurability.Persisted)
             run.DiskProblem = _replies.WhyNotPersisted();
-        run.NeedsRoutingCheck = Commands.KeyCheck?.BeginBatch(header) ?? false;
-        run.Following = Commands.KeyCheck?.Routing is { Followed: not null } routing ? routing : null;
-        run.Unique = Commands.KeyCheck?.Routing.Unique;
+        FixRouting(ref run);
         OperationRun alike = default;
         try
         {
@@ -168,6 +176,13 @@ internal sealed partial class BatchExecutor
         }
 
         return true;
+    }
+
+    private void FixRouting(ref BatchRun run)
+    {
+        run.NeedsRoutingCheck = Commands.KeyCheck?.BeginBatch(run.Header) ?? false;
+        run.Following = Commands.KeyCheck?.Routing is { Followed: not null } routing ? routing : null;
+        run.Unique = Commands.KeyCheck?.Routing.Unique;
     }
 
     private void Reply(object token, PooledBuffer reply, in BatchRun run, Instant now)
@@ -249,7 +264,6 @@ internal sealed partial class BatchExecutor
             BatchRun.AnswerRefused(run.Reply);
             return keyspace;
         }
-
 
         // A running call always has a claim.
         if (_term.Locks.IsInUse && !Transactions.Calls.TryPass(ref run, operation))

@@ -88,6 +88,12 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether the batch has reached a command that the format level does not allow.</summary>
     public bool IsAboveFormatLevel;
 
+    /// <summary>Whether the run is one operation outside a batch. Nothing continues it, so <see cref="MustWait"/> declines it.</summary>
+    public bool IsDirect;
+
+    /// <inheritdoc cref="Commands.CommandCall.IsSequence"/>
+    public bool IsSequence;
+
     /// <summary>Whether a resend in a later term could apply a write twice or, without operation numbers, out of order.</summary>
     public readonly bool MayBeApplied => Writes || Open is { Writes: true } || (MeansToWrite && Header.FirstOperation == 0);
 

@@ -21,6 +21,9 @@ internal sealed class CommandExecutor(
 {
     private const int MaxKeyspaceNameBytes = 256;
 
+    /// <summary>A larger reply needs a batch, whose client checks that there is memory to copy it.</summary>
+    private const int MaxDirectReplyBytes = 256 << 10;
+
     private readonly ReusableBuffer _reply = new();
     private readonly ReusableBuffer _changes = new();
     private readonly List<PrimaryKeyspace> _written = [];
@@ -68,6 +71,7 @@ internal sealed class CommandExecutor(
             CommandCall call = new(Host, keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace), operation.Principal)
             {
                 HasLenientIntegers = operation.Flags.HasFlag(OperationFlags.LenientIntegers),
+                IsSequence = run.IsSequence,
             };
             RespWriter reply = new(_reply.Buffer, isResp3: !operation.Flags.HasFlag(OperationFlags.Resp2));
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
@@ -79,6 +83,8 @@ internal sealed class CommandExecutor(
                 (run.MustWait, run.AwaitedFormatLevel) = (true, context.AwaitedFormatLevel);
             else if (context.AwaitsIndex && MayAwaitIndex(run, detached))
                 AwaitIndex(ref run, detached);
+            else if (run.IsDirect && (transaction.Remote is not null || _reply.Buffer.Length > MaxDirectReplyBytes))
+                run.MustWait = true;
             else if (_usesOutdatedRemoteKey)
                 run.Answer(OperationStatus.RoutingChanged);
             else if (detached is not null || transaction.Remote is not null)

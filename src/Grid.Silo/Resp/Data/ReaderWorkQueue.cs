@@ -11,7 +11,7 @@ namespace Grid.Silo.Resp.Data;
 internal sealed class ReaderWorkQueue : IWorkQueue
 {
     /// <summary>Other threads can keep a pipeline supplied with batches, so a reader hands the work over after this many rounds.</summary>
-    private const int MaxRounds = 16;
+    private const int MaxRounds = 32;
 
     /// <summary>Replies are written when no other work is left, so that a connection gets them in one write, but at least this often.</summary>
     private const int RoundsPerSend = 8;
@@ -66,13 +66,15 @@ internal sealed class ReaderWorkQueue : IWorkQueue
 
         public bool IsRunning { get; private set; }
 
+        public bool FeedsOthers => true;
+
         public void Flush()
         {
             IsRunning = true;
             try
             {
-                for (int round = 1; round <= MaxRounds && Waiting.Count + Sending.Count > 0; round++)
-                    Execute(Waiting.Count == 0 || (Sending.Count > 0 && round % RoundsPerSend == 0) ? Sending : Waiting);
+                for (int round = 0; round < MaxRounds && Waiting.Count + Sending.Count > 0; round += RoundsPerSend)
+                    ExecuteAndSend();
             }
             finally
             {
@@ -89,14 +91,21 @@ internal sealed class ReaderWorkQueue : IWorkQueue
             items.Clear();
         }
 
-        /// <summary>Runs the items in one scope, so that their mutations share a message to each replica.</summary>
+        /// <summary>Runs the work in one scope, so that its batches and its mutations share one write to each silo.</summary>
+        private void ExecuteAndSend()
+        {
+            using FlushScope scope = FlushScope.Begin();
+            for (int round = 0; round < RoundsPerSend && Waiting.Count > 0; round++)
+                Execute(Waiting);
+            Execute(Sending);
+        }
+
         private void Execute(List<IThreadPoolWorkItem> items)
         {
             _round.AddRange(items);
             items.Clear();
             try
             {
-                using FlushScope scope = FlushScope.Begin();
                 foreach (IThreadPoolWorkItem work in _round)
                     work.Execute();
             }

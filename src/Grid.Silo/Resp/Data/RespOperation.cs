@@ -21,7 +21,10 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
     public override IRecipient? Recipient => call.Recipient;
 
     /// <summary>The starting thread holds the session's lock, so it may complete this call, but not those of other sessions.</summary>
-    public override bool CanReadLocally => true;
+    public override bool CanReadDirectly => true;
+
+    /// <summary>A call of the port has a wide scope only for its order. One that runs for long leaves its thread by itself.</summary>
+    public override bool IsShortInAnyScope => true;
 
     public override bool Accept(int index, int shard, in OperationResult result)
     {
@@ -79,7 +82,7 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
         // Completing a call can start and complete others on this thread, which must not share the buffer.
         (ReusableBuffer buffer, _reply) = (_reply ?? new ReusableBuffer(), null);
         RespWriter reply = new(buffer.Buffer, call.IsResp3);
-        DirectGets.WriteReply(reply, result);
+        DirectCommands.WriteReply(reply, Kind, result);
         call.Complete(reply.Buffer.Span);
         buffer.Clear();
         _reply = buffer;

@@ -1,0 +1,30 @@
+using Grid.Replication.Primary;
+using Grid.Replication.Time;
+
+namespace Grid.Node.Primaries;
+
+/// <content>Runs the steps in which the Redis port executes commands without a batch.</content>
+internal sealed partial class ShardHost
+{
+    /// <summary>Most steps hold the lock for some microseconds, which is much less than a batch and a turn would cost.</summary>
+    private const int MaxDirectWaitMs = 1;
+
+    /// <summary>
+    /// Runs a step that calls <see cref="ShardPrimary.ExecuteDirectly"/> on the calling thread. It doesn't run if the shard stays busy, or
+    /// has new settings to apply first.
+    /// </summary>
+    public void RunDirectly<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
+    {
+        if (_worker.Parked.IsBlocked || Copy.Gate.IsHeldByCurrentThread || !Copy.Gate.TryEnter(MaxDirectWaitMs))
+            return;
+        try
+        {
+            if (!_worker.Parked.IsBlocked && !_effects.HasDeferred && Volatile.Read(ref _changedOptions) is null)
+                RunLocked(step, argument);
+        }
+        finally
+        {
+            ExitLock();
+        }
+    }
+}

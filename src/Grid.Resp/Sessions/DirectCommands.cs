@@ -1,0 +1,120 @@
+using Grid.Formats.Commands;
+using Grid.Formats.Operations;
+using Grid.Resp.Protocol;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>Collects a connection's consecutive commands for primaries on this silo, and executes them in order on the reading thread.</summary>
+/// <remarks>
+/// The session adds a command only while it has no call in flight, and flushes before it starts any other command or stops reading. A
+/// command that is declined becomes a call, and so do those after it, which would otherwise overtake it. Not thread-safe.
+/// </remarks>
+internal sealed class DirectCommands(RespSession session)
+{
+    private DirectWindow? _window;
+
+    /// <summary>Whether a write may still take effect although it was answered. Only the shard's pipeline can order a command after it.</summary>
+    public bool HasUnknownWrite { get; set; }
+
+    /// <summary>Writes the reply for the result of a get, a set or a command that its shard has not rejected.</summary>
+    public static void WriteReply(RespWriter reply, OperationKind kind, in OperationResult result)
+    {
+        if (kind != OperationKind.Get)
+            reply.Raw(kind == OperationKind.Set ? "+OK\r\n"u8 : result.Value);
+        else if (result.Status == OperationStatus.Ok)
+            reply.Bulk(result.Value);
+        else
+            reply.Null();
+    }
+
+    /// <summary>Adds a command, or returns false if it must become a call.</summary>
+    public bool TryAdd(RespCommand command, in Operation operation, ReadOnlySpan<byte> encoded)
+    {
+        RespServer server = session.Server;
+        ClientState state = session.State;
+        bool isWrite = command.Spec!.CanWrite;
+        if (HasUnknownWrite || state.IsMuted || encoded.Length > DirectWindow.MaxBytes)
+            return false;
+
+        // Only a call can be withdrawn when its client has gone, and only a call reports the version that tracking needs.
+        if (isWrite && (session.Disconnected.IsCancellationRequested || state.Tracker is not null))
+            return false;
+
+        // A single silo ends its calls so soon that waiting for them costs less than turning the rest of the pipeline into calls.
+        if (session.HasCalls && (state.Tracker is not null || !server.Local.IsEverything))
+            return false;
+
+        // The version is read first, so that a change of the routing in between makes the primaries decline the window.
+        long routingVersion = _window?.RoutingVersion ?? server.Local.RoutingVersion;
+        int shard = server.Data.ShardOf(state.Keyspace, operation.Key);
+        if (!server.Local.CanExecute(shard, isWrite))
+            return false;
+        if (session.HasCalls)
+        {
+            session.HoldUntilIdle(command, new RespRequest(encoded));
+            return true;
+        }
+
+        DirectWindow window = _window ??= DirectWindow.Rent(session, routingVersion);
+        window.Add(command, shard, operation, encoded);
+
+        // All of them may become calls, which must stay within the connection's limits.
+        if (window.IsFull || !server.HasCapacity(session.Replies.Count + window.Commands.Length, window.Bytes))
+            Flush();
+        return true;
+    }
+
+    /// <summary>Queues a reply, or starts a call, for each command that was added.</summary>
+    public void Flush()
+    {
+        if (_window is not null)
+            Execute(_window);
+    }
+
+    private void Execute(DirectWindow window)
+    {
+        _window = null;
+        try
+        {
+            int answered = session.Server.Local.Execute(window, new RespWriter(window.Replies, session.State.IsResp3));
+            if (answered > 0)
+            {
+                Count(window.Commands[..answered], window.Replies.Span);
+                session.Replies.Append(window.Replies.Span);
+            }
+
+            for (int i = answered; i < window.Commands.Length; i++)
+                ShardCommands.ForwardDeclined(session, session.Server.Commands.Indexed[window.Commands[i].Index], window.OperationAt(i));
+        }
+        catch (OutOfMemoryException)
+        {
+            // Some of the commands may have run, so no error reply would be right for all of them.
+            session.Peer.Close("the silo had no memory left for its replies");
+            session.End();
+        }
+        finally
+        {
+            window.Return();
+        }
+    }
+
+    /// <summary>Updates the statistics, once for each run of equal commands.</summary>
+    private void Count(ReadOnlySpan<DirectCommand> answered, ReadOnlySpan<byte> replies)
+    {
+        RespServer server = session.Server;
+        for (int i = 0, runStart = 0; i < answered.Length; i++)
+        {
+            int index = answered[i].Index;
+            if (replies[answered[i].ReplyStart] == (byte)RespType.Error)
+            {
+                server.Counters.OnReply(replies[answered[i].ReplyStart..], server.Commands.Indexed[index].Name);
+                HasUnknownWrite |= RespErrors.IsIndeterminate(replies[answered[i].ReplyStart..]);
+            }
+
+            if (i + 1 < answered.Length && answered[i + 1].Index == index)
+                continue;
+            server.SlowLog.Observe(session, server.Commands.Indexed[index].Name, session.State.ActiveAt, i + 1 - runStart);
+            runStart = i + 1;
+        }
+    }
+}

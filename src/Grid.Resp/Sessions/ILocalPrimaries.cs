@@ -1,0 +1,23 @@
+using Grid.Formats.Commands;
+
+namespace Grid.Resp.Sessions;
+
+/// <summary>Executes commands on this silo's primaries, if their replies need not wait. Implementations are thread-safe.</summary>
+/// <remarks>Such a command is never retried, so it needs no batch and no number.</remarks>
+internal interface ILocalPrimaries
+{
+    /// <summary>The version of the keyspace routing, for a <see cref="DirectWindow"/>.</summary>
+    long RoutingVersion { get; }
+
+    /// <summary>Whether this silo has every primary, and their writes wait for no replica or disk.</summary>
+    bool IsEverything { get; }
+
+    /// <summary>Returns whether <see cref="Execute"/> is likely to answer a command for a shard.</summary>
+    bool CanExecute(int shard, bool isWrite);
+
+    /// <summary>Executes commands in order on this thread, up to the first one that is declined. A declined command has no effect.</summary>
+    /// <param name="window">The commands. Each answered one gets its <see cref="DirectCommand.ReplyStart"/>.</param>
+    /// <param name="replies">Receives the replies.</param>
+    /// <returns>The number of commands that were answered.</returns>
+    int Execute(DirectWindow window, RespWriter replies);
+}

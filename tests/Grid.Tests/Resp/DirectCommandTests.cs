@@ -1,0 +1,174 @@
+using System.Diagnostics.Metrics;
+using Grid.Commands;
+using Grid.Commands.Transactions;
+using Grid.Formats.Operations;
+using Grid.Node.Primaries;
+using Grid.Silo.Resp.Data;
+using Grid.Silo.Telemetry;
+using Grid.Tests.Replication.Rigs;
+using Grid.Tests.Silo;
+using Microsoft.Extensions.DependencyInjection;
+using Xunit;
+
+namespace Grid.Tests.Resp;
+
+/// <summary>Tests which commands the port executes on real shard hosts without a call. The shard of d has a replica.</summary>
+public sealed class DirectCommandTests : IDisposable
+{
+    private const int Shards = 4;
+
+    private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
+    private readonly RespRig _rig = new();
+    private readonly RespRig.Client _client;
+    private readonly HostRig[] _hosts;
+    private readonly LocalShards _shards = new();
+    private bool _hasBug;
+
+    public DirectCommandTests()
+    {
+        CommandHost commands = CommandHost.Default with { Limits = () => _hasBug ? throw new InvalidOperationException() : CallLimits.Default };
+        _hosts = [.. Enumerable.Range(0, Shards).Select(shard => new HostRig(shard, replicas: shard == 0 ? 1 : 0, commands: commands))];
+        Array.ForEach(_hosts, host => _shards.Add(host.Host));
+        _rig.Primaries = CreatePrimaries(isPersisted: false);
+        _client = _rig.Connect();
+    }
+
+    public void Dispose()
+    {
+        _rig.Dispose();
+        Array.ForEach(_hosts, static host => host.Dispose());
+        _services.Dispose();
+    }
+
+    [Fact]
+    public void A_pipeline_on_primaries_without_replicas_runs_in_order_without_a_call()
+    {
+        _client.Send("GET a", "SET a 1", "GET a", "INCR b", "RENAME a e", "GET a", "HSET c f v", "HGET c f", "INCR c", "GET e");
+        Assert.Empty(_rig.InFlight);
+        Assert.Matches(@"^\$-1 \+OK \$1 1 :1 \+OK \$-1 :1 \$1 v -WRONGTYPE .* \$1 1$", _client.Read());
+        Assert.Equal(1, _rig.Server.Counters.Errors["WRONGTYPE"]);
+    }
+
+    [Theory]
+    [InlineData("LPUSH a x|LPUSH a y z|LPUSH a x", ":1 :3 :4")]
+    [InlineData("HSET a f 1|HSET a g 2 f 3|HSET a g 4", ":1 :1 :0")]
+    public void Equal_commands_on_one_key_share_a_mutation(string commands, string replies)
+    {
+        _client.Send("SET e 1");
+        long before = _hosts[1].Copy.Log.EndOffset;
+        _client.Send(commands.Split('|'));
+        Assert.Equal($"+OK {replies}", _client.Read());
+        Assert.Equal(before + 1, _hosts[1].Copy.Log.EndOffset);
+    }
+
+    [Fact]
+    public void A_failing_command_does_not_affect_the_others_of_its_sequence()
+    {
+        _client.Send("HSET a f 1", "HSET a g 2 h", "HSET a h 3", "HKEYS a");
+        Assert.Equal(":1 -ERR wrong number of arguments for 'hset' command :1 *2 $1 f $1 h", _client.Read());
+    }
+
+    [Fact]
+    public void A_write_that_needs_a_replica_is_a_call_and_so_are_the_commands_after_it()
+    {
+        _client.Send("SET a 1", "LPUSH d x", "GET a");
+        Assert.Equal(["LPUSH d", "GET a"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_persisted_write_is_a_call()
+    {
+        _rig.Primaries = CreatePrimaries(isPersisted: true);
+        _client.Send("STRLEN a", "SET a 1");
+        Assert.Equal(["SET a"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_read_is_answered_only_with_committed_data_and_under_the_lease()
+    {
+        _hosts[0].Submit(Op.Set("d", "abc") with { Keyspace = "default" });
+        _client.Send("STRLEN d");
+        Assert.Equal(["STRLEN d"], _rig.InFlight);
+
+        _hosts[0].Respond();
+        RespRig.Client later = _rig.Connect();
+        later.Send("STRLEN d");
+        Assert.Equal(":3", later.Read());
+
+        // Only the clock of the step has passed the lease.
+        _hosts[0].NowMs += 600_000;
+        later.Send("STRLEN d");
+        Assert.Equal(["STRLEN d", "STRLEN d"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_busy_shard_declines_its_command_and_the_later_ones()
+    {
+        _hosts[2].WhileBusy(() => _client.Send("SET a 1", "INCR b", "SET a 2"));
+        Assert.Equal("+OK", _client.Read());
+        Assert.Equal(["INCR b", "SET a"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_large_reply_is_declined_before_its_command_writes()
+    {
+        _client.Send("SETRANGE a 300000 x", "GETDEL a");
+        Assert.Equal(["GETDEL a"], _rig.InFlight);
+        RespRig.Client other = _rig.Connect();
+        other.Send("STRLEN a");
+        Assert.Equal(":300001", other.Read());
+    }
+
+    [Fact]
+    public void An_internal_error_leaves_the_outcome_unknown_and_later_commands_become_calls()
+    {
+        _hasBug = true;
+        _client.Send("SET a 1", "INCR a", "GET b");
+        Assert.StartsWith("+OK -INDETERMINATE", _client.Read(), StringComparison.Ordinal);
+        _rig.RunAll();
+        _client.Send("GET c");
+        Assert.Equal(["GET c"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void Generated_pipelines_get_the_same_replies_as_with_calls()
+    {
+        using RespRig reference = new();
+        RespRig.Client expected = reference.Connect();
+        Random random = new(1);
+        for (int i = 0; i < 1000; i++)
+        {
+            List<string> pipeline = [];
+            for (int runs = random.Next(1, 5); runs > 0; runs--)
+            {
+                int kind = random.Next(9);
+                char key = "abe"[random.Next(3)];
+                pipeline.AddRange(Enumerable.Range(0, random.Next(1, kind < 3 ? 40 : 3)).Select(_ => Generate(random, kind, key)));
+            }
+
+            _client.Send([.. pipeline]);
+            Assert.Empty(_rig.InFlight);
+            Assert.Equal(expected.Call([.. pipeline]), _client.Read());
+        }
+    }
+
+    private static string Generate(Random random, int kind, char key) => kind switch
+    {
+        0 => $"HSET {key} f{random.Next(300)} {random.Next(9)}",
+        1 => $"HSET {key} f{random.Next(300)} 1 f{random.Next(300)} {(random.Next(50) == 0 ? "" : "2")}",
+        2 => $"RPUSH {key} {random.Next(9)}",
+        3 => $"HGETALL {key}",
+        4 => $"LRANGE {key} 0 -1",
+        5 => $"HDEL {key} f{random.Next(300)}",
+        6 => $"SETNX {key} 1",
+        7 => $"HGET {key} f{random.Next(300)}",
+        _ => $"DEL {key}",
+    };
+
+    private PortPrimaries CreatePrimaries(bool isPersisted) => new(
+        _shards,
+        static () => (Shards, KeyspaceRouting.Initial),
+        new OperationMeter(_services.GetRequiredService<IMeterFactory>()),
+        () => _hosts[1].Now,
+        isPersisted);
+}
