@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Numerics;
+using System.Runtime.InteropServices;
 
 namespace Grid.Formats.Buffers;
 
@@ -8,7 +9,7 @@ namespace Grid.Formats.Buffers;
 /// <see cref="ArrayPool{T}.Shared"/> retains up to 32 arrays of each size per CPU, regardless of the heap limit. It keeps them even when an
 /// allocation is about to fail, and in a process that no longer collects garbage. It is therefore used only for small arrays. Larger ones
 /// are kept until <see cref="Trim"/> finds them idle, at sizes at which the total is a small part of the heap. The largest are held weakly,
-/// so that the garbage collector can reclaim them. Thread-safe.
+/// so that the garbage collector can reclaim them. A silo trims the pool on a timer, and full collections do so in any process. Thread-safe.
 /// </remarks>
 internal sealed class BytePool : ArrayPool<byte>
 {
@@ -37,7 +38,7 @@ internal sealed class BytePool : ArrayPool<byte>
     }
 
     /// <summary>The pool of this process.</summary>
-    public static BytePool Instance { get; } = new(Heap.LimitBytes, Environment.ProcessorCount);
+    public static BytePool Instance { get; } = new BytePool(Heap.LimitBytes, Environment.ProcessorCount).TrimAfterCollections();
 
     /// <inheritdoc/>
     public override byte[] Rent(int minimumLength) =>
@@ -88,6 +89,13 @@ internal sealed class BytePool : ArrayPool<byte>
         return bytes;
     }
 
+    /// <summary>Makes every full garbage collection call <see cref="Trim"/> for as long as the pool lives. Returns the pool.</summary>
+    internal BytePool TrimAfterCollections()
+    {
+        _ = new CollectionTrimmer(this);
+        return this;
+    }
+
     private byte[] RentLarge(int minimumLength)
     {
         uint length = BitOperations.RoundUpToPowerOf2((uint)minimumLength);
@@ -96,6 +104,25 @@ internal sealed class BytePool : ArrayPool<byte>
         if (length > _maxStrongBytes)
             CallMemory.Check(length);
         return GC.AllocateUninitializedArray<byte>((int)length);
+    }
+
+    /// <summary>An unreachable object that revives itself. Once it is in the oldest generation, only full collections finalize it.</summary>
+    private sealed class CollectionTrimmer(BytePool pool)
+    {
+        /// <summary>A <see cref="WeakReference"/> would be finalized together with this object.</summary>
+        private GCHandle _pool = GCHandle.Alloc(pool, GCHandleType.Weak);
+
+        ~CollectionTrimmer()
+        {
+            if (_pool.Target is not BytePool alive)
+            {
+                _pool.Free();
+                return;
+            }
+
+            alive.Trim();
+            GC.ReRegisterForFinalize(this);
+        }
     }
 
     /// <summary>The returned arrays of one size.</summary>

@@ -50,10 +50,30 @@ public sealed class BytePoolTests
         Assert.NotSame(idle, _pool.Rent(Bytes));
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private WeakReference RentAndReturn()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Collections_release_an_idle_array_of_a_pool_that_trims_itself(bool trimsItself)
     {
-        byte[] array = _pool.Rent(LargeBytes);
+        if (trimsItself)
+            _pool.TrimAfterCollections();
+        WeakReference idle = RentAndReturn(128 << 10);
+
+        // The first trim finds the array idle, the second drops it, and the next collection reclaims it.
+        for (int i = 0; i < 4; i++)
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+
+        Assert.Equal(trimsItself, !idle.IsAlive);
+        GC.KeepAlive(_pool);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private WeakReference RentAndReturn(int bytes = LargeBytes)
+    {
+        byte[] array = _pool.Rent(bytes);
         _pool.Return(array);
         return new WeakReference(array);
     }
