@@ -115,6 +115,13 @@ public sealed class MutationLog : IDisposable
     /// <summary>Makes the next mutation start a chunk, so that all earlier mutations can be dropped.</summary>
     internal void EndChunk() => _last = null;
 
+    /// <summary>Like <see cref="EndChunk"/>, but only if the last chunk holds more than a block would.</summary>
+    internal void EndLargeChunk()
+    {
+        if (_last?.Used > ChunkBytes)
+            EndChunk();
+    }
+
     /// <summary>Prefetches the space for the next mutations, which is rarely in the cache. Callable from any thread.</summary>
     internal void PrefetchEnd(int bytes)
     {

@@ -63,6 +63,9 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     /// <summary>Trims the log, and also drops unneeded mutations that are older than the backlog's age limit.</summary>
     public void TrimByAge(long committed, long nowMs)
     {
+        // Otherwise a shard without readers would keep a second copy of its last large value.
+        if (links.IsEmpty && log.Readers.OldestWanted(log.FirstOffset) > log.EndOffset)
+            log.EndLargeChunk();
         Trim(committed);
         long tooOld = _age.Note(nowMs, log.EndOffset, Options.BacklogMsMax);
         if (tooOld + 1 >= log.FirstOffset)

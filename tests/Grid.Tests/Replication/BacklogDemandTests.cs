@@ -26,6 +26,19 @@ public sealed class BacklogDemandTests
         Assert.InRange(rig.Copy.Log.Bytes, 0, Chunk);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_last_large_value_stays_in_the_log_only_for_a_reader(bool hasReader)
+    {
+        PrimaryRig rig = new(Options);
+        if (hasReader)
+            new ChangeWatcher().Ask(rig);
+        rig.Do(Op.Set("large", new string('v', 4 * Chunk)));
+        rig.Wait(1000);
+        Assert.Equal(hasReader, rig.Copy.Log.Bytes > Chunk);
+    }
+
     [Fact]
     public void The_backlog_is_released_once_the_last_watcher_could_no_longer_resume()
     {
