@@ -47,7 +47,7 @@ public sealed partial class Keyspace
             collection.Apply(edit);
             try
             {
-                applied = 1 + ApplyMore(collection, ref edits);
+                applied = edits.Remaining == 0 ? 1 : 1 + ApplyMore(collection, ref edits);
             }
             finally
             {

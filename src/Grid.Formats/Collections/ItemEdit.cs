@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 
@@ -39,6 +40,7 @@ internal readonly ref struct ItemEdit
     public static ItemEdit Remove(long rank, long count) => new() { Kind = ItemEditKind.Remove, Rank = rank, Count = count };
 
     /// <exception cref="MalformedException">The edit is incomplete or of an unknown kind.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ItemEdit Read(scoped ref SpanReader reader)
     {
         var kind = (ItemEditKind)reader.ReadByte();

@@ -1,13 +1,15 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Grid.Formats.Collections;
 using Grid.Storage.Records;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>The arrays of items that are too large for a node. Each cell that refers to an array holds one reference to it.</summary>
-/// <remarks>The number 0 stands for no blob.</remarks>
-internal sealed class BlobTable(PagePool pool)
+/// <summary>The data that cells keep outside their nodes. Each cell that refers to a blob holds one reference to it.</summary>
+/// <remarks>
+/// A positive number stands for an array with a whole item that is too large for a node, a negative one for one of the
+/// <see cref="SharedMembers"/>, and 0 for no blob.
+/// </remarks>
+internal sealed class BlobTable(PagePool pool, NodeSlots slots)
 {
     private readonly List<Blob> _blobs = [default];
     private readonly Stack<int> _free = new();
@@ -16,6 +18,9 @@ internal sealed class BlobTable(PagePool pool)
     /// <summary>The total size of the arrays, in bytes.</summary>
     public long Bytes { get; private set; }
 
+    public SharedMembers Members { get; } = new(slots);
+
+    /// <summary>Returns the item in an array.</summary>
     public Item this[int number]
     {
         get
@@ -26,11 +31,48 @@ internal sealed class BlobTable(PagePool pool)
     }
 
     /// <summary>Returns the key of a cell, wherever it is stored.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public ReadOnlySpan<byte> KeyOf(Node node, int index) =>
-        node.BlobAt(index) is not 0 and int blob ? this[blob].Key : node.Keys.IndexedAt(index);
+    /// <param name="node">The node.</param>
+    /// <param name="index">The cell's index.</param>
+    /// <param name="buffer">Space for the key, which only a cell with a shared member needs.</param>
+    public ReadOnlySpan<byte> KeyOf(Node node, int index, Span<byte> buffer)
+    {
+        int number = node.BlobAt(index);
+        ReadOnlySpan<byte> start = number > 0 ? this[number].Key : node.Keys.IndexedAt(index);
+        if (number >= 0)
+            return start;
+        ReadOnlySpan<byte> member = Members[number];
+        start.CopyTo(buffer);
+        member.CopyTo(buffer[start.Length..]);
+        return buffer[..(start.Length + member.Length)];
+    }
 
-    public int BytesOf(int number) => number == 0 ? 0 : _blobs[number].Array!.Length + RecordHeap.ArrayHeaderBytes;
+    /// <summary>Compares the key of a cell with another one. It reads a shared member only if the start of the keys is equal.</summary>
+    public int CompareKey(Node node, int index, ReadOnlySpan<byte> key)
+    {
+        int number = node.BlobAt(index);
+        ReadOnlySpan<byte> start = number > 0 ? this[number].Key : node.Keys.IndexedAt(index);
+        if (number >= 0)
+            return start.SequenceCompareTo(key);
+        int order = start.SequenceCompareTo(key[..Math.Min(key.Length, start.Length)]);
+        return order != 0 ? order : Members[number].SequenceCompareTo(key[start.Length..]);
+    }
+
+    /// <summary>Loads all shared members of a leaf at once, which overlaps their cache misses.</summary>
+    public void PrefetchMembers(Node leaf)
+    {
+        for (int i = 0; i < leaf.Count; i++)
+        {
+            if (leaf.BlobAt(i) is < 0 and int number)
+                Members.Prefetch(number);
+        }
+    }
+
+    public int BytesOf(int number) => number switch
+    {
+        0 => 0,
+        < 0 => Members.BytesOf(number),
+        _ => _blobs[number].Array!.Length + RecordHeap.ArrayHeaderBytes,
+    };
 
     /// <summary>Returns the memory that consecutive cells use outside their node.</summary>
     public long BytesOf(Node node, int index, int count)
@@ -41,14 +83,12 @@ internal sealed class BlobTable(PagePool pool)
         return bytes;
     }
 
-    /// <summary>Allocates in advance, so that the next <see cref="Add"/> of this item cannot run out of memory.</summary>
-    public void Reserve(Item item) => _reserved = Cell.NeedsBlob(item) ? pool.Allocate(item.Key.Length + item.Value.Length) : null;
+    /// <summary>Allocates an item's array in advance, so that the next <see cref="Add"/> of it cannot run out of memory.</summary>
+    public void Reserve(Item item) => _reserved = pool.Allocate(item.Key.Length + item.Value.Length);
 
-    /// <summary>Stores an item if it needs a blob, and returns the number. The caller must then put it in a cell.</summary>
+    /// <summary>Stores an item that needs an array, and returns the number. The caller must then put it in a cell.</summary>
     public int Add(Item item)
     {
-        if (!Cell.NeedsBlob(item))
-            return 0;
         int length = item.Key.Length + item.Value.Length;
         byte[] array = _reserved?.Length == length ? _reserved : pool.Allocate(length);
         _reserved = null;
@@ -68,8 +108,10 @@ internal sealed class BlobTable(PagePool pool)
 
     public void Retain(int number)
     {
-        if (number != 0)
+        if (number > 0)
             CollectionsMarshal.AsSpan(_blobs)[number].References++;
+        else if (number < 0)
+            Members.Retain(number);
     }
 
     /// <summary>Releases the references of consecutive cells.</summary>
@@ -78,7 +120,9 @@ internal sealed class BlobTable(PagePool pool)
         for (int i = index; node.HasBlobs && i < index + count; i++)
         {
             int number = node.BlobAt(i);
-            if (number == 0 || --CollectionsMarshal.AsSpan(_blobs)[number].References > 0)
+            if (number < 0)
+                Members.Release(number);
+            if (number <= 0 || --CollectionsMarshal.AsSpan(_blobs)[number].References > 0)
                 continue;
             Bytes -= BytesOf(number);
             pool.Memory.Drop(BytesOf(number));

@@ -5,7 +5,10 @@ using Grid.Formats.Collections;
 namespace Grid.Storage.Collections;
 
 /// <summary>Refers to an item for a leaf, or to a separator key and a link for an inner node. The bytes must be pinned.</summary>
-/// <remarks>A large item is in a blob, and its key and value are empty here. So is the key of a separator that is in a blob.</remarks>
+/// <remarks>
+/// A large item is in a blob, and its key and value are empty here. So is the key of a separator that is in such a blob. If the blob is one
+/// of the <see cref="SharedMembers"/>, only the end of the key is missing.
+/// </remarks>
 internal readonly unsafe struct Cell
 {
     /// <summary>The size up to which a key is stored in a node.</summary>
@@ -44,5 +47,6 @@ internal readonly unsafe struct Cell
     /// <summary>The approximate size in a node.</summary>
     public int Weight => 1 + _keyLength + _valueLength + BlobBytes;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool NeedsBlob(Item item) => item.Key.Length > MaxKeyBytes || item.Key.Length + item.Value.Length > MaxItemBytes;
 }

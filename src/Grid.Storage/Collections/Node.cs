@@ -217,21 +217,21 @@ internal readonly unsafe struct Node(byte* start)
     }
 }
 
-/// <summary>The first bytes of a node.</summary>
+/// <summary>The first bytes of a node. <see cref="NodeSlots"/> uses only the first three fields.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct NodeHeader
 {
-    /// <summary>The version of the mutation that created the node, which determines whether a snapshot shares it.</summary>
-    public ulong Version;
-
     /// <summary>The number by which links refer to the node, or 0 in a free slot.</summary>
     public int Id;
-    public ushort Count;
     public ushort Length;
-    public ushort ValuesStart;
-    public ushort BlobsStart;
+    public byte SizeClass;
 
     /// <summary>The height above the leaves.</summary>
     public byte Level;
-    public byte SizeClass;
+
+    /// <summary>The version of the mutation that created the node, which determines whether a snapshot shares it.</summary>
+    public ulong Version;
+    public ushort Count;
+    public ushort ValuesStart;
+    public ushort BlobsStart;
 }

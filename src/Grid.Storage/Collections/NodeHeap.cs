@@ -13,11 +13,12 @@ namespace Grid.Storage.Collections;
 /// mutation.
 /// </para>
 /// </remarks>
-internal sealed unsafe class NodeHeap(PagePool pool)
+internal sealed unsafe class NodeHeap
 {
     private const ulong DraftVersion = ulong.MaxValue;
 
-    private readonly NodeSlots _slots = new(pool);
+    private readonly PagePool _pool;
+    private readonly NodeSlots _slots;
     private readonly List<int> _drafts = [];
     private readonly Queue<Retired> _retired = new();
 
@@ -26,7 +27,14 @@ internal sealed unsafe class NodeHeap(PagePool pool)
     private ulong _version;
     private ulong _firstPrivateVersion;
 
-    public BlobTable Blobs { get; } = new(pool);
+    public NodeHeap(PagePool pool)
+    {
+        _pool = pool;
+        _slots = new NodeSlots(pool);
+        Blobs = new BlobTable(pool, _slots);
+    }
+
+    public BlobTable Blobs { get; }
 
     /// <summary>The memory of all nodes and blobs, including retired ones.</summary>
     public long Bytes => _slots.Bytes + Blobs.Bytes;
@@ -74,7 +82,7 @@ internal sealed unsafe class NodeHeap(PagePool pool)
     public bool TryReserveExtra(in Tree tree)
     {
         int nodes = NodesPerEdit(tree) + 1;
-        if (pool.Memory.IsExhausted)
+        if (_pool.Memory.IsExhausted)
             return _slots.HasReserved(nodes);
         try
         {
@@ -181,8 +189,8 @@ internal sealed unsafe class NodeHeap(PagePool pool)
             _retired.TrimExcess();
     }
 
-    /// <summary>At each level, an edit can copy a node and split it in two. It can also add a root.</summary>
-    private static int NodesPerEdit(in Tree tree) => (3 * (tree.Level + 1)) + 1;
+    /// <summary>At each level, an edit can copy a node and split it in two. It can also add a root, and a shared member.</summary>
+    private static int NodesPerEdit(in Tree tree) => (3 * (tree.Level + 1)) + (tree.Coding == TreeCoding.SharedMembers ? 2 : 1);
 
     private Node Allocate(int length)
     {

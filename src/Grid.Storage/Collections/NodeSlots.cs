@@ -21,8 +21,12 @@ internal sealed unsafe class NodeSlots(PagePool pool)
     private const int IgnoredHoleBytes = 128 << 10;
     private const int HolesDivisor = 16;
 
-    private static readonly int[] Sizes = CreateSizes();
-    private static readonly byte[] ClassOfWords = CreateLookup();
+    private static readonly int[] NodeSizes = CreateNodeSizes();
+
+    /// <summary>The sizes between those of the small nodes are for data that never grows.</summary>
+    private static readonly int[] Sizes = [.. NodeSizes.Concat([80, 112, 144, 176, 208, 224, 240, 288, 352, 416, 480]).Order()];
+    private static readonly byte[] NodeClassOfWords = CreateLookup(NodeSizes);
+    private static readonly byte[] FixedClassOfWords = CreateLookup(Sizes);
 
     private readonly SizeClass[] _classes = new SizeClass[Sizes.Length];
     private readonly Stack<ulong> _sparePages = new();
@@ -32,7 +36,7 @@ internal sealed unsafe class NodeSlots(PagePool pool)
     private int _firstUnusedId;
     private int _highestId;
     private int _nodes;
-    private uint _classesWithHoles;
+    private ulong _classesWithHoles;
     private long _holeBytes;
     private long _pages;
     private long _reportedFreeBytes;
@@ -71,20 +75,10 @@ internal sealed unsafe class NodeSlots(PagePool pool)
     }
 
     /// <summary>Allocates a node. Only its ID and size class are initialized.</summary>
-    public Node Allocate(int length)
-    {
-        ReserveIds(1);
-        Node node = TakeSlot(ClassOf(length));
-        int id = _firstUnusedId;
-        if (id == 0)
-            id = ++_highestId;
-        else
-            _firstUnusedId = (int)_addresses[id];
-        node.Header.Id = id;
-        _addresses[id] = (nint)node.Start;
-        _nodes++;
-        return node;
-    }
+    public Node Allocate(int length) => AllocateIn(ClassOf(length));
+
+    /// <summary>Like <see cref="Allocate"/>, for data that is never resized or copied.</summary>
+    public Node AllocateFixed(int length) => AllocateIn(FixedClassOfWords[(length + 7) >> 3]);
 
     /// <summary>Moves a node to a slot for <paramref name="length"/> bytes, which is at least its length.</summary>
     public Node Resize(Node node, int length) => Move(node, ClassOf(length));
@@ -141,17 +135,33 @@ internal sealed unsafe class NodeSlots(PagePool pool)
         ReportFreeBytes(tolerance: 0);
     }
 
-    private static int ClassOf(int length) => ClassOfWords[(length + 7) >> 3];
+    private static int ClassOf(int length) => NodeClassOfWords[(length + 7) >> 3];
 
-    /// <summary>Lists the slot sizes. The larger ones divide a page evenly.</summary>
-    private static int[] CreateSizes()
+    /// <summary>Lists the sizes of nodes. The larger ones divide a page evenly.</summary>
+    private static int[] CreateNodeSizes()
     {
         int[] slotsPerPage = [25, 22, 20, 18, 16, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2];
         return [64, 96, 128, 160, 192, 256, 320, 384, 448, 512, 576, .. slotsPerPage.Select(static slots => (PageBytes / slots) & ~7)];
     }
 
-    private static byte[] CreateLookup() =>
-        [.. Enumerable.Range(0, (MaxNodeBytes / 8) + 1).Select(static words => (byte)Array.FindIndex(Sizes, size => size >= 8 * words))];
+    /// <summary>Maps each length, in words of 8 bytes, to the class of the smallest of some sizes that holds it.</summary>
+    private static byte[] CreateLookup(int[] sizes) => [.. Enumerable.Range(0, (MaxNodeBytes / 8) + 1)
+        .Select(words => (byte)Array.IndexOf(Sizes, Array.Find(sizes, size => size >= 8 * words)))];
+
+    private Node AllocateIn(int sizeClass)
+    {
+        ReserveIds(1);
+        Node node = TakeSlot(sizeClass);
+        int id = _firstUnusedId;
+        if (id == 0)
+            id = ++_highestId;
+        else
+            _firstUnusedId = (int)_addresses[id];
+        node.Header.Id = id;
+        _addresses[id] = (nint)node.Start;
+        _nodes++;
+        return node;
+    }
 
     private void ReserveIds(int nodes)
     {
@@ -203,7 +213,7 @@ internal sealed unsafe class NodeSlots(PagePool pool)
         if (state.FirstHole is not null)
             state.FirstHole->Previous = hole;
         state.FirstHole = hole;
-        _classesWithHoles |= 1u << sizeClass;
+        _classesWithHoles |= 1UL << sizeClass;
         _holeBytes += Sizes[sizeClass];
         ReportFreeBytes(MaxUnreportedBytes);
     }
@@ -218,7 +228,7 @@ internal sealed unsafe class NodeSlots(PagePool pool)
         else
             state.FirstHole = hole->Next;
         if (state.FirstHole is null)
-            _classesWithHoles &= ~(1u << sizeClass);
+            _classesWithHoles &= ~(1UL << sizeClass);
         _holeBytes -= Sizes[sizeClass];
     }
 
@@ -275,8 +285,8 @@ internal sealed unsafe class NodeSlots(PagePool pool)
     /// <summary>A free slot in a doubly linked list. Its ID is at the same offset as that of a <see cref="NodeHeader"/>.</summary>
     private struct Hole
     {
-        public Hole* Next;
         public int Id;
+        public Hole* Next;
         public Hole* Previous;
     }
 }

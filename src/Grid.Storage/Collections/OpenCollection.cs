@@ -42,7 +42,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
 
     /// <summary>Whether this is a tree that has become small enough for <see cref="TryPack"/>.</summary>
     public bool IsSmallTree => IsTree && _tree.Count > 0 && (IsSortedSet
-        ? _tree.Bytes <= SmallSortedSetBytes && _tree.Count <= SmallSortedSetItems
+        ? _tree.DecodedBytes <= SmallSortedSetBytes && _tree.Count <= SmallSortedSetItems
         : (IsStream ? DecodedStreamBytes : _tree.DecodedBytes) <= SmallTreeBytes && _tree.Count <= SmallTreeItems);
 
     /// <summary>The record value that represents the current contents.</summary>
@@ -114,16 +114,12 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         return IsSortedSet ? SortedSet.At((int)rank) : _packed.At((int)rank);
     }
 
-    /// <summary>Returns the member and score of a sorted set's item. For a packed set, this is faster than <see cref="At"/>.</summary>
+    /// <summary>Returns the member and score of a sorted set's item. This is faster than <see cref="At"/>.</summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
     public ReadOnlySpan<byte> MemberAt(long rank, out double score)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Count, nameof(rank));
-        if (!IsTree)
-            return SortedSet.MemberAt((int)rank, out score);
-        Item item = _reader.At(rank);
-        score = SortedSetLayout.ScoreOf(item);
-        return SortedSetLayout.MemberOf(item);
+        return IsTree ? _reader.MemberAt(rank, out score) : SortedSet.MemberAt((int)rank, out score);
     }
 
     bool IHashFields.TryGetField(scoped ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
@@ -172,7 +168,10 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
 
         // Finding the key of a replaced item takes a search. In a store without blobs, no key can make a short value need one.
         bool needsKey = edit.Kind == ItemEditKind.Replace && (heap.Blobs.Bytes > 0 || item.Value.Length > Cell.MaxShortValueBytes);
-        heap.Blobs.Reserve(needsKey ? new Item(_reader.At(edit.Rank).Key, item.Value) : item);
+        if (needsKey)
+            item = new Item(_reader.At(edit.Rank).Key, item.Value);
+        if (Cell.NeedsBlob(item) && !_tree.Shares(item))
+            heap.Blobs.Reserve(item);
         return true;
     }
 
@@ -291,7 +290,12 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     {
         if (IsStream)
             Stream.Dictionary.Create();
-        _tree = editor.Create(codesValues: Type is EntryType.List or EntryType.Hash);
+        _tree = editor.Create(Type switch
+        {
+            EntryType.List or EntryType.Hash => ValueCoding.Choose(items),
+            EntryType.SortedSet => TreeCoding.SharedMembers,
+            _ => TreeCoding.None,
+        });
         IsTree = true;
         Append(PrepareAppend(items));
     }

@@ -21,7 +21,7 @@ internal sealed unsafe class PackedRows
     /// <summary>A tree stores numbers as text, so they stay packed longer: 512 integers of any size fit.</summary>
     private const int MaxNumericBytes = 5248;
 
-    /// <summary>A tree stores each member twice, so a sorted set stays packed longer: 128 members of 64 bytes fit.</summary>
+    /// <summary>A tree has two items for each member, so a sorted set stays packed longer: 128 members of 64 bytes fit.</summary>
     private const int MaxShortSortedSetRows = 128;
     private const int MaxShortSortedSetBytes = 10 << 10;
     private const int MaxSortedSetBytes = 4096;
@@ -157,11 +157,10 @@ internal sealed unsafe class PackedRows
     /// <summary>Inserts a row. Returns false, with no row changed, if the result would be too large.</summary>
     public bool TryInsert(int row, scoped Item item)
     {
-        bool becomesNumeric = Count == PackedColumnPlan.MinNumericRows && CouldBecomeNumeric(item);
-        if (!TryAdapt(item, becomesNumeric))
+        if (!TryAdapt(item, CouldBecomeNumeric(item)))
             return false;
         ReadOnlySpan<byte> key = _hasNumericKeys ? Numerals.Encode(item.Key, stackalloc byte[Keys.Format]) : item.Key;
-        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(item.Value, stackalloc byte[Values.Format]) : item.Value;
+        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(item.Value, stackalloc byte[ValueWidthFor(item.Value)]) : item.Value;
         int growth = Keys.GrowthOf(key.Length, AreKeysIndexed) + Values.GrowthOf(value.Length, isIndexed: false);
         if (!Fits(Count + 1, _length + growth))
             return false;
@@ -179,7 +178,7 @@ internal sealed unsafe class PackedRows
     {
         if (!TryAdapt(new Item([], text), becomesNumeric: false))
             return false;
-        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(text, stackalloc byte[Values.Format]) : text;
+        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(text, stackalloc byte[ValueWidthFor(text)]) : text;
         int oldLength = Values[row].Length;
         if (oldLength == value.Length)
         {
@@ -222,10 +221,10 @@ internal sealed unsafe class PackedRows
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Write(ref ColumnWriter column, scoped ReadOnlySpan<byte> text, int numeralWidth)
+    private static void Write(ref ColumnWriter column, scoped ReadOnlySpan<byte> text, int numeralFormat)
     {
-        if (numeralWidth > 0)
-            Numerals.Encode(text, column.Add(numeralWidth));
+        if (numeralFormat > 0)
+            Numerals.Encode(text, column.Add(numeralFormat == Column.Lengths ? PackedColumnPlan.OwnWidthOf(text.Length) : numeralFormat));
         else
             column.Add(text);
     }
@@ -251,8 +250,15 @@ internal sealed unsafe class PackedRows
     }
 
     private bool CouldBecomeNumeric(scoped Item item) =>
-        (!_hasNumericKeys && !item.Key.IsEmpty && Numerals.Fits(item.Key))
-        || (!_hasNumericValues && !item.Value.IsEmpty && _type != EntryType.SortedSet && Numerals.Fits(item.Value));
+        (!_hasNumericKeys && PackedColumnPlan.IsDue(Count, item.Key))
+        || (!_hasNumericValues && _type != EntryType.SortedSet && PackedColumnPlan.IsDue(Count, item.Value));
+
+    /// <summary>Pads a numeric value by one byte at most. Any other width makes the column get a table of lengths.</summary>
+    private int ValueWidthFor(scoped ReadOnlySpan<byte> text)
+    {
+        int width = PackedColumnPlan.OwnWidthOf(text.Length);
+        return Values.Format == width + 1 ? width + 1 : width;
+    }
 
     /// <summary>Rewrites the columns if a numeric one cannot take an item. Returns false if the collection is too large for that.</summary>
     private bool TryAdapt(scoped Item item, bool becomesNumeric)
@@ -260,13 +266,13 @@ internal sealed unsafe class PackedRows
         if (item.Key.Length + item.Value.Length > MaxFewRowsBytes)
             return false;
         bool fitsKeys = !_hasNumericKeys || Numerals.Fits(item.Key, Keys.Format);
-        bool fitsValues = !_hasNumericValues || Numerals.Fits(item.Value, Values.Format);
+        bool fitsValues = !_hasNumericValues || Numerals.Fits(item.Value, Math.Min((int)Values.Format, Numerals.MaxLength / 2));
         if (fitsKeys && fitsValues && !becomesNumeric)
             return true;
         PooledBuffer rows = PooledBuffer.Rent(2 * _length);
         try
         {
-            PackedItemWriter.WriteRows(new StoredCollection(Stored), rows);
+            ColumnItemWriter.WriteRows(new StoredCollection(Stored), rows);
             Rewrite(rows.Span, item);
         }
         finally
@@ -279,8 +285,8 @@ internal sealed unsafe class PackedRows
 
     private bool TryWrite(scoped ReadOnlySpan<byte> rows, scoped Item next, scoped ReadOnlySpan<byte> tail, bool checksSize)
     {
-        PackedColumnPlan keys = new(allowsNumerals: true, AreKeysIndexed);
-        PackedColumnPlan values = new(allowsNumerals: _type != EntryType.SortedSet, isIndexed: false);
+        PackedColumnPlan keys = new(allowsNumerals: true, isSorted: true, AreKeysIndexed);
+        PackedColumnPlan values = new(allowsNumerals: _type != EntryType.SortedSet, isSorted: false, isIndexed: false);
         keys.Allow(next.Key);
         values.Allow(next.Value);
         for (SpanReader reader = new(rows); reader.Remaining > 0;)

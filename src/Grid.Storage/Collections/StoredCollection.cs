@@ -64,9 +64,9 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
     public void WriteItems(PooledBuffer items)
     {
         if (Type == EntryType.SortedSet)
-            PackedItemWriter.WriteSortedSet(this, items);
+            ColumnItemWriter.WriteSortedSet(this, items);
         else
-            PackedItemWriter.WriteRows(this, items);
+            ColumnItemWriter.WriteRows(this, items);
     }
 
     private Column ColumnAt(int start) => new(ref Unsafe.AsRef(in _value[start]), Rows);

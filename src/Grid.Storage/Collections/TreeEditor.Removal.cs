@@ -52,7 +52,7 @@ internal sealed partial class TreeEditor
     private bool TryMerge(ref Tree tree, int level)
     {
         Node node = _path[level].Node;
-        if (node.Length >= MaxBytesAt(level) / 3 || node.Count >= Node.MaxCells / 3)
+        if (node.Length >= MaxBytesAt(level) / 3 || node.Count >= MaxCellsOf(tree, node) / 3)
             return false;
         (Node parent, int index) = _path[level + 1];
         return (index + 1 < parent.Count && TryMergeChildren(ref tree, parent, index))
@@ -65,7 +65,8 @@ internal sealed partial class TreeEditor
         Node left = heap[parent.ChildAt(index)];
         Node right = heap[parent.ChildAt(index + 1)];
         int count = left.Count + right.Count;
-        if (left.Length + right.Length > MaxBytesAt(left.Level) * 3 / 4 || count > Node.MaxCells * 3 / 4 || !heap.TryReserveExtra(tree))
+        int maxCells = Math.Min(MaxCellsOf(tree, left), MaxCellsOf(tree, right));
+        if (left.Length + right.Length > MaxBytesAt(left.Level) * 3 / 4 || count > maxCells * 3 / 4 || !heap.TryReserveExtra(tree))
             return false;
         Span<Cell> cells = stackalloc Cell[count];
         left.ReadCells(cells);

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 
 namespace Grid.Storage.Collections;
@@ -25,10 +24,9 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     private bool _isFirstLeaf;
     private bool _isLastLeaf;
 
-    /// <param name="codesValues">Whether to use the <see cref="ValueCoding"/>.</param>
-    public Tree Create(bool codesValues = false)
+    public Tree Create(TreeCoding coding = TreeCoding.None)
     {
-        Tree tree = new() { CodesValues = codesValues };
+        Tree tree = new() { Coding = coding };
         tree.Root = CreateNode(ref tree, 0, []).Id;
         return tree;
     }
@@ -50,96 +48,44 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
         }
     }
 
-    /// <summary>Appends serialized items, a leaf at a time. If it runs out of memory, the tree is valid and has some of them.</summary>
-    public void Append(ref Tree tree, ReadOnlySpan<byte> items)
-    {
-        Span<Cell> cells = stackalloc Cell[Node.MaxCells];
-        fixed (byte* pinned = items)
-        {
-            for (SpanReader reader = new(new ReadOnlySpan<byte>(pinned, items.Length)); reader.Remaining > 0;)
-            {
-                heap.Reserve(tree);
-                SpanReader next = reader;
-                int count = ReadLeaf(ref next, cells);
-                if (count > 0 && (tree.Count == 0 || next.Position - reader.Position >= MaxLeafBytes / 4))
-                {
-                    AppendLeaf(ref tree, cells[..count]);
-                    reader = next;
-                    continue;
-                }
-
-                // These items are too few for a leaf of their own, or one of them needs a blob.
-                for (count = Math.Max(count, 1); count > 0; count--)
-                {
-                    heap.Reserve(tree);
-                    Insert(ref tree, tree.Count, Item.Read(ref reader));
-                }
-            }
-        }
-    }
-
     private static int MaxBytesAt(int level) => level == 0 ? MaxLeafBytes : MaxInnerBytes;
 
-    /// <summary>Reads items until a leaf is full or an item needs a blob, and returns their number.</summary>
-    private static int ReadLeaf(scoped ref SpanReader reader, scoped Span<Cell> cells)
+    private static int MaxCellsOf(in Tree tree, Node node) =>
+        tree.HasSharedMembers && node.IsLeaf && node.HasBlobs ? SharedMembers.MaxLeafCells : Node.MaxCells;
+
+    private void Insert(ref Tree tree, long rank, in Item item)
     {
-        int count = 0;
-        for (int end = reader.Position + MaxLeafBytes - Node.EmptyBytes; reader.Remaining > 0 && count < cells.Length; count++)
-        {
-            SpanReader next = reader;
-            Item item = Item.Read(ref next);
-            if (next.Position > end || Cell.NeedsBlob(item))
-                break;
-            cells[count] = new Cell(item.Key, item.Value);
-            reader = next;
-        }
-
-        return count;
-    }
-
-    private void AppendLeaf(ref Tree tree, Span<Cell> cells)
-    {
-        // A coded value is not longer than its serialized item.
-        Span<byte> buffer = stackalloc byte[MaxLeafBytes];
-        for (int index = 0; tree.CodesValues && index < cells.Length; index++)
-        {
-            if (!ValueCoding.IsNeeded(cells[index].Value))
-                continue;
-            cells[index] = new Cell(cells[index].Key, ValueCoding.Encode(cells[index].Value, buffer));
-            buffer = buffer[cells[index].Value.Length..];
-            tree.HasCodedValues = true;
-        }
-
-        Descend(ref tree, tree.Count);
-        AddItems(ref tree, 0, cells.Length);
-        _isFirstLeaf = false;
-        _isLastLeaf = false;
-        Node last = Fit(ref tree, _path[0].Node, _path[0].Node.Length);
-        Node leaf = CreateNode(ref tree, 0, cells);
-        if (last.Count > 0)
-        {
-            LinkSiblings(ref tree, last, leaf);
-            return;
-        }
-
-        // Only a root can be empty.
-        ReleaseNode(ref tree, last);
-        tree.Root = leaf.Id;
-    }
-
-    private void Insert(ref Tree tree, long rank, Item item)
-    {
-        int blob = _blobs.Add(item);
+        int blob = tree.Shares(item) ? ShareMember(ref tree, rank, item) : Cell.NeedsBlob(item) ? _blobs.Add(item) : 0;
         Descend(ref tree, rank, item.Key, isInsert: true);
         AddItems(ref tree, 0, 1);
         InsertItem(ref tree, item, blob);
+    }
+
+    /// <summary>Returns the number of the member that the other item of a new item's pair refers to, or adds the member.</summary>
+    private int ShareMember(ref Tree tree, long rank, Item item)
+    {
+        tree.HasCodedItems = true;
+        if (_blobs.Members.TakeAwaited(item) is not 0 and int awaited)
+            return awaited;
+        bool isMemberItem = SortedSetLayout.IsMemberItem(item);
+
+        // Score items follow all member items, so there is none yet if this is the last item.
+        if (isMemberItem && rank == tree.Count)
+            return _blobs.Members.Add(item);
+        Span<byte> buffer = stackalloc byte[item.Key.Length + SortedSetLayout.ScoreBytes];
+        ReadOnlySpan<byte> member = SortedSetLayout.MemberOf(item);
+        ReadOnlySpan<byte> otherKey = isMemberItem
+            ? SortedSetLayout.ScoreKey(buffer, SortedSetLayout.ScoreOf(item), member)
+            : SortedSetLayout.MemberKey(buffer, member);
+        TreeReader reader = new(tree, heap);
+        return reader.Find(otherKey, out long other) && reader.BlobAt(other) is < 0 and int shared ? shared : _blobs.Members.Add(item);
     }
 
     private void Replace(ref Tree tree, long rank, ReadOnlySpan<byte> value)
     {
         Descend(ref tree, rank);
         (Node leaf, int index) = _path[0];
-        if (leaf.BlobAt(index) == 0 && value.Length <= Cell.MaxItemBytes && ToStored(ref tree, value) is var stored
+        if (leaf.BlobAt(index) <= 0 && value.Length <= Cell.MaxItemBytes && ToStored(ref tree, value) is var stored
             && leaf.Values.LengthAt(index) == stored.Length)
         {
             stored.CopyTo(leaf.Values[index]);
@@ -151,9 +97,9 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
 
     private void Reinsert(ref Tree tree, Node leaf, int index, ReadOnlySpan<byte> value)
     {
-        // The removal overwrites an inline key. The span keeps the array of any other key alive.
-        scoped ReadOnlySpan<byte> key = _blobs.KeyOf(leaf, index);
-        Span<byte> copy = stackalloc byte[Cell.MaxKeyBytes];
+        // The removal overwrites an inline key, and can free a shared member. The span keeps the array of any other key alive.
+        Span<byte> copy = stackalloc byte[leaf.BlobAt(index) < 0 ? SharedMembers.MaxKeyBytes : Cell.MaxKeyBytes];
+        ReadOnlySpan<byte> key = _blobs.KeyOf(leaf, index, copy);
         if (leaf.BlobAt(index) == 0)
         {
             key.CopyTo(copy);
@@ -161,25 +107,26 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
         }
 
         Item item = new(key, value);
-        int blob = _blobs.Add(item);
+        int blob = Cell.NeedsBlob(item) ? _blobs.Add(item) : 0;
         RemoveCells(ref tree, leaf, index, 1);
         InsertItem(ref tree, item, blob);
     }
 
     /// <summary>Inserts an item at the path's position in its leaf.</summary>
-    private void InsertItem(ref Tree tree, scoped Item item, int blob)
+    private void InsertItem(ref Tree tree, scoped in Item item, int blob)
     {
         tree.Bytes += _blobs.BytesOf(blob);
-        if (blob != 0)
+        if (blob > 0)
         {
             InsertCell(ref tree, 0, _path[0].Index, new Cell([], [], blob));
             return;
         }
 
+        int keyLength = item.Key.Length - (blob == 0 ? 0 : _blobs.Members[blob].Length);
         ReadOnlySpan<byte> value = ToStored(ref tree, item.Value);
         fixed (byte* keyStart = item.Key, valueStart = value)
         {
-            Cell cell = new(new ReadOnlySpan<byte>(keyStart, item.Key.Length), new ReadOnlySpan<byte>(valueStart, value.Length));
+            Cell cell = new(new ReadOnlySpan<byte>(keyStart, keyLength), new ReadOnlySpan<byte>(valueStart, value.Length), blob);
             InsertCell(ref tree, 0, _path[0].Index, cell);
         }
     }
@@ -188,10 +135,10 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ReadOnlySpan<byte> ToStored(scoped ref Tree tree, ReadOnlySpan<byte> value)
     {
-        if (!tree.CodesValues || !ValueCoding.IsNeeded(value))
+        if (!ValueCoding.IsNeeded(tree.Coding, value))
             return value;
-        tree.HasCodedValues = true;
-        return ValueCoding.Encode(value, _codedValue);
+        tree.HasCodedItems = true;
+        return ValueCoding.Encode(tree.Coding, value, _codedValue);
     }
 
     /// <summary>Fills <see cref="_path"/> with writable nodes, from the root to the position of a rank.</summary>
@@ -213,7 +160,7 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
             int index = node.ChildAtRank(ref rank, items);
 
             // A position between two children belongs to the one whose key range contains the new key.
-            if (isInsert && rank == 0 && index > 0 && key.SequenceCompareTo(_blobs.KeyOf(node, index)) < 0)
+            if (isInsert && rank == 0 && index > 0 && _blobs.CompareKey(node, index, key) > 0)
                 rank = node.ItemsAt(--index);
             _path[level] = (node, index);
             items = node.ItemsAt(index);
@@ -246,18 +193,19 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     {
         Node node = _path[level].Node;
         int length = node.LengthWith(cell);
-        if (length <= MaxBytesAt(level) && node.Count < Node.MaxCells)
+        if (length <= MaxBytesAt(level) && node.Count < MaxCellsOf(tree, node))
         {
             Fit(ref tree, node, length).Insert(index, cell);
             _blobs.Retain(cell.Blob);
         }
         else if (level == 0 && _isLastLeaf && index == node.Count)
         {
-            LinkSiblings(ref tree, node, CreateNode(ref tree, 0, [cell], SlackOf(tree)));
+            LinkSiblings(ref tree, RemoveSlack(ref tree, node), CreateNode(ref tree, 0, [cell], SlackOf(tree)));
         }
         else if (level == 0 && _isFirstLeaf && index == 0)
         {
-            LinkSiblings(ref tree, CreateNode(ref tree, 0, [cell], SlackOf(tree)), node);
+            Node full = RemoveSlack(ref tree, node);
+            LinkSiblings(ref tree, CreateNode(ref tree, 0, [cell], SlackOf(tree)), full);
         }
         else
         {
@@ -288,9 +236,14 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     private void LinkSiblings(ref Tree tree, Node left, Node right)
     {
         // Leaves need only as much of the right key as distinguishes it from the left one.
-        ReadOnlySpan<byte> key = _blobs.KeyOf(right, 0);
+        int bufferBytes = tree.HasSharedMembers ? SharedMembers.MaxKeyBytes : 0;
+        ReadOnlySpan<byte> key = _blobs.KeyOf(right, 0, stackalloc byte[bufferBytes]);
         if (right.IsLeaf && !key.IsEmpty)
-            key = key[..Math.Min(key.Length, key.CommonPrefixLength(_blobs.KeyOf(left, left.Count - 1)) + 1)];
+        {
+            ReadOnlySpan<byte> leftKey = _blobs.KeyOf(left, left.Count - 1, stackalloc byte[bufferBytes]);
+            key = key[..Math.Min(key.Length, key.CommonPrefixLength(leftKey) + 1)];
+        }
+
         ulong leftLink = Node.LinkTo(left);
         ulong rightLink = Node.LinkTo(right);
         ReadOnlySpan<byte> link = new(&rightLink, sizeof(ulong));
@@ -298,7 +251,7 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
         fixed (byte* pinned = key)
         {
             Cell separator = key.Length > Cell.MaxKeyBytes
-                ? new Cell([], link, right.BlobAt(0))
+                ? new Cell(right.Keys.IndexedAt(0), link, right.BlobAt(0))
                 : new Cell(new ReadOnlySpan<byte>(pinned, key.Length), link);
             if (level > tree.Level)
             {
@@ -319,6 +272,14 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
     {
         int capacity = NodeSlots.CapacityOf(node);
         return length <= capacity && capacity <= length + (length / 4) ? node : Refit(ref tree, node, length);
+    }
+
+    /// <summary>Shrinks the path's leaf when it stops being the first or last one. It can be full by its number of cells.</summary>
+    private Node RemoveSlack(ref Tree tree, Node leaf)
+    {
+        _isFirstLeaf = false;
+        _isLastLeaf = false;
+        return Fit(ref tree, leaf, leaf.Length);
     }
 
     private Node Refit(ref Tree tree, Node node, int length)

@@ -11,10 +11,18 @@ internal static class SizeClasses
     /// <summary>The largest slot: a quarter of the largest page.</summary>
     public const int SlotBytesMax = 16 * 1024;
 
+    /// <summary>Up to this size, the next larger slot is always close.</summary>
+    private const int DenseBytesMax = SlotBytesMax / 2;
+
     private static readonly ushort[] UnitsOfClass = MakeClasses();
     private static readonly byte[] ClassOfUnits = MakeLookup();
 
     public static int Count => UnitsOfClass.Length;
+
+    /// <summary>Returns whether there is a slot for <paramref name="bytes"/> that is not much larger: above 8 KiB, by an eighth at most.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool HasSlotFor(int bytes) =>
+        bytes <= DenseBytesMax || (bytes <= SlotBytesMax && 8 * Units(For(bytes)) <= bytes + (bytes / 8));
 
     /// <summary>Returns the smallest class whose slots hold <paramref name="bytes"/>, which is at most <see cref="SlotBytesMax"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -105,11 +105,11 @@ internal readonly unsafe ref struct Record
         SmallHeaderBytes + (expiry ? ExpiryBytes : 0) + keyLength + valueLength;
 
     /// <summary>
-    /// Returns whether a record is too large for a slot. It reserves space for an expiry, so adding one never changes the result.
+    /// Returns whether no slot suits a record. It reserves space for an expiry, so adding one never changes the result.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool NeedsArray(int keyLength, int valueLength) =>
-        SmallHeaderBytes + ExpiryBytes + keyLength + valueLength > Pages.SizeClasses.SlotBytesMax;
+        !Pages.SizeClasses.HasSlotFor(SmallHeaderBytes + ExpiryBytes + keyLength + valueLength);
 
     /// <summary>Writes a record into a slot.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

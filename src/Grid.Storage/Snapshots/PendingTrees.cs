@@ -30,15 +30,12 @@ internal sealed class PendingTrees(NodeHeap nodes)
         try
         {
             long rank = _rank;
+            long pieceBytes = Math.Min(PieceBytes, maxBytes);
             do
             {
-                Item item = reader.At(rank++);
-                if (stream is not null && StreamKeys.IsEncoded(item.Key))
-                    stream.WriteDecoded(item.Key, item.Value, items);
-                else
-                    item.Write(items);
+                rank += stream is null ? reader.Write(rank, items, pieceBytes - items.Length) : Write(reader.At(rank), stream, items);
             }
-            while (rank < entry.Tree.Count && items.Length < Math.Min(PieceBytes, maxBytes));
+            while (rank < entry.Tree.Count && items.Length < pieceBytes);
             bool isLast = rank == entry.Tree.Count;
             sink.OnCollection(new CollectionPiece
             {
@@ -60,6 +57,16 @@ internal sealed class PendingTrees(NodeHeap nodes)
         {
             items.Release();
         }
+    }
+
+    /// <summary>Serializes one item of a stream, and returns 1.</summary>
+    private static int Write(Item item, StreamCodec stream, PooledBuffer items)
+    {
+        if (StreamKeys.IsEncoded(item.Key))
+            stream.WriteDecoded(item.Key, item.Value, items);
+        else
+            item.Write(items);
+        return 1;
     }
 
     private sealed record Entry(byte[] Key, EntryType Type, Tree Tree, byte[] StreamDictionary, long ExpiryUnixMs, ulong Version);

@@ -52,15 +52,18 @@ public sealed class CollectionFormTests
     }
 
     /// <summary>A delta sync replaces ranges of items, so a sorted set's two halves can disagree between its steps.</summary>
-    [Fact]
-    public void A_sorted_set_stores_items_that_have_no_counterpart()
+    [Theory]
+    [InlineData(1, 30, 300)]
+    [InlineData(300, 60, 20)]
+    public void A_sorted_set_stores_items_that_have_no_counterpart(int memberLength, int maxMembers, int rounds)
     {
         Random random = new(1);
         PagePool pool = new();
-        for (int round = 0; round < 300; round++)
+        for (int round = 0; round < rounds; round++)
         {
             using CommandRig rig = new(pool);
-            rig.Run(["ZADD", "z", .. Enumerable.Range(0, random.Next(2, 30)).SelectMany(static i => new[] { $"{i % 7}", $"{i}" })]);
+            IEnumerable<int> members = Enumerable.Range(0, random.Next(2, maxMembers));
+            rig.Run(["ZADD", "z", .. members.SelectMany(i => new[] { $"{i % 7}", $"{i}".PadLeft(memberLength) })]);
             Items model = [];
             rig.Run(context => model = Read(context.Open("z"u8).Find(EntryType.SortedSet)));
             Items original = [.. model];
@@ -74,7 +77,10 @@ public sealed class CollectionFormTests
                 Apply(set => set.Insert(rank++, Bytes(key), Bytes(value)));
             }
 
-            Assert.False(IsTree(rig, "z"));
+            // Each long member is stored once again.
+            rig.Store.Maintain(int.MaxValue);
+            Assert.InRange(rig.Store.Nodes.Bytes, 0, original.Count / 2 * memberLength * 3 / 2);
+            Assert.False(memberLength == 1 && IsTree(rig, "z"));
 
             void Apply(Action<Collection> edit)
             {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Grid.Storage;
 using Xunit;
 
 namespace Grid.Tests.Engine;
@@ -16,7 +17,7 @@ public sealed class CollectionMemoryTests : IDisposable
     [Theory]
     [InlineData("RPUSH", false, 130, 13)]
     [InlineData("RPUSH", false, 1000, 13)]
-    [InlineData("RPUSH", true, 5000, 5.8)]
+    [InlineData("RPUSH", true, 5000, 5)]
     [InlineData("SADD", false, 200, 15)]
     [InlineData("SADD", false, 1000, 14.5)]
     [InlineData("SADD", true, 500, 3.5)]
@@ -28,6 +29,64 @@ public sealed class CollectionMemoryTests : IDisposable
     {
         Fill("key", command, count, isNumeric);
         Assert.InRange(EntryBytes, count, count * maxBytesEach);
+    }
+
+    /// <summary>A common start makes the separators too long for a node.</summary>
+    [Theory]
+    [InlineData(64, false)]
+    [InlineData(200, false)]
+    [InlineData(400, true)]
+    [InlineData(1000, false)]
+    public void A_sorted_set_stores_a_long_member_once(int length, bool hasCommonStart)
+    {
+        const int Count = 2000;
+        Random random = new(1);
+        string[] members = [.. Enumerable.Range(0, Count).Select(_ => Pad(random.GetString("abcdefgh", 12)))];
+        foreach (string member in members)
+            _rig.Run("ZADD", "key", $"{random.Next(100)}", member);
+        foreach (string member in members[..500])
+            _rig.Run("ZINCRBY", "key", "7", member);
+        long maxBytes = Count * (length + (length / 8) + 64);
+        Assert.InRange(EntryBytes, Count * length, maxBytes);
+
+        using ShardStore copy = StoredItems.Reload(_rig);
+        Assert.InRange(copy.Nodes.Bytes, Count * length, maxBytes);
+        Assert.Equal(StoredItems.Digest(_rig.Store), StoredItems.Digest(copy));
+        _rig.Run("ZUNIONSTORE", "union", "1", "key");
+        _rig.Run("DEL", "key");
+        _rig.Store.Maintain(int.MaxValue);
+        Assert.InRange(_rig.Store.Nodes.Bytes, Count * length, maxBytes);
+
+        string Pad(string text) => hasCommonStart ? text.PadLeft(length, 'x') : text.PadRight(length, 'x');
+    }
+
+    /// <summary>Most numbers have up to four digits, and every fiftieth has 13.</summary>
+    [Theory]
+    [InlineData(300)]
+    [InlineData(20_000)]
+    public void Long_numbers_in_a_list_do_not_widen_the_short_ones(int count)
+    {
+        Random random = new(1);
+        _rig.Run(["RPUSH", "key", .. Enumerable.Range(0, count).Select(i => $"{(i % 50 == 0 ? 1_700_000_000_000 : 0) + random.Next(8000)}")]);
+        Assert.InRange(EntryBytes, count, count * 3.6);
+    }
+
+    [Fact]
+    public void A_few_long_numbers_are_stored_as_numerals()
+    {
+        for (int i = 0; i < 11; i++)
+            _rig.Run("SADD", "key", $"{1_700_000_000_000 + i}");
+        Assert.InRange(EntryBytes, 11, 11 * 11);
+    }
+
+    [Theory]
+    [InlineData(8180)]
+    [InlineData(11_000)]
+    [InlineData(14_300)]
+    public void A_string_just_above_the_size_of_a_slot_does_not_take_the_next_one(int length)
+    {
+        _rig.Run("SET", "key", new string('x', length));
+        Assert.InRange(EntryBytes, length, length + 128);
     }
 
     [Theory]

@@ -17,7 +17,7 @@ internal sealed class ModeledCollection(string key, EntryType type, Random rando
     private const int Patterns = 8;
 
     private static readonly int[] Targets = [0, 1, 8, 16, 40, 112, 130, 260, 520, 1100, 2500];
-    private static readonly int[] ExceptionalLengths = [0, 1, 21, 253, 254, 255, 256, 749, 1003, 1004, 1005, 3000];
+    private static readonly int[] ExceptionalLengths = [0, 1, 21, 52, 53, 253, 254, 255, 256, 749, 1003, 1004, 1005, 3000, 5120, 5121];
     private static readonly double[] ExceptionalScores =
         [0, -1, 127, 128, -129, 1L << 31, 1L << 55, -(1L << 55), long.MaxValue, 0.5, double.PositiveInfinity, double.NegativeInfinity];
 

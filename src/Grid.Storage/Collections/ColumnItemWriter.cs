@@ -7,8 +7,8 @@ using Grid.Formats.Collections;
 
 namespace Grid.Storage.Collections;
 
-/// <summary>Serializes a packed <see cref="StoredCollection"/>. Snapshots do this for every item, so it checks bounds only once.</summary>
-internal static class PackedItemWriter
+/// <summary>Serializes the items of a packed collection or a leaf. Snapshots do this for every item, so it checks bounds only once.</summary>
+internal static class ColumnItemWriter
 {
     /// <summary>An upper bound on the bytes that an item has in addition to its strings: two lengths, a tag and a score.</summary>
     private const int MaxItemOverhead = 6 + SortedSetLayout.ScorePrefixBytes;
@@ -41,6 +41,43 @@ internal static class PackedItemWriter
         }
 
         items.Advance((int)Unsafe.ByteOffset(ref start, ref output));
+    }
+
+    /// <summary>Writes the items of a leaf without blobs from an index on, and returns their number.</summary>
+    [SkipLocalsInit]
+    public static unsafe int WriteLeaf(Node leaf, int first, TreeCoding coding, PooledBuffer items)
+    {
+        int count = leaf.Count;
+        ref byte start = ref MemoryMarshal.GetReference(items.GetSpan((2 * leaf.Length) + (MaxItemOverhead * count) + VectorBytes));
+        ref byte output = ref start;
+        ref byte end = ref leaf.Start[leaf.Length];
+        Span<byte> text = stackalloc byte[Numerals.MaxLength];
+        int firstCodedByte = ValueCoding.FirstCodedByte(coding);
+        Column keys = leaf.Keys;
+        Column values = leaf.Values;
+        ref byte key = ref Unsafe.Add(ref keys.Data, keys.OffsetOf(first));
+        ref byte value = ref Unsafe.Add(ref values.Data, values.OffsetOf(first));
+        for (int index = first; index < count; index++)
+        {
+            int keyLength = keys.LengthAt(index);
+            output = ref WriteField(ref output, ref key, keyLength, isNumeric: false, ref end);
+            key = ref Unsafe.Add(ref key, keyLength);
+            int valueLength = values.LengthAt(index);
+            if (valueLength > 0 && value >= firstCodedByte)
+            {
+                ReadOnlySpan<byte> decoded = ValueCoding.Decode(coding, MemoryMarshal.CreateSpan(ref value, valueLength), text);
+                output = ref Write(ref WriteLength(ref output, decoded.Length), decoded);
+            }
+            else
+            {
+                output = ref WriteField(ref output, ref value, valueLength, isNumeric: false, ref end);
+            }
+
+            value = ref Unsafe.Add(ref value, valueLength);
+        }
+
+        items.Advance((int)Unsafe.ByteOffset(ref start, ref output));
+        return count - first;
     }
 
     /// <summary>Writes the member items and then the score items of a <see cref="PackedSortedSet"/>.</summary>

@@ -1,0 +1,81 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Collections;
+
+namespace Grid.Storage.Collections;
+
+/// <content>Fills a tree with items that are in order.</content>
+internal sealed unsafe partial class TreeEditor
+{
+    /// <summary>Appends serialized items, a leaf at a time. If it runs out of memory, the tree is valid and has some of them.</summary>
+    public void Append(ref Tree tree, ReadOnlySpan<byte> items)
+    {
+        Span<Cell> cells = stackalloc Cell[Node.MaxCells];
+        fixed (byte* pinned = items)
+        {
+            for (SpanReader reader = new(new ReadOnlySpan<byte>(pinned, items.Length)); reader.Remaining > 0;)
+            {
+                heap.Reserve(tree);
+                SpanReader next = reader;
+                int count = ReadLeaf(tree, ref next, cells);
+                if (count > 0 && (tree.Count == 0 || next.Position - reader.Position >= MaxLeafBytes / 4))
+                {
+                    AppendLeaf(ref tree, cells[..count]);
+                    reader = next;
+                    continue;
+                }
+
+                // These items are too few for a leaf of their own, or one of them needs a blob.
+                for (count = Math.Max(count, 1); count > 0; count--)
+                {
+                    heap.Reserve(tree);
+                    Insert(ref tree, tree.Count, Item.Read(ref reader));
+                }
+            }
+        }
+    }
+
+    /// <summary>Reads items until a leaf is full or an item needs a blob, and returns their number.</summary>
+    private static int ReadLeaf(in Tree tree, scoped ref SpanReader reader, scoped Span<Cell> cells)
+    {
+        int count = 0;
+        for (int end = reader.Position + MaxLeafBytes - Node.EmptyBytes; reader.Remaining > 0 && count < cells.Length; count++)
+        {
+            SpanReader next = reader;
+            Item item = Item.Read(ref next);
+            if (next.Position > end || Cell.NeedsBlob(item) || tree.Shares(item))
+                break;
+            cells[count] = new Cell(item.Key, item.Value);
+            reader = next;
+        }
+
+        return count;
+    }
+
+    private void AppendLeaf(ref Tree tree, Span<Cell> cells)
+    {
+        // A coded value is not longer than its serialized item.
+        Span<byte> buffer = stackalloc byte[MaxLeafBytes];
+        for (int index = 0; tree.Coding != TreeCoding.None && index < cells.Length; index++)
+        {
+            if (!ValueCoding.IsNeeded(tree.Coding, cells[index].Value))
+                continue;
+            cells[index] = new Cell(cells[index].Key, ValueCoding.Encode(tree.Coding, cells[index].Value, buffer));
+            buffer = buffer[cells[index].Value.Length..];
+            tree.HasCodedItems = true;
+        }
+
+        Descend(ref tree, tree.Count);
+        AddItems(ref tree, 0, cells.Length);
+        Node last = RemoveSlack(ref tree, _path[0].Node);
+        Node leaf = CreateNode(ref tree, 0, cells);
+        if (last.Count > 0)
+        {
+            LinkSiblings(ref tree, last, leaf);
+            return;
+        }
+
+        // Only a root can be empty.
+        ReleaseNode(ref tree, last);
+        tree.Root = leaf.Id;
+    }
+}
