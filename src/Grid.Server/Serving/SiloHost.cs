@@ -25,6 +25,9 @@ internal static class SiloHost
     /// </summary>
     private const int DirectoryCacheSize = 16_384;
 
+    /// <summary>By default, every silo sends its load to every other one each second. Grid does not place its copies by that load.</summary>
+    private static readonly TimeSpan LoadPublishingPeriod = TimeSpan.FromSeconds(30);
+
     public static IHost Build(ServerSettings settings, Action<ISiloBuilder>? extend = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "grid" });
@@ -69,6 +72,7 @@ internal static class SiloHost
             process.CompactHeapWhenIdle = settings.Silo.CompactHeapWhenIdle;
         });
         silo.Configure<GrainDirectoryOptions>(static directory => directory.CacheSize = DirectoryCacheSize);
+        silo.Configure<DeploymentLoadPublisherOptions>(static load => load.DeploymentLoadPublisherRefreshTime = LoadPublishingPeriod);
         silo.Services.AddSingleton(Options.Create(settings.Security));
         silo.AddGrid(settings.ApplyTo);
         if (settings.Silo.Reminders)
