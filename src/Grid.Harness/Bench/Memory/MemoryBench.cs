@@ -16,9 +16,15 @@ namespace Grid.Harness.Bench.Memory;
 internal sealed class MemoryBench(MemoryOptions options, Action<string> progress) : IDisposable
 {
     private const int MaxServers = 12;
+
+    /// <summary>
+    /// A silo gets this many times the keys, because the memory of its runtime varies by several MB. A power of two leaves its hash tables
+    /// as full as they would be otherwise.
+    /// </summary>
+    private const int GridScale = 4;
     private const string UsedMemoryField = "used_memory:";
 
-    /// <summary>The time limit of a load for each MB of data, and of any other call.</summary>
+    /// <summary>The time limit of a load for each MB of a silo's data, and of any other call.</summary>
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(30);
 
     private readonly SemaphoreSlim _busy = new(1);
@@ -58,11 +64,15 @@ internal sealed class MemoryBench(MemoryOptions options, Action<string> progress
     private MemoryRowReport ReportOf(MemoryData data)
     {
         IEnumerable<MemoryServerReport?> servers = options.Peers.Select(peer => _results.GetValueOrDefault((data, peer.Name)));
-        return new MemoryRowReport(data.Type.Name, data.Size, data.Keys, [.. servers.OfType<MemoryServerReport>()]);
+        return new MemoryRowReport(data.Type.Name, data.Size, data.Keys, [.. servers.OfType<MemoryServerReport>()])
+        {
+            EstimatedBytesPerKey = data.EstimatedBytesPerKey,
+        };
     }
 
-    private async Task RunServerAsync(MemoryData data, Peer peer, CancellationToken cancellation)
+    private async Task RunServerAsync(MemoryData row, Peer peer, CancellationToken cancellation)
     {
+        MemoryData data = peer.Name == Peer.Ours ? row with { Scale = GridScale } : row;
         string what = $"{data.Type.Name} of {Amounts.Count(data.Size)}: {peer.Name}";
         string folder = Directory.CreateTempSubdirectory("grid-bench-").FullName;
         IPeerServer? server = null;
@@ -78,7 +88,7 @@ internal sealed class MemoryBench(MemoryOptions options, Action<string> progress
             Usage after = await MeasureAfterAsync(() => data.LoadAsync(connection, cancellation), server, connection, cancellation);
             double residentBytes = (double)(after.ResidentBytes - before.ResidentBytes) / data.Keys;
             double? usedBytes = (double?)(after.UsedBytes - before.UsedBytes) / data.Keys;
-            _results[(data, peer.Name)] = new MemoryServerReport(peer.Name, residentBytes, usedBytes, before.ResidentBytes);
+            _results[(row, peer.Name)] = new MemoryServerReport(peer.Name, residentBytes, usedBytes, before.ResidentBytes);
             progress($"{what} {Amounts.Count(residentBytes)} bytes per key");
         }
         catch (Exception failure) when (failure is IOException or TimeoutException or SocketException)
@@ -97,7 +107,7 @@ internal sealed class MemoryBench(MemoryOptions options, Action<string> progress
     {
         // The first call compiles code, which must not count as growth.
         await connection.CallAsync("INFO memory").WaitAsync(CallLimit, cancellation);
-        await RunAloneAsync(() => load().WaitAsync(CallLimit * options.Megabytes, cancellation), cancellation);
+        await RunAloneAsync(() => load().WaitAsync(CallLimit * options.Megabytes * GridScale, cancellation), cancellation);
         await Task.Delay(options.Settle, cancellation);
         string info = await connection.CallAsync("INFO memory").WaitAsync(CallLimit, cancellation);
         string? used = info.Split("\r\n").FirstOrDefault(static line => line.StartsWith(UsedMemoryField, StringComparison.Ordinal));

@@ -26,7 +26,7 @@ internal static class MemoryBenchCommand
         Option<string?> peers = PeerSelection.CreateOption(defaults.Peers);
         Option<int> megabytes = new("--megabytes")
         {
-            Description = "The approximate amount of data in each row. More data makes the figures more precise.",
+            Description = "The approximate amount of data in each row; Grid gets four times as much. More data makes the figures more precise.",
             DefaultValueFactory = _ => defaults.Megabytes,
         };
         Option<double> settle = new("--settle")
@@ -75,13 +75,14 @@ internal static class MemoryBenchCommand
     private static void Show(MemoryReport report, string[] servers)
     {
         Table table = new Table().Border(TableBorder.Simple).AddColumn("type");
-        foreach (string name in (string[])["size", "keys", .. servers, "grid / best peer", "grid used_memory"])
+        foreach (string name in (string[])["size", "keys", .. servers, "grid / best peer", "grid used_memory", "sizing rule"])
             table.AddColumn(new TableColumn(name).RightAligned());
         foreach (MemoryRowReport row in report.Rows)
         {
             IEnumerable<string> figures = servers.Select(server => Text(row.Find(server)?.ResidentBytesPerKey));
             string ratio = row.Ratio is null ? "" : string.Create(CultureInfo.InvariantCulture, $"{row.Ratio:0.00} ({row.BestOther})");
-            string[] cells = [row.Type, Text(row.Size), Text(row.Keys), .. figures, ratio, Text(row.Find(Peer.Ours)?.UsedBytesPerKey)];
+            string used = Text(row.Find(Peer.Ours)?.UsedBytesPerKey);
+            string[] cells = [row.Type, Text(row.Size), Text(row.Keys), .. figures, ratio, used, Text(row.EstimatedBytesPerKey)];
             table.AddRow(cells);
         }
 

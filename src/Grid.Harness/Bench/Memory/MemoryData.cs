@@ -18,6 +18,10 @@ internal sealed record MemoryType(
     /// <summary>The number of different members.</summary>
     public const int MaxSize = 10_000_000;
 
+    private const int MemberBytes = 12;
+    private const int MaxShortSortedSet = 128;
+    private const int MaxShortStreamBytes = 2048;
+
     /// <summary>A string, whose elements are its bytes.</summary>
     public static MemoryType String { get; } = new("string", "SET", "STRLEN", 1, MaxSize, static _ => []);
 
@@ -33,6 +37,26 @@ internal sealed record MemoryType(
             [Number(1_700_000_000_000 + (10L * index)), "sensor", Number(index % 500), "temperature", Number(index % 40)]),
     ];
 
+    /// <summary>Returns the bytes that the published sizing rule gives for the elements of one key in Grid.</summary>
+    public double EstimateBytes(int size) => Name switch
+    {
+        "string" => size,
+        "hash" => 2.0 * (MemberBytes + 1) * size,
+        "sorted-set" => (size <= MaxShortSortedSet ? MemberBytes + 9.0 : (2.0 * MemberBytes) + 20) * size,
+        "stream" => EstimateStreamBytes(size),
+        _ => (MemberBytes + 1.0) * size,
+    };
+
+    private double EstimateStreamBytes(int size)
+    {
+        // The fields repeat after this many entries.
+        const int Period = 1000;
+        string[][] entries = [.. Enumerable.Range(0, Math.Min(size, Period)).Select(ArgumentsOf)];
+        double bytes = size * (6 + entries.Average(static entry => entry[2].Length + 1 + entry[4].Length + 1));
+        double shortBytes = 45 + bytes + (size * (entries[0][1].Length + entries[0][3].Length + 13));
+        return shortBytes <= MaxShortStreamBytes ? shortBytes : bytes;
+    }
+
     /// <summary>Returns a text of 12 bytes. The factor has no divisor in common with the range, so it shuffles the indexes.</summary>
     private static string Member(string prefix, int index) =>
         string.Create(CultureInfo.InvariantCulture, $"{prefix}:{index * 6_180_339L % MaxSize:D7}");
@@ -44,7 +68,8 @@ internal sealed record MemoryType(
 /// <param name="Type">The type of the keys.</param>
 /// <param name="Size">The number of elements of a key.</param>
 /// <param name="DataBytes">The approximate amount of data to measure.</param>
-internal sealed record MemoryData(MemoryType Type, int Size, long DataBytes)
+/// <param name="Scale">The factor by which the number of keys exceeds that amount.</param>
+internal sealed record MemoryData(MemoryType Type, int Size, long DataBytes, int Scale = 1)
 {
     private const int KeyBytes = 16;
 
@@ -55,7 +80,10 @@ internal sealed record MemoryData(MemoryType Type, int Size, long DataBytes)
     private const int MaxBatchBytes = 256 << 10;
 
     /// <summary>The number of keys whose memory is measured.</summary>
-    public int Keys => (int)Math.Max(1, DataBytes / (KeyBytes + KeyOverheadBytes + ((long)Size * Type.ElementBytes)));
+    public int Keys => Scale * (int)Math.Max(1, DataBytes / (KeyBytes + KeyOverheadBytes + ((long)Size * Type.ElementBytes)));
+
+    /// <summary>The memory of a key in Grid by the published sizing rule.</summary>
+    public double EstimatedBytesPerKey => KeyBytes + 30 + (1.1 * Type.EstimateBytes(Size));
 
     /// <summary>Loads a fraction of the data under other keys, so that the server compiles its code and allocates buffers.</summary>
     /// <exception cref="IOException">The server returned an error, or did not store the data.</exception>

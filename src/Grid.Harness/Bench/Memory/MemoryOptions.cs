@@ -14,8 +14,8 @@ internal sealed record MemoryOptions
     /// <summary>The servers, in report order. Default: all that have a Redis port.</summary>
     public IReadOnlyList<Peer> Peers { get; init; } = [.. Peer.All.Where(static peer => peer.Setups.Contains(PeersSetup.Resp))];
 
-    /// <summary>The approximate amount of data in each row, in MB. Default: 64.</summary>
-    public int Megabytes { get; init; } = 64;
+    /// <summary>The approximate amount of data in each row, in MB. Grid gets four times as much. Default: 32.</summary>
+    public int Megabytes { get; init; } = 32;
 
     /// <summary>The idle time before memory is read. Default: 35 s, in which a silo returns its free memory.</summary>
     public TimeSpan Settle { get; init; } = TimeSpan.FromSeconds(35);

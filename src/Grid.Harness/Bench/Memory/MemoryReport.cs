@@ -12,7 +12,7 @@ internal sealed record MemoryReport(
 /// <summary>The results of all servers for one type and size.</summary>
 /// <param name="Type">The type's name.</param>
 /// <param name="Size">The number of elements of a key. The elements of a string are its bytes.</param>
-/// <param name="Keys">The number of keys that were measured.</param>
+/// <param name="Keys">The number of keys that were measured. Grid had four times as many.</param>
 /// <param name="Servers">The servers that have the type.</param>
 internal sealed record MemoryRowReport(string Type, int Size, int Keys, IReadOnlyList<MemoryServerReport> Servers)
 {
@@ -21,6 +21,9 @@ internal sealed record MemoryRowReport(string Type, int Size, int Keys, IReadOnl
 
     /// <summary>Grid's growth divided by that server's, or null if either is missing.</summary>
     public double? Ratio => Find(Peer.Ours)?.ResidentBytesPerKey / Best?.ResidentBytesPerKey;
+
+    /// <summary>The memory of a key in Grid by the published sizing rule.</summary>
+    public double EstimatedBytesPerKey { get; init; }
 
     private MemoryServerReport? Best => Servers
         .Where(static server => server.Server != Peer.Ours && server.ResidentBytesPerKey > 0)
