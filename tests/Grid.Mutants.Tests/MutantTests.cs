@@ -57,7 +57,8 @@ public sealed class MutantTests(ITestOutputHelper output)
     ];
 
     public static TheoryData<string> OfTheCore => [.. NamesOf<Mutant>().Except(RegisterMutantTests.Names()).Except(RegisterMutantTests.Names(JournalMutantTests.File)).Except(RegisterMutantTests.Names(PairMutantTests.File)).Except(RegisterMutantTests.Names(RollbackMutantTests.File))
-        .Except(RegisterMutantTests.Names(FollowMutantTests.File)).Except(RegisterMutantTests.Names(RegionMutantTests.File))];
+        .Except(RegisterMutantTests.Names(FollowMutantTests.File)).Except(RegisterMutantTests.Names(RegionMutantTests.File))
+        .Except(RegisterMutantTests.Names(NodeMutantTests.File))];
 
     public static TheoryData<string> OfTheRuntime => [.. NamesOf<RuntimeBug>()];
 

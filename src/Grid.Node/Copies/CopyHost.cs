@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
-using Grid.Replication.Primary;
 using Grid.Replication.Records;
-using Grid.Replication.Replica;
-using Grid.Replication.Takeover;
+using Grid.Replication.Time;
 using Grid.Storage;
 
 namespace Grid.Node.Copies;
@@ -21,6 +20,12 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
 
     /// <summary>The silo address in the names of this silo's copies.</summary>
     public string Silo { get; } = silo;
+
+    /// <summary>The memory of the copies.</summary>
+    public PagePool Pages => pages;
+
+    /// <summary>The source of the IDs and the jitter of the copies and their state machines.</summary>
+    public IEntropy Entropy { get; init; } = SiloEntropy.Instance;
 
     /// <summary>All copies.</summary>
     public IEnumerable<HostedCopy> All => _copies.Values;
@@ -40,7 +45,7 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
 
     /// <summary>Returns the silo's copy of a shard, creating an empty one if necessary.</summary>
     public HostedCopy GetOrCreate(int shard) =>
-        _copies.GetOrAdd(shard, static (shard, host) => new HostedCopy(host.MakeCopy(shard, Guid.NewGuid())), this);
+        _copies.GetOrAdd(shard, static (shard, host) => new HostedCopy(host.MakeCopy(shard, host.Entropy.NextGuid())), this);
 
     /// <summary>Whether copies are written to disk and the disk is working.</summary>
     public bool KeepsOnDisk
@@ -74,151 +79,5 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     {
         foreach (HostedCopy copy in _copies.Values)
             copy.Free();
-    }
-}
-
-/// <summary>The slot for one shard's copy on a silo, and the copy's current owner.</summary>
-internal sealed class HostedCopy(ShardCopy copy)
-{
-    private ShardCopy _copy = copy;
-    private readonly Stack<ShardCopy> _installed = new();
-    private bool _freed;
-    private bool _pinned;
-    private bool _awaitsDisk;
-
-    public int Shard { get; } = copy.Shard;
-
-    /// <summary>The current copy. A load replaces it.</summary>
-    public ShardCopy Copy => Volatile.Read(ref _copy);
-
-    /// <summary>The primary that owns the copy, if any.</summary>
-    public ShardPrimary? Primary { get; set; }
-
-    /// <summary>Tracks the terms that ended with an internal error.</summary>
-    public TermErrorBackoff ErrorBackoff { get; } = new();
-
-    /// <summary>Whether the copy is kept although the shard does not need it.</summary>
-    public SpareState Spare { get; } = new();
-
-    /// <inheritdoc cref="SpareState.IsSpare"/>
-    public bool IsSpare => Primary is null && Spare.IsSpare(Copy);
-
-    /// <summary>The last term that was handed over, and its receiver.</summary>
-    public SurrenderedReign? Surrendered { get; set; }
-
-    /// <summary>Whether an operator has pinned the primary to this silo for its term. Thread-safe.</summary>
-    public bool IsPinned
-    {
-        get => Volatile.Read(ref _pinned);
-        set => Volatile.Write(ref _pinned, value);
-    }
-
-    /// <summary>The replica that owns the copy, if any.</summary>
-    public ShardReplica? Replica { get; set; }
-
-    /// <summary>Receives items for <see cref="Replica"/> on any thread. Null until there has been a replica.</summary>
-    public ICommandReceiver? Commands { get; set; }
-
-    /// <summary>Notifies the owner, on its own turns, that the data it is waiting for is on disk. Called outside the lock.</summary>
-    public Action? Persisted { get; set; }
-
-    /// <summary>
-    /// Records that the owner is waiting for the current log to reach the disk. Thread-safe. Acts as a full barrier, so that the writer
-    /// sees the request whether it is woken next or is already running.
-    /// </summary>
-    public void AwaitDisk() => Interlocked.Exchange(ref _awaitsDisk, true);
-
-    /// <summary>Whether the owner is waiting for the disk. Thread-safe.</summary>
-    public bool IsAwaitingDisk => Volatile.Read(ref _awaitsDisk);
-
-    /// <summary>Returns and clears <see cref="IsAwaitingDisk"/>. Thread-safe.</summary>
-    public bool TakeAwaited() => IsAwaitingDisk && Interlocked.Exchange(ref _awaitsDisk, false);
-
-    /// <summary>Whether the slot has been released and must no longer be used. Thread-safe; set before the copy is freed.</summary>
-    public bool IsFreed => Volatile.Read(ref _freed);
-
-    /// <summary>Runs <paramref name="use"/> under the lock of the current copy and of any copy that it installs.</summary>
-    public T Use<T>(Func<ShardCopy, T> use) => Use(use, static (copy, use) => use(copy));
-
-    /// <summary>Like <see cref="Use{T}"/>, but returns null if the lock stays taken for <paramref name="timeout"/>.</summary>
-    public bool? TryUse(Func<ShardCopy, bool> use, TimeSpan timeout)
-    {
-        Lock gate = Copy.Gate;
-        if (!gate.TryEnter(timeout))
-            return null;
-        try
-        {
-            return Use(use);
-        }
-        finally
-        {
-            gate.Exit();
-        }
-    }
-
-    /// <summary>Like the other overload, with an argument instead of a closure.</summary>
-    public T Use<TArgument, T>(TArgument argument, Func<ShardCopy, TArgument, T> use)
-        where TArgument : allows ref struct
-    {
-        while (true)
-        {
-            ShardCopy copy = Copy;
-            lock (copy.Gate)
-            {
-                if (!ReferenceEquals(copy, _copy))
-                    continue;
-                int before = _installed.Count;
-                try
-                {
-                    return use(copy, argument);
-                }
-                finally
-                {
-                    LeaveInstalled(before);
-                }
-            }
-        }
-    }
-
-    /// <summary>
-    /// Installs a loaded copy. Call this only within <see cref="Use{T}"/>, which holds the new copy's lock until it returns, because the
-    /// calling step continues with the copy while other threads can already find it.
-    /// </summary>
-    /// <exception cref="InvalidOperationException">The calling thread does not hold the current copy's lock.</exception>
-    public void Install(ShardCopy loaded)
-    {
-        ShardCopy old = _copy;
-        if (!old.Gate.IsHeldByCurrentThread)
-            throw new InvalidOperationException($"A copy of shard {Shard} can be replaced only while its lock is held.");
-        loaded.Gate.Enter();
-        _installed.Push(loaded);
-        Volatile.Write(ref _copy, loaded);
-        old.Dispose();
-    }
-
-    /// <summary>Releases the slot and frees its copy.</summary>
-    public void Free() => Use(_ =>
-    {
-        Volatile.Write(ref _freed, true);
-        Replica?.Dispose();
-        Replica = null;
-        Copy.TakeOwnership();
-        Copy.Dispose();
-        return true;
-    });
-
-    /// <summary>
-    /// Releases the locks of installed copies. Call this while the first lock is still held. The stack is emptied first, because a waiting
-    /// thread may install another copy as soon as the newest lock is free.
-    /// </summary>
-    private void LeaveInstalled(int before)
-    {
-        if (_installed.Count == before)
-            return;
-        ShardCopy[] left = new ShardCopy[_installed.Count - before];
-        for (int i = 0; i < left.Length; i++)
-            left[i] = _installed.Pop();
-        foreach (ShardCopy copy in left)
-            copy.Gate.Exit();
     }
 }

@@ -10,9 +10,11 @@ namespace Grid.Node.Primaries;
 /// <param name="shards">The silo's primaries.</param>
 /// <param name="reads">Executes direct reads.</param>
 /// <param name="shardCount">Returns the number of shards in the cluster.</param>
-/// <param name="onForwardFailed">Receives the cause and the shard when a forwarded batch gets no reply.</param>
-internal sealed class BatchDispatcher(LocalShards shards, ReadExecutor reads, Func<int> shardCount, Action<Exception, int> onForwardFailed)
+internal sealed class BatchDispatcher(LocalShards shards, ReadExecutor reads, Func<int> shardCount)
 {
+    /// <summary>Raised with the cause and the shard when a forwarded batch gets no reply.</summary>
+    public event Action<Exception, int>? ForwardFailed;
+
     /// <summary>Executes the direct reads of connections.</summary>
     public ReadExecutor Reads => reads;
 
@@ -55,7 +57,7 @@ internal sealed class BatchDispatcher(LocalShards shards, ReadExecutor reads, Fu
         catch (Exception fault)
         {
             // An empty reply means that the outcome is unknown. The client retries with the same batch number.
-            onForwardFailed(fault, shard);
+            ForwardFailed?.Invoke(fault, shard);
             reply = PooledBuffer.Rent(1);
         }
 

@@ -31,7 +31,7 @@ public sealed class OperationMeter
     private readonly OperationTally _others = new(TelemetryNames.OtherKeyspaces);
     private readonly long[] _durations = new long[Stripes * DurationCounts.Buckets];
     private readonly long[] _batches = new long[Stripes * BatchCells];
-    private readonly Histogram<double> _duration;
+    private readonly Histogram<double>? _duration;
 
     /// <param name="meters">The factory that creates the meter.</param>
     public OperationMeter(IMeterFactory meters)
@@ -51,6 +51,13 @@ public sealed class OperationMeter
             tags: null,
             GridBuckets.Operations);
     }
+
+    private OperationMeter()
+    {
+    }
+
+    /// <summary>A shared meter without instruments, for hosts that publish no metrics.</summary>
+    internal static OperationMeter Unpublished { get; } = new();
 
     /// <summary>Returns the current totals across all keyspaces.</summary>
     public OperationSnapshot Snapshot()
@@ -86,7 +93,7 @@ public sealed class OperationMeter
             return;
         TimeSpan elapsed = batch.Elapsed;
         int bucket = ((stripe & (Stripes - 1)) * DurationCounts.Buckets) + DurationCounts.BucketOf(elapsed.Ticks / TimeSpan.TicksPerMicrosecond);
-        bool observed = _duration.Enabled;
+        bool observed = _duration is { Enabled: true };
         int operations = 0;
         for (int i = 0; i < batch.Count; i++)
         {
@@ -95,7 +102,7 @@ public sealed class OperationMeter
             group.Tally.Add(group.Kind, outcome, group.Count, stripe);
             operations += group.Count;
             if (observed)
-                _duration.Record(elapsed.TotalSeconds, Tags(group.Tally, group.Kind, outcome));
+                _duration!.Record(elapsed.TotalSeconds, Tags(group.Tally, group.Kind, outcome));
         }
 
         Interlocked.Add(ref _durations[bucket], operations);

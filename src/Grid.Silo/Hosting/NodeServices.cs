@@ -1,3 +1,5 @@
+using Grid.Client.Routing;
+using Grid.Node;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Pairs;
@@ -5,10 +7,12 @@ using Grid.Node.Primaries;
 using Grid.Node.Settings;
 using Grid.Node.Snapshots;
 using Grid.Node.Telemetry;
+using Grid.Node.Time;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
 using Grid.Silo.Snapshots;
+using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,6 +28,11 @@ internal static class NodeServices
         services.AddSingleton<INodeSettings>(static provider => provider.GetRequiredService<GridSettings>());
         services.AddSingleton(CreateCopies);
         services.AddSingleton<CopyClock>();
+        services.AddSingleton(CreateNode);
+        services.AddSingleton(static provider => provider.GetRequiredService<GridNode>().Primaries);
+        services.AddSingleton(static provider => provider.GetRequiredService<GridNode>().Requests);
+        services.AddSingleton(static provider => provider.GetRequiredService<GridNode>().Requests.Reads);
+        services.AddSingleton(static provider => provider.GetRequiredService<GridNode>().Replication);
 
         services.AddSingleton(CreateDisk);
         services.AddSingleton<CopyBases>();
@@ -40,17 +49,32 @@ internal static class NodeServices
         services.AddSingleton<SiloPeers>();
         services.AddSingleton(CreateSender);
         services.AddSingleton<PairFlush>();
-        services.AddSingleton<PairReceiver>();
     }
 
-    private static CopyHost CreateCopies(IServiceProvider services) =>
+    public static CopyHost CreateCopies(IServiceProvider services) =>
         new(services.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString(), services.GetRequiredService<PagePool>());
 
-    private static CopyDisk CreateDisk(IServiceProvider services) => SiloDisk.Create(
+    public static CopyDisk CreateDisk(IServiceProvider services) => SiloDisk.Create(
         services.GetRequiredService<ILocalSiloDetails>(),
         services.GetRequiredService<GridSettings>(),
         services.GetRequiredService<FailureReporter>(),
         services.GetRequiredService<TimeProvider>());
+
+    private static GridNode CreateNode(IServiceProvider services)
+    {
+        SiloClock clock = SiloClock.Of(services.GetRequiredService<TimeProvider>());
+        NodeEnvironment environment = new()
+        {
+            Now = () => clock.Now,
+            Hash = ShardHash.Shard,
+            Route = static (routing, keyspace, key, shardCount) => routing.ShardOf(keyspace, key, shardCount),
+            Meter = services.GetRequiredService<OperationMeter>(),
+            Background = services.GetRequiredService<BackgroundThreads>(),
+            Journal = services.GetRequiredService<CopyWriter>(),
+            Checkpoints = services.GetRequiredService<CopyBases>(),
+        };
+        return new GridNode(services.GetRequiredService<CopyHost>(), services.GetRequiredService<INodeSettings>(), environment);
+    }
 
     private static SnapshotFiles CreateSnapshotFiles(IServiceProvider services)
     {

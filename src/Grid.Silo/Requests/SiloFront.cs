@@ -4,20 +4,17 @@ using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Transport;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Requests;
 
 /// <summary>Receives the batches that reach this silo in bundles or on connections.</summary>
-internal sealed partial class SiloFront(
-    LocalShards shards, FrontCalls calls, ReadExecutor reads, IOptions<GridOptions> options, ILogger<SiloFront> logger)
+internal sealed partial class SiloFront(BatchDispatcher batches, FrontCalls calls, ILogger<SiloFront> logger)
 {
     /// <summary>How much of a bundle executes on the thread of its grain call. The rest runs in parallel, on the turns of its shards.</summary>
     private const int MaxInlineBundleBytes = 64 << 10;
 
     /// <summary>Executes single batches and direct reads.</summary>
-    public BatchDispatcher Batches { get; } =
-        new(shards, reads, () => options.Value.ShardCount, (fault, shard) => LogForwardFailed(logger, fault, shard));
+    public BatchDispatcher Batches { get; } = LogFailures(batches, logger);
 
     /// <summary>Executes a bundle.</summary>
     /// <param name="bundle">The bundle. This method takes ownership of its buffers.</param>
@@ -41,10 +38,16 @@ internal sealed partial class SiloFront(
     }
 
     /// <summary>Counts the batches that a connection read at once.</summary>
-    public void CountRead(int batches) => calls.CountBundle(batches);
+    public void CountRead(int count) => calls.CountBundle(count);
 
     /// <summary>Collects more replies; see <see cref="IFrontGrain.CollectAsync"/>.</summary>
     public ValueTask<BatchBundle> CollectAsync(long ticket) => calls.Collect(ticket);
+
+    private static BatchDispatcher LogFailures(BatchDispatcher batches, ILogger logger)
+    {
+        batches.ForwardFailed += (fault, shard) => LogForwardFailed(logger, fault, shard);
+        return batches;
+    }
 
     private static BatchBundle RefuseAll(BatchBundle bundle)
     {

@@ -45,7 +45,7 @@ internal sealed class CopyTakeover(
         if (plan.BeginsAnew)
             return await RestartEmptyAsync(shard, stored);
         HostedCopy hosted = host.GetOrCreate(shard);
-        if (Own(hosted, plan) is not { } token)
+        if (hosted.TakeOver(plan) is not { } token)
             return (null, $"Shard {shard}: the copy was replaced during the takeover; try again.");
         ShardCopy copy = hosted.Copy;
         ShardRecord next = plan.Verdict == TakeoverVerdict.Create
@@ -89,21 +89,6 @@ internal sealed class CopyTakeover(
 
     /// <summary>Triggers the takeover of a shard on whichever silo it belongs.</summary>
     public void Wake(int shard) => supervisor.Wake(shard);
-
-    /// <summary>Takes ownership of the copy. From then on, its tail is frozen and it rejects older epochs.</summary>
-    private static long? Own(HostedCopy hosted, TakeoverPlan plan) => hosted.Use<long?>(copy =>
-    {
-        bool fits = plan.Verdict == TakeoverVerdict.Create
-            ? copy.Log.EndOffset == 0 && copy.State != CopyState.Loading
-            : copy.Name == plan.Copy && copy.State == CopyState.Complete;
-        if (!fits || hosted.IsFreed)
-            return null;
-        copy.State = CopyState.Complete;
-        copy.Observe(plan.Epoch, 0);
-        hosted.Replica?.Dispose();
-        hosted.Replica = null;
-        return copy.TakeOwnership();
-    });
 
     /// <summary>
     /// Recreates a shard that lost its first primary before any write, so no data is lost. The new, empty copy replaces this silo's

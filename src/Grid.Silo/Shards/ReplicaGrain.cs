@@ -1,18 +1,16 @@
+using System.Diagnostics;
 using Grid.Formats.Buffers;
+using Grid.Node;
 using Grid.Node.Copies;
-using Grid.Node.Disks;
+using Grid.Node.Replicas;
 using Grid.Node.Snapshots;
 using Grid.Node.Telemetry;
-using Grid.Node.Time;
-using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
-using Grid.Replication.Time;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
 using Grid.Silo.Shards;
-using Grid.Storage;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Placement;
@@ -21,43 +19,27 @@ using Orleans.Streams.Core;
 
 namespace Grid.Silo.Grains;
 
-/// <summary>
-/// The replica of a shard on one silo. It wraps <see cref="ShardReplica"/>, feeds it stream items and ticks, and executes its effects.
-/// </summary>
-/// <remarks>
-/// The copy belongs to the silo's copy host. When a primary takes it over in place, this grain's owner token becomes invalid and the grain
-/// releases the copy. It takes the copy again when a primary asks it to follow.
-/// </remarks>
+/// <summary>The replica of a shard on one silo. It owns a <see cref="ReplicaHost"/>, and connects it to Orleans' calls and streams.</summary>
 [GrainType("grid-replica"), SiloBoundPlacement, Reentrant, KeepAlive, Immovable]
 [ImplicitStreamSubscription(GridConstants.CommandStreams)]
 [ImplicitStreamSubscription(GridConstants.SnapshotStreams)]
 internal sealed partial class ReplicaGrain(
-    CopyHost host,
+    GridNode node,
     CopyClock clock,
     AcknowledgementSender acknowledgements,
     ReplicationInstruments instruments,
     SyncInstruments syncs,
     EventRing events,
     GridSettings settings,
-    BackgroundThreads background,
-    PagePool pages,
-    CopyWriter disk,
-    CopyBases bases,
     CommandSubscribers subscribers,
     ShardSupervisor supervisor,
-    ILogger<ReplicaGrain> logger,
-    TimeProvider time)
-    : Grain, IReplicaGrain, IReplicaOutput, ICommandReceiver, IStreamSubscriptionObserver
+    ILogger<ReplicaGrain> logger) : Grain, IReplicaGrain, IReplicaOwner, IStreamSubscriptionObserver
 {
-    private TaskScheduler _turns = TaskScheduler.Default;
-    private CopyWaker? _wakes;
     private int _shard;
-    private HostedCopy? _hosted;
-    private ShardReplica? _replica;
+    private ReplicaHost? _host;
+    private CopyWaker? _wakes;
     private IShardReplicationGrain? _primary;
-    private Acknowledgement? _acknowledgement;
     private ReplicaSync? _sync;
-    private bool _dismissed;
     private long _loadSince;
 
     /// <inheritdoc/>
@@ -66,14 +48,11 @@ internal sealed partial class ReplicaGrain(
         await supervisor.Prepared.WaitAsync(cancellationToken);
         _shard = SiloBoundKey.ShardOf(this.GetPrimaryKeyString());
         _primary = GrainFactory.GetGrain<IShardReplicationGrain>(_shard);
-        _turns = TaskScheduler.Current;
-        _sync = new ReplicaSync(_shard, host.Silo, syncs);
+        _sync = new ReplicaSync(_shard, node.Copies.Silo, syncs);
+        _host = node.CreateReplica(_shard, this, TaskScheduler.Current);
         settings.Changed += OnSettingsChanged;
-
-        // Resume a copy that a previous activation left behind. Otherwise, its primary would wait for the replica timeout.
-        if (host.Find(_shard) is { Primary: null, Copy.State: CopyState.Complete })
-            Take(epoch: 0);
-        _wakes = clock.Wake(_turns, OnTick, TryTick);
+        _host.Resume();
+        _wakes = clock.Wake(TaskScheduler.Current, _host.Tick, _host.TryTick);
     }
 
     /// <inheritdoc/>
@@ -81,7 +60,7 @@ internal sealed partial class ReplicaGrain(
     {
         _wakes?.Dispose();
         settings.Changed -= OnSettingsChanged;
-        LetGo();
+        _host?.Release();
         return Task.CompletedTask;
     }
 
@@ -95,180 +74,93 @@ internal sealed partial class ReplicaGrain(
     /// <inheritdoc/>
     public Task FollowAsync(long epoch, long endedAttach)
     {
-        Take(epoch);
-        Run((replica, now) =>
-        {
-            replica.OnNewEpoch(epoch, now);
-            replica.Follow(endedAttach, now);
-        });
+        _host!.Follow(epoch, endedAttach);
         return Task.CompletedTask;
     }
 
-    private void OnSettingsChanged(GridOptions changed)
+    /// <inheritdoc/>
+    public Task ReleaseSpareAsync()
     {
-        // The replica must see each change, also one that is undone before the grain's turn: that is how an operator retries a fault.
-        ReplicaOptions options = settings.ReplicaOptions;
-        _ = Task.Factory.StartNew(
-            () => Run((replica, now) => replica.Reconfigure(options, now)), CancellationToken.None, TaskCreationOptions.DenyChildAttach, _turns);
+        _host!.ReleaseSpare();
+        return Task.CompletedTask;
     }
 
-    private void OnTick()
+    void IReplicaOwner.Attach(AttachRequest request) => _ = AttachAsync(request);
+
+    void IReplicaOwner.Acknowledge(in Acknowledgement acknowledgement) => acknowledgements.Send(AcknowledgeCall.From(acknowledgement));
+
+    async Task<byte[]> IReplicaOwner.CompareAsync(long attach, byte[] request)
     {
-        Run(static (replica, now) => replica.Tick(now));
-        if (_hosted is { } hosted)
-            disk.KeepUp(hosted);
-        else
-            _wakes!.Rests = true;
-    }
-
-    /// <summary>Ticks a replica that follows its primary, on any thread. In other phases, a tick has effects that need a turn.</summary>
-    private bool TryTick()
-    {
-        if (_hosted is not { } hosted || _replica?.Phase != ReplicaPhase.Following || _base is not null || _dismissed)
-            return false;
-        (bool ownsCopy, Acknowledgement? acknowledgement) = Step(hosted, 0, static (replica, _, now) =>
-        {
-            if (replica.Phase == ReplicaPhase.Following)
-                replica.Tick(now);
-        });
-        if (acknowledgement is { } pending)
-            acknowledgements.Send(AcknowledgeCall.From(pending));
-        disk.KeepUp(hosted);
-        return ownsCopy;
-    }
-
-    /// <summary>Takes ownership of the silo's copy, unless a primary is using it or this grain already owns it.</summary>
-    private void Take(long epoch)
-    {
-        HostedCopy hosted = host.GetOrCreate(_shard);
-        if (_replica is { } replica && _hosted == hosted && hosted.Use(copy => IsAt(hosted, copy, replica)))
-            return;
-        LetGo();
-        hosted.Use(copy =>
-        {
-            if (hosted.IsFreed)
-                return false;
-            if (hosted.Primary is { IsDown: false })
-            {
-                // The local primary was deposed but does not know it yet. It steps down on its next turn and frees the copy.
-                copy.Observe(epoch, 0);
-                return false;
-            }
-
-            hosted.Replica?.Dispose();
-            hosted.Persisted = OnPersisted;
-            hosted.Commands = this;
-            _replica = hosted.Replica = new ShardReplica(copy, copy.TakeOwnership(), host.NextAttachBase(), settings.ReplicaOptions, SiloEntropy.Instance, this);
-            _hosted = hosted;
-            return true;
-        });
-    }
-
-    /// <summary>Delivers one event to the state machine and executes its effects.</summary>
-    private void Run(Action<ShardReplica, Instant> step)
-    {
-        if (_replica is null || _hosted is not { } hosted)
-            return;
-        if (Step(hosted, step, static (replica, step, now) => step(replica, now)) is (true, var acknowledgement))
-            AfterTurn(hosted, acknowledgement);
-        else
-            LetGo();
-    }
-
-    /// <summary>
-    /// Delivers one event to the state machine under the current copy's lock, on any thread. Effects that need the grain's turn are
-    /// executed on the next tick.
-    /// </summary>
-    private StepOutcome Step<T>(HostedCopy hosted, T argument, Action<ShardReplica, T, Instant> step)
-        where T : allows ref struct => hosted.Use(
-            new PendingStep<T> { Grain = this, Hosted = hosted, Argument = argument, Step = step },
-            static (copy, call) => call.Grain.StepLocked(call.Hosted, copy, call.Argument, call.Step));
-
-    private StepOutcome StepLocked<T>(HostedCopy hosted, ShardCopy copy, T argument, Action<ShardReplica, T, Instant> step)
-        where T : allows ref struct
-    {
-        if (_replica is not { } replica || !IsAt(hosted, copy, replica))
-            return default;
-        _acknowledgement = null;
         try
         {
-            step(replica, argument, time.Now);
+            return await _primary!.CompareAsync(node.Copies.Silo, attach, request);
         }
-        catch (Exception internalError)
+        catch (Exception failure)
         {
-            // No thread may use this state machine again.
-            LogInternalError(internalError, _shard);
-            hosted.Replica = null;
-            return default;
+            LogDeltaRequestFailed(failure, _shard);
+            return [];
         }
-
-        _wakes?.Rests = replica.Rests && _base is null;
-        return new StepOutcome(OwnsCopy: true, _acknowledgement);
     }
 
-    private static bool IsAt(HostedCopy hosted, ShardCopy copy, ShardReplica replica) =>
-        !hosted.IsFreed && hosted.Replica == replica && copy == replica.Copy && copy.IsOwnedBy(replica.OwnerToken);
-
-    /// <inheritdoc/>
-    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement)
+    void IReplicaOwner.Report(ReplicaEvent what, string details)
     {
-        (bool taken, acknowledgement) = Step(hosted, item, static (replica, item, now) => replica.OnCommand(item, now));
-        return taken;
+        instruments.Count(what);
+        _sync!.On(what);
+        LogEvent(_shard, _host!.EpochFollowed, what, details);
+        if (what is ReplicaEvent.LoadBegan or ReplicaEvent.DeltaBegan)
+            _loadSince = Stopwatch.GetTimestamp();
+        events.Note(what, _shard, details, _loadSince);
     }
 
-    private void AfterTurn(HostedCopy hosted, Acknowledgement? acknowledgement)
-    {
-        if (acknowledgement is { } pending)
-            acknowledgements.Send(AcknowledgeCall.From(pending));
+    void IReplicaOwner.SetIdle(bool isIdle) => _wakes?.Rests = isIdle;
 
-        if (_base is { } received && _replica?.Load?.Target != received.Copy)
-            EndBase(received);
-        if (!_dismissed)
-            return;
-        LetGo();
-        host.Drop(hosted);
+    void IReplicaOwner.OnInternalError(Exception internalError) => LogInternalError(internalError, _shard);
+
+    void IReplicaOwner.OnReleased() => _sync!.Drop();
+
+    void IReplicaOwner.OnDismissed()
+    {
         _wakes?.Dispose();
         DeactivateOnIdle();
     }
 
-    /// <summary>The state may be inconsistent after an exception, so a new state machine starts from the copy.</summary>
+    private void OnSettingsChanged(GridOptions changed) => _host!.Reconfigure();
+
+    private async Task AttachAsync(AttachRequest request)
+    {
+        AttachAnswer? answer;
+        try
+        {
+            AttachCall call = AttachCall.From(request, _sync!.TraceParent) with { TakesPairCalls = !subscribers.RequireStreams };
+            answer = await _primary!.AttachAsync(call).AsTask()
+                .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding);
+        }
+        catch (Exception failure)
+        {
+            LogAttachFailed(failure, _shard);
+            answer = null;
+        }
+
+        _host!.Run((replica, now) => replica.OnAttachAnswered(request.Attach, answer, now));
+    }
+
+    [LoggerMessage(EventId = 2815, Level = LogLevel.Debug, Message = "Shard {Shard}: epoch {Epoch}: replica: {What}: {Details}")]
+    private partial void LogEvent(int shard, long epoch, ReplicaEvent what, string details);
+
+    [LoggerMessage(EventId = 2816, Level = LogLevel.Debug,
+        Message = "Shard {Shard}: failed to reach the primary; the replica will attach again")]
+    private partial void LogAttachFailed(Exception failure, int shard);
+
+    [LoggerMessage(EventId = 2817, Level = LogLevel.Warning,
+        Message = "Shard {Shard}: a replication stream failed; the replica will attach again")]
+    private partial void LogStreamFailed(Exception failure, int shard);
+
     [LoggerMessage(EventId = 2818, Level = LogLevel.Critical, Message = "Shard {Shard}: internal error in the replica; restarting it")]
     private partial void LogInternalError(Exception internalError, int shard);
 
-    private void LetGo()
-    {
-        if (_replica is { } replica && _hosted is { } hosted)
-        {
-            hosted.Use(_ =>
-            {
-                replica.Dispose();
-                if (hosted.Replica == replica)
-                    hosted.Replica = null;
-                return true;
-            });
-        }
-
-        _sync?.Drop();
-        _replica = null;
-        _hosted = null;
-        if (_base is { } received)
-            EndBase(received);
-        _dismissed = false;
-    }
-
-    private readonly ref struct PendingStep<T>
-        where T : allows ref struct
-    {
-        public required ReplicaGrain Grain { get; init; }
-
-        public required HostedCopy Hosted { get; init; }
-
-        public required T Argument { get; init; }
-
-        public required Action<ShardReplica, T, Instant> Step { get; init; }
-    }
-
-    private readonly record struct StepOutcome(bool OwnsCopy, Acknowledgement? Acknowledgement);
+    [LoggerMessage(EventId = 2871, Level = LogLevel.Debug,
+        Message = "Shard {Shard}: a request of a delta sync failed; the replica will attach again")]
+    private partial void LogDeltaRequestFailed(Exception failure, int shard);
 
     private sealed class ItemObserver(ReplicaGrain grain, bool commands) : IAsyncBatchObserver<PooledBuffer>
     {
@@ -276,7 +168,7 @@ internal sealed partial class ReplicaGrain(
         {
             if (commands)
             {
-                grain.Run((replica, now) =>
+                grain._host!.Run((replica, now) =>
                 {
                     foreach (SequentialItem<PooledBuffer> item in items)
                         replica.OnCommand(item.Item.Span, now);
@@ -285,7 +177,7 @@ internal sealed partial class ReplicaGrain(
             else
             {
                 foreach (SequentialItem<PooledBuffer> item in items)
-                    await grain.QueueSnapshotItem(item.Item, start: 0);
+                    await grain._host!.QueueSnapshotItem(item.Item, start: 0);
             }
 
             foreach (SequentialItem<PooledBuffer> item in items)

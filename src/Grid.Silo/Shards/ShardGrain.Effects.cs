@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Grid.Formats.Buffers;
 using Grid.Node.Primaries;
 using Grid.Replication.Primary;
@@ -16,13 +15,14 @@ internal sealed partial class ShardGrain : IShardOwner
 
     IFlushable IShardOwner.Links => _streams!.Calls;
 
-    void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item) => NoteSending(_streams!.SendAsync(silo, attach, item), silo, attach);
+    void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item) =>
+        _host!.NoteSending(_streams!.SendAsync(silo, attach, item), silo, attach);
 
     bool IShardOwner.TrySendInline(string silo, long attach, PooledBuffer item)
     {
         if (_streams!.FindPairLink(silo, attach) is not { } link)
             return false;
-        NoteSending(link.SendAsync(item), silo, attach);
+        _host!.NoteSending(link.SendAsync(item), silo, attach);
         return true;
     }
 
@@ -56,7 +56,7 @@ internal sealed partial class ShardGrain : IShardOwner
 
     void IPrimaryOutput.Persist() => disk.Persist(_hosted!);
 
-    void IPrimaryOutput.StepDown(string reason) => shards.Remove(_host!);
+    void IPrimaryOutput.StepDown(string reason) => node.Primaries.Remove(_host!);
 
     void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details) => reports.Note(what, _shard, _primary, silo, details);
 
@@ -79,7 +79,7 @@ internal sealed partial class ShardGrain : IShardOwner
     void IShardOwner.OnTermEnded(string reason)
     {
         reports.LogSteppedDown(_shard, _host!.Primary.Epoch, reason);
-        shards.Remove(_host);
+        node.Primaries.Remove(_host);
         lock (_hosted!.Copy.Gate)
         {
             // Another activation may have taken the copy and be starting its term.
@@ -96,31 +96,8 @@ internal sealed partial class ShardGrain : IShardOwner
     public Task Post(Action turn) =>
         Task.Factory.StartNew(turn, CancellationToken.None, TaskCreationOptions.DenyChildAttach, _turns);
 
-    private void NoteSending(Task sending, string silo, long attach)
-    {
-        if (sending.IsCompletedSuccessfully)
-            _host!.NoteSent(silo, attach);
-        else
-            _ = ReportSentLaterAsync(sending, silo, attach);
-    }
-
     /// <summary>Called on any thread when a replica's silo rejects a link's items.</summary>
-    private void OnRefused(string silo, long attach, string reason) =>
-        _host!.Post(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.reason, now), (silo, attach, reason));
-
-    [SuppressMessage("Usage", "ORLEANS0014", Justification = "Uses only the thread-safe host, and must not wait for a turn.")]
-    private async Task ReportSentLaterAsync(Task sending, string silo, long attach)
-    {
-        try
-        {
-            await sending.ConfigureAwait(false);
-            _host!.NoteSentLater(silo, attach);
-        }
-        catch (Exception failure)
-        {
-            OnRefused(silo, attach, failure.Message);
-        }
-    }
+    private void OnRefused(string silo, long attach, string reason) => _host!.FailLink(silo, attach, reason);
 
     private async Task StartReplicaAsync(string silo, long epoch, long endedAttach)
     {

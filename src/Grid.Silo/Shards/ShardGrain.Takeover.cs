@@ -1,10 +1,7 @@
-using Grid.Client.Routing;
 using Grid.Node.Copies;
 using Grid.Node.Primaries;
 using Grid.Node.Snapshots;
-using Grid.Node.Time;
 using Grid.Replication.Copies;
-using Grid.Replication.Primary;
 using Grid.Silo.Metadata;
 using Grid.Silo.Shards;
 
@@ -34,12 +31,7 @@ internal sealed partial class ShardGrain
             if (!copy.IsOwnedBy(token))
                 return false;
             _hosted = hosted;
-            _host = new ShardHost(
-                copy,
-                output => new ShardPrimary(copy, token, stored.Record, CurrentOptions(), SiloEntropy.Instance, output),
-                this,
-                commands.Host,
-                new ShardScheduling(() => time.Now, new GrainTurns(_turns), WorkerThreads.Instance));
+            _host = node.CreatePrimary(copy, token, stored.Record, this, commands.Host, new GrainTurns(_turns), WorkerThreads.Instance);
             _primary = _host.Primary;
             _record = new PrimaryRecord(_primary, this, records, stored.ETag, reports, time);
             _snapshots = new PrimarySnapshots(_shard, _primary, this, new CopyTurns(copy, _turns), _streams!, syncs, settings, reports, time);
@@ -49,11 +41,10 @@ internal sealed partial class ShardGrain
         }
 
         Run((primary, ledger, _) => primary.ShareLimits(ledger, () => _wakes!.Wake()), usage.Ledger);
-        Run(static (primary, silo, _) => primary.ServeOnlyOwnKeys(silo.Current.ShardCount, ShardHash.Shard, () => silo.Current.Routing), settings);
         Run(static (primary, others, _) => primary.ConnectShards(others), messenger);
         cluster.Start(_host.Primary, this);
         if (_primary is not null)
-            shards.Add(_host);
+            node.Primaries.Add(_host);
 
         // The shutdown notification fires only once and may have fired before the term started.
         if (cluster.SiloEnds.IsCancellationRequested)

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Node;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Primaries;
@@ -29,7 +30,7 @@ namespace Grid.Silo.Grains;
 [GrainType(ShardDirectory.ShardType), ShardPlacement, Reentrant, KeepAlive, Immovable]
 internal sealed partial class ShardGrain(
     CopyClock clock,
-    LocalShards shards,
+    GridNode node,
     ShardRecordStore records,
     CopyTakeover takeover,
     ClusterChanges cluster,

@@ -7,7 +7,6 @@ using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Transactions;
 using Grid.Silo.Operators;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;

@@ -7,6 +7,7 @@ using Grid.Replication.Time;
 using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
+using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
@@ -230,9 +231,10 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns
             new FreshVotes(time, _cluster.Options.VoteTime)));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<PeerHeartbeat>(provider, new CauseClock(Silo, Causes.Heartbeats)));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<Rebalancer>(provider, new CauseClock(Silo, Causes.Rebalancer)));
+        services.AddSingleton(NodeServices.CreateCopies).AddSingleton(NodeServices.CreateDisk);
         Type[] product =
         [
-            typeof(GridSettings), typeof(CopyHost), typeof(CopyClock), typeof(CopyDisk), typeof(FailureReporter), typeof(SiloRole),
+            typeof(GridSettings), typeof(CopyClock), typeof(FailureReporter), typeof(SiloRole),
             typeof(SiloStalls), typeof(AwaitedSilos), typeof(HeartbeatTimes), typeof(SiloFactsCache),
             typeof(Suspicions), typeof(SuspensionStore), typeof(SiloSuspender), typeof(DeathVotes), typeof(SiloTransport),
             typeof(PrimaryMap), typeof(HandOvers), typeof(Drainer),

@@ -1,9 +1,9 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Journal;
 using Grid.Formats.Operations;
-using Grid.Node.Copies;
 using Grid.Silo;
 using Grid.Silo.Events;
+using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
@@ -169,7 +169,7 @@ public sealed class ClusterFormatTests : IDisposable
             .AddSingleton(options).AddSingleton(new EventRing("127.0.0.1:1@1", _time)).AddSingleton<TimeProvider>(_time)
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
             .AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>().AddSingleton<DevelopmentTable>().AddSingleton<PagePool>()
-            .AddSingleton<CopyHost>().AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>().AddSingleton<ISiloRoster>(_roster).AddSingleton<ClusterFormat>()
+            .AddSingleton(NodeServices.CreateCopies).AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>().AddSingleton<ISiloRoster>(_roster).AddSingleton<ClusterFormat>()
             .BuildServiceProvider();
         _silos.Add(services);
         await services.GetRequiredService<ClusterBootstrap>().CheckAsync();

@@ -1,7 +1,7 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Node.Copies;
 using Grid.Silo;
 using Grid.Silo.Events;
+using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
@@ -34,7 +34,7 @@ public sealed class ClusterWatchTests
             .AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _storage)
             .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>()
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
-            .AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>()
+            .AddSingleton<PagePool>().AddSingleton(NodeServices.CreateCopies).AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();
         services.GetRequiredService<ClusterBootstrap>().Known = _storage.State;
         ClusterWatch watch = ActivatorUtilities.CreateInstance<ClusterWatch>(services);

@@ -35,7 +35,7 @@ public sealed class LogNamesTests
             Assert.NotNull(provider.GetService(logger));
 
         Assert.Empty(Known.Select(name => $"Grid.Silo.{name}").Except(names.Asked.Keys));
-        Assert.All(names.Asked.Keys, static name => Assert.StartsWith("Grid.Silo.", name, StringComparison.Ordinal));
+        Assert.DoesNotContain(names.Asked.Keys, static name => name.StartsWith("Grid.Node.", StringComparison.Ordinal));
     }
 
     private sealed class Names : ILoggerProvider

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -11,11 +10,8 @@ using Grid.Node.Telemetry;
 using Grid.Replication.Links;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
-using Grid.Silo.Requests;
 using Grid.Silo.Shards;
-using Grid.Storage;
 using Grid.Streams.Queues;
 using Grid.Tests.Streams;
 using Grid.Transport;
@@ -24,7 +20,6 @@ using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -42,10 +37,7 @@ public sealed class PairConnectionTests : IDisposable
     private readonly PairSenderTests.OtherSilo _silo = new();
     private readonly PairConnections _connections;
     private readonly PairSender _sender;
-    private readonly PagePool _pages = new();
-    private readonly FrontCalls _calls = new(TimeProvider.System);
-    private readonly CopyHost _host;
-    private readonly PairConnections _farConnections;
+    private readonly PairEnd _far;
 
     public PairConnectionTests()
     {
@@ -63,21 +55,8 @@ public sealed class PairConnectionTests : IDisposable
             ThreadPoolWorkQueue.Instance,
             NullLogger<PairSender>.Instance);
 
-        _host = new CopyHost(There.Address, _pages);
-        _farConnections = PairPeers.Connections(_services, _members);
-        LocalShards farShards = new();
-        PairListener listener = new(
-            new PairReceiver(_host),
-            new SiloFront(farShards, _calls, reads: null!, Options.Create(new GridOptions()), NullLogger<SiloFront>.Instance),
-            new SiloTransport(new InProcessShards(farShards, reads: null!), _silo, _farConnections, null!, new SiloMembership(_members, There), Options.Create(new GridClientOptions()), TimeProvider.System),
-            null!,
-            _farConnections,
-            new SiloMembership(_members, There),
-            NullLogger<PairListener>.Instance)
-        {
-            HandshakeTimeout = Limit,
-        };
-        _peers.Port = context => listener.RunAsync(static _ => throw new IOException("it was left to Orleans"), context);
+        _far = new PairEnd(There, _members);
+        _peers.Port = _far.AcceptAsync;
     }
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
@@ -86,10 +65,8 @@ public sealed class PairConnectionTests : IDisposable
     {
         _sender.Dispose();
         _connections.Dispose();
-        _farConnections.Dispose();
+        _far.Dispose();
         _services.Dispose();
-        _host.Dispose();
-        _calls.Dispose();
     }
 
     [Fact]
@@ -146,7 +123,7 @@ public sealed class PairConnectionTests : IDisposable
     public async Task Snapshot_items_reach_their_replica_on_a_connection_of_their_own()
     {
         SnapshotReceiver replica = new();
-        _host.GetOrCreate(7).Commands = replica;
+        _far.Copies.GetOrCreate(7).Commands = replica;
         await _connections.ForSnapshots(Other)!.Attempt;
         DirectRoute route = SnapshotRoute(shard: 7);
 
@@ -274,7 +251,7 @@ public sealed class PairConnectionTests : IDisposable
     [InlineData(PairReceiver.MaxInlineBytes)]
     public async Task A_frame_is_answered_with_the_newest_acknowledgement_of_each_replica(int itemBytes)
     {
-        _host.GetOrCreate(1).Commands = _host.GetOrCreate(2).Commands = new CountingReceiver();
+        _far.Copies.GetOrCreate(1).Commands = _far.Copies.GetOrCreate(2).Commands = new CountingReceiver();
         await ConnectAsync();
         byte[] frame = PairCodec.WriteItems([(1, new byte[itemBytes]), (1, [0]), (3, [0]), (3, [0]), (2, [0])]);
 

@@ -1,8 +1,8 @@
 using System.Reflection;
-using Grid.Node.Copies;
 using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
+using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
@@ -33,7 +33,7 @@ public sealed class ShardSupervisorTests
             .AddKeyedSingleton(options.Value.RecordStorage, DispatchProxy.Create<IGrainStorage, MadeCluster>())
             .AddSingleton(options).AddSingleton(events).AddSingleton<TimeProvider>(new FakeTimeProvider()).AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>()
             .AddSingleton<DevelopmentTable>().AddSingleton<IClusterMembershipService>(seen).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton(membership)
-            .AddSingleton<GridSettings>().AddSingleton<PagePool>().AddSingleton<CopyHost>().AddSingleton<ClusterBootstrap>()
+            .AddSingleton<GridSettings>().AddSingleton<PagePool>().AddSingleton(NodeServices.CreateCopies).AddSingleton<ClusterBootstrap>()
             .BuildServiceProvider();
         IGrainFactory grains = DispatchProxy.Create<IGrainFactory, OneGrain>();
         using SiloRole role = new();

@@ -1,27 +1,30 @@
-using System.Diagnostics.Metrics;
 using Grid.Client.Routing;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Node;
 using Grid.Node.Primaries;
 using Grid.Silo.Telemetry;
 
 namespace Grid.Tests.Simulation;
 
-/// <summary>The real entry points of a silo for batches and direct reads.</summary>
+/// <summary>A silo's real node, and its entry points for batches and direct reads.</summary>
 internal sealed class SimFront(SimSilo silo)
 {
-    private static readonly OperationMeter Meter = new(new Meters());
+    /// <summary>Counts operations without publishing them.</summary>
+    public static OperationMeter Meter => OperationMeter.Unpublished;
+
+    public GridNode Node { get; } = SimSettings.CreateNode(
+        silo.World, silo.Name, new SimSettings(silo.World.Plan.Shards, () => (silo.PrimaryOptions, silo.ReplicaOptions)), silo);
 
     /// <summary>Forwards the batches of shards on other silos.</summary>
     public SimGrainCalls Elsewhere { get; } = new(silo.World, silo);
 
-    public LocalShards Shards { get; } = new();
+    public LocalShards Shards => Node.Primaries;
 
-    public BatchDispatcher Batches => field ??= new(Shards, Reads, () => silo.World.Plan.Shards, static (_, _) => { });
+    public BatchDispatcher Batches => Node.Requests;
 
-    public ReadExecutor Reads => field ??= new(
-        Shards, () => (silo.World.Plan.Shards, KeyspaceRouting.Initial), RoutingExtensions.ShardOf, Meter, () => silo.World.Now(silo));
+    public ReadExecutor Reads => Node.Requests.Reads;
 
     public static PooledBuffer HandOver(ReadOnlySpan<byte> bytes)
     {
@@ -45,15 +48,6 @@ internal sealed class SimFront(SimSilo silo)
         }
 
         return reply;
-    }
-
-    private sealed class Meters : IMeterFactory
-    {
-        public Meter Create(MeterOptions options) => new("Grid.Tests.Simulation");
-
-        public void Dispose()
-        {
-        }
     }
 }
 

@@ -1,5 +1,3 @@
-using Grid.Client.Routing;
-using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
@@ -40,12 +38,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         Token = token;
         Options = slot.Silo.PrimaryOptions;
         _worker = new SimWorker(this);
-        Host = new ShardHost(
-            copy,
-            output => new ShardPrimary(copy, token, record, Options, _world.Random, output),
-            this,
-            SimCommands.Host,
-            new ShardScheduling(() => Now, Turns: this, Workers: _worker));
+        Host = Silo.Front.Node.CreatePrimary(copy, token, record, this, SimCommands.Host, turns: this, _worker);
     }
 
     public ShardHost Host { get; }
@@ -80,7 +73,6 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         _oracle.OnTermBegins(this);
         Turn(() =>
         {
-            Core.ServeOnlyOwnKeys(_world.Plan.Shards, ShardHash.Shard, static () => KeyspaceRouting.Initial);
             Core.ConnectShards(new ShardMessages(this));
             if (Silo.Control is { } control)
                 control.Start(this);

@@ -4,18 +4,15 @@ using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
-using Grid.Replication.Links;
 using Grid.Replication.Replica;
-using Grid.Replication.Time;
-using Grid.Silo.Contracts;
 
-namespace Grid.Silo.Grains;
+namespace Grid.Node.Replicas;
 
 /// <content>
 /// Receives the snapshot stream. One low-priority background thread verifies and loads a chunk, so that the bytes stay in one CPU's cache.
-/// The announcement and the end marker are handled on the grain's turns.
+/// The announcement and the end marker are handled on turns.
 /// </content>
-internal sealed partial class ReplicaGrain
+internal sealed partial class ReplicaHost
 {
     private readonly Lock _itemOrder = new();
     private Task<bool> _lastItem = Task.FromResult(true);
@@ -28,15 +25,16 @@ internal sealed partial class ReplicaGrain
         _hosted == hosted ? QueueSnapshotItem(buffer, start) : Task.FromResult(false);
 
     /// <summary>Handles snapshot stream items one at a time, in the order of the calls. Callable from any thread.</summary>
-    /// <returns>Whether this grain had a replica for the item.</returns>
-    private Task<bool> QueueSnapshotItem(PooledBuffer buffer, int start)
+    /// <returns>Whether the host had a replica for the item.</returns>
+    public Task<bool> QueueSnapshotItem(PooledBuffer buffer, int start)
     {
         const TaskContinuationOptions Options = TaskContinuationOptions.DenyChildAttach;
+        TaskScheduler loaders = services.Background;
         lock (_itemOrder)
         {
             return _lastItem = buffer.Span[start..] is [_, (byte)LinkItemKind.SnapshotChunk, ..]
-                ? _lastItem.ContinueWith(_ => LoadChunkAsync(buffer, start), CancellationToken.None, Options, background).Unwrap()
-                : _lastItem.ContinueWith(_ => TakeOnTurn(buffer, start), CancellationToken.None, Options, _turns);
+                ? _lastItem.ContinueWith(_ => LoadChunkAsync(buffer, start), CancellationToken.None, Options, loaders).Unwrap()
+                : _lastItem.ContinueWith(_ => TakeOnTurn(buffer, start), CancellationToken.None, Options, turns);
         }
     }
 
@@ -53,8 +51,9 @@ internal sealed partial class ReplicaGrain
             return false;
 
         // A load allocates continuously, and preparing large pages in advance is cheapest.
-        pages.Prepare();
-        (SnapshotPiece? piece, ReceivedBase? checkpoint) = (null, null);
+        services.Copies.Pages.Prepare();
+        SnapshotPiece? piece = null;
+        ReceivedBase? checkpoint = null;
         bool hasReplica = RunOffTurn(hosted, (replica, now) =>
         {
             piece = replica.BeginSnapshotItem(buffer.Span[start..], now);
@@ -76,18 +75,10 @@ internal sealed partial class ReplicaGrain
         return true;
     }
 
-    /// <summary>Delivers one event on the calling thread, and returns whether this grain still owns the copy.</summary>
-    private bool RunOffTurn(HostedCopy hosted, Action<ShardReplica, Instant> step)
-    {
-        (bool ownsCopy, Acknowledgement? acknowledgement) = Step(hosted, step, static (replica, step, now) => step(replica, now));
-        if (acknowledgement is { } pending)
-            acknowledgements.Send(AcknowledgeCall.From(pending));
-        return ownsCopy;
-    }
-
     /// <summary>Returns the writer that saves the incoming snapshot as the new copy's checkpoint.</summary>
     /// <remarks>Heartbeats, which are empty pieces, may arrive before the first data.</remarks>
-    private ReceivedBase? BaseFor(SnapshotLoad load) => load.WireBytes == 0 ? _base ??= bases.Receive(load.Target, load.Announcement) : _base;
+    private ReceivedBase? BaseFor(SnapshotLoad load) =>
+        load.WireBytes == 0 ? _base ??= services.Checkpoints?.Receive(load.Target, load.Announcement) : _base;
 
     /// <summary>Completes the checkpoint if the load became the silo's copy, and discards it otherwise.</summary>
     private void EndBase(ReceivedBase received)

@@ -1,0 +1,32 @@
+using Grid.Node.Disks;
+using Grid.Node.Primaries;
+using Grid.Replication.Primary;
+using Grid.Replication.Time;
+using Grid.Silo.Telemetry;
+
+namespace Grid.Node;
+
+/// <summary>What a <see cref="GridNode"/> needs from its host: a silo, an in-process grid or a simulation.</summary>
+internal sealed record NodeEnvironment
+{
+    /// <summary>Returns the current time.</summary>
+    public required Func<Instant> Now { get; init; }
+
+    /// <summary>Returns the shard that a key hashes to.</summary>
+    public required ShardOfKey Hash { get; init; }
+
+    /// <summary>Returns the shard of a key under its keyspace's routing.</summary>
+    public required ReadExecutor.ShardOfKey Route { get; init; }
+
+    /// <summary>Counts the direct reads.</summary>
+    public OperationMeter Meter { get; init; } = OperationMeter.Unpublished;
+
+    /// <summary>Loads snapshots and compares the data of delta syncs, at a low priority.</summary>
+    public TaskScheduler Background { get; init; } = TaskScheduler.Default;
+
+    /// <summary>Writes the copies to the journal. Null if the host never has a disk.</summary>
+    public CopyWriter? Journal { get; init; }
+
+    /// <summary>Saves received snapshots as checkpoints. Null if the host never has a disk.</summary>
+    public CopyBases? Checkpoints { get; init; }
+}

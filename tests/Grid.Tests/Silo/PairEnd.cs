@@ -1,0 +1,75 @@
+using Grid.Client;
+using Grid.Node.Copies;
+using Grid.Node.Pairs;
+using Grid.Node.Primaries;
+using Grid.Silo.Membership;
+using Grid.Silo.Pairs;
+using Grid.Silo.Requests;
+using Grid.Storage;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace Grid.Tests.Silo;
+
+/// <summary>One silo's real listener and outgoing connections, on an in-memory network. The silo has no primaries.</summary>
+internal sealed class PairEnd : IDisposable
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    private readonly ServiceProvider _services;
+    private readonly FrontCalls _calls = new(TimeProvider.System);
+
+    public PairEnd(FakeSilo silo, FakeMembership members)
+    {
+        TimeProvider time = TimeProvider.System;
+        SiloMembership membership = new(members, silo);
+        _services = new ServiceCollection()
+            .AddKeyedSingleton<IConnectionFactory>("silos", Network)
+            .AddSingleton(_ => Listener!)
+            .BuildServiceProvider();
+        SiloConnector connector = new(_services, membership, Options.Create(new SiloConnectionOptions()), time);
+        Connections = new PairConnections(connector, membership, time, NullLogger<PairConnections>.Instance) { ConnectTime = Limit };
+        Copies = new CopyHost(silo.Address, new PagePool());
+
+        LocalShards shards = new();
+        SiloFront front = new(new BatchDispatcher(shards, reads: null!, static () => 64), _calls, NullLogger<SiloFront>.Instance);
+        SiloTransport transport = new(
+            new InProcessShards(shards, reads: null!),
+            new PairSenderTests.OtherSilo(),
+            Connections,
+            null!,
+            membership,
+            Options.Create(new GridClientOptions()),
+            time);
+        Listener = new PairListener(new PairReceiver(Copies), front, transport, null!, Connections, membership, NullLogger<PairListener>.Instance)
+        {
+            HandshakeTimeout = Limit,
+        };
+    }
+
+    public string Name => Copies.Silo;
+
+    /// <summary>Carries the connections that this silo opens.</summary>
+    public PairPeers Network { get; } = new();
+
+    public CopyHost Copies { get; }
+
+    public PairConnections Connections { get; }
+
+    public PairListener Listener { get; }
+
+    /// <summary>Handles a connection to this silo's port.</summary>
+    public Task AcceptAsync(ConnectionContext context) =>
+        Listener.RunAsync(static _ => throw new IOException("it was left to Orleans"), context);
+
+    public void Dispose()
+    {
+        Connections.Dispose();
+        _services.Dispose();
+        Copies.Dispose();
+        _calls.Dispose();
+    }
+}
