@@ -1,116 +1,86 @@
 using System.Diagnostics;
-using Grid.Client.Routing;
+using System.Runtime.ExceptionServices;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Queries;
-using Grid.Node.Time;
-using Grid.Replication.Capacity;
+using Grid.Node;
+using Grid.Node.Primaries;
 using Grid.Replication.Copies;
+using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
-using Grid.Replication.Transactions;
-using Grid.Silo;
-using Grid.Storage;
+using Grid.Transport;
 
 namespace Grid.Testing;
 
 /// <summary>
-/// Hosts the <see cref="ShardPrimary"/> of a shard that has no replicas. Record writes and disk flushes succeed at once. Not thread-safe.
+/// Owns the <see cref="ShardHost"/> of a shard that has no replicas, as a grain does in a silo. Record writes and disk flushes succeed on
+/// the next turn. Not thread-safe.
 /// </summary>
-internal sealed class InProcessShard : IPrimaryOutput, IDisposable
+internal sealed class InProcessShard : IShardOwner, IFlushable
 {
-    public const string Silo = "in-process";
+    private Exception? _internalError;
 
-    private readonly ShardCopy _copy;
-    private readonly ShardPrimary _primary;
-    private ShardRecord? _recordToWrite;
-    private int _heldRequests;
-
-    public InProcessShard(
-        int shard, PagePool pages, PrimaryOptions options, GridSettings settings, CommandHost commands, CapacityLedger ledger, Action wake,
-        IShardMessenger others, Instant now)
+    /// <param name="node">The node, which must not have a copy of the shard yet.</param>
+    /// <param name="shard">The shard.</param>
+    /// <param name="commands">The commands.</param>
+    /// <param name="work">Runs the turns and the long calls, one at a time.</param>
+    public InProcessShard(GridNode node, int shard, CommandHost commands, IWorkQueue work)
     {
-        Guid lineage = Guid.NewGuid();
-        _copy = new ShardCopy(shard, new CopyName(Silo, Guid.NewGuid()), pages) { State = CopyState.Complete, Lineage = lineage };
-        ShardRecord record = ShardRecord.Fresh(shard, lineage, Guid.NewGuid()).WithPrimary(_copy.Name, 1, [], Guid.NewGuid());
-        _primary = new ShardPrimary(_copy, _copy.TakeOwnership(), record, options, SiloEntropy.Instance, this) { CommandHost = commands };
-        _primary.ServeOnlyOwnKeys(settings.Current.ShardCount, ShardHash.Shard, () => settings.Current.Routing);
-        _primary.ShareLimits(ledger, wake);
-        _primary.ConnectShards(others);
-        _primary.Start([Silo], now);
-        CompleteEffects(now);
+        ShardCopy copy = node.Copies.GetOrCreate(shard).Copy;
+        copy.State = CopyState.Complete;
+        copy.Lineage = Guid.NewGuid();
+        ShardRecord record = ShardRecord.Fresh(shard, copy.Lineage, Guid.NewGuid()).WithPrimary(copy.Name, 1, [], Guid.NewGuid());
+        lock (copy.Gate)
+            Host = node.CreatePrimary(copy, copy.TakeOwnership(), record, this, commands, turns: work, workers: work);
     }
 
-    /// <summary>Whether a request is waiting for a later tick or write.</summary>
-    public bool HoldsRequests => _heldRequests > 0;
+    public ShardHost Host { get; }
 
-    public long CountEntries(string keyspace) => _copy.Store.Find(keyspace)?.Entries ?? 0;
+    IFlushable IShardOwner.Links => this;
 
-    public Task<PooledBuffer> ExecuteAsync(PooledBuffer request, Instant now)
+    public long CountEntries(string keyspace) => Host.Copy.Store.Find(keyspace)?.Entries ?? 0;
+
+    /// <summary>Rethrows the exception that has ended the shard's only term, if there is one.</summary>
+    public void ThrowIfFailed()
     {
-        TaskCompletionSource<PooledBuffer> reply = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Tick(now);
-        _heldRequests++;
-        _primary.Execute(reply, request, now);
-
-        // A keyspace's idle time starts with its first tick, which must precede the next jump of the clock.
-        Tick(now);
-        return reply.Task;
+        if (_internalError is not null)
+            ExceptionDispatchInfo.Throw(_internalError);
     }
 
-    /// <summary>Handles a transaction's message from another shard.</summary>
-    public void Receive(byte[] message, Instant now)
-    {
-        Tick(now);
-        _primary.OnMessage(message, now);
-        Tick(now);
-    }
-
-    public void BuildIndexes(IReadOnlyDictionary<string, IndexDefinition[]> definitions)
-    {
-        while (_copy.Store.UpdateIndexes(definitions, maxEntries: 1024))
+    public void BuildIndexes(IReadOnlyDictionary<string, IndexDefinition[]> definitions) => Host.Run(
+        static (_, build, _) =>
         {
-        }
-    }
+            while (build.Store.UpdateIndexes(build.definitions, maxEntries: 1024))
+            {
+            }
+        },
+        (Host.Copy.Store, definitions));
 
-    public void Tick(Instant now)
-    {
-        _primary.OnMajorityAnswered(now.MonotonicMs, now);
-        _primary.Tick(now);
-        CompleteEffects(now);
-    }
+    public void Tick() => Host.Run(
+        static (primary, copy, now) =>
+        {
+            primary.OnMajorityAnswered(now.MonotonicMs, now);
+            primary.Tick(now);
+            Persist(primary, copy, now);
+        },
+        Host.Copy);
 
-    public void Reconfigure(PrimaryOptions options, Instant now)
-    {
-        Tick(now);
-        _primary.Reconfigure(options, now);
-        Tick(now);
-    }
+    void IPrimaryOutput.Reply(object token, PooledBuffer reply) => ((ReplyToken)token).Complete(reply);
 
-    public void Dispose()
-    {
-        _primary.StepDown("the grid was disposed");
-        _copy.Dispose();
-    }
+    void IPrimaryOutput.WriteRecord(ShardRecord record) =>
+        Host.Post(static (primary, written, now) => primary.OnRecordWritten(RecordOutcome.Written, written, now), record);
 
-    void IPrimaryOutput.Reply(object token, PooledBuffer reply)
-    {
-        _heldRequests--;
-        ((TaskCompletionSource<PooledBuffer>)token).SetResult(reply.HandOver());
-    }
+    void IPrimaryOutput.Persist() => Host.Post(Persist, Host.Copy);
 
-    void IPrimaryOutput.WriteRecord(ShardRecord record) => _recordToWrite = record;
-
-    void IPrimaryOutput.StepDown(string reason)
-    {
-    }
-
-    void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details)
-    {
-    }
+    void IShardOwner.OnInternalError(Exception internalError, Instant now) => _internalError = internalError;
 
     void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item) => throw NoReplicas();
+
+    bool IShardOwner.TrySendInline(string silo, long attach, PooledBuffer item) => throw NoReplicas();
+
+    void IShardOwner.OnAcknowledging(in Acknowledgement acknowledgement) => throw NoReplicas();
 
     void IPrimaryOutput.AskGrants(LeaseRequest request, IReadOnlyList<CopyName> copies) => throw NoReplicas();
 
@@ -130,17 +100,35 @@ internal sealed class InProcessShard : IPrimaryOutput, IDisposable
 
     void IPrimaryOutput.EndHandOver(CopyName receiver, bool surrendered, string details) => throw NoReplicas();
 
+    void IPrimaryOutput.StepDown(string reason)
+    {
+    }
+
+    void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details)
+    {
+    }
+
+    void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request)
+    {
+    }
+
+    void IShardOwner.SetIdle(bool isIdle)
+    {
+    }
+
+    void IShardOwner.OnTermEnded(string reason)
+    {
+    }
+
+    void IFlushable.Flush()
+    {
+    }
+
     private static UnreachableException NoReplicas() => new("An in-process shard has no replicas.");
 
-    /// <summary>Reports the outcome of effects after the step that requested them, because an effect must not reenter the primary.</summary>
-    private void CompleteEffects(Instant now)
+    private static void Persist(ShardPrimary primary, ShardCopy copy, Instant now)
     {
-        _copy.Persisted = _primary.LogEnd;
-        _primary.OnPersisted(now);
-        while (_recordToWrite is { } record)
-        {
-            _recordToWrite = null;
-            _primary.OnRecordWritten(RecordOutcome.Written, record, now);
-        }
+        copy.Persisted = primary.LogEnd;
+        primary.OnPersisted(now);
     }
 }

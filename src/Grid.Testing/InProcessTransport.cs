@@ -5,6 +5,10 @@ using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Queries;
+using Grid.Node;
+using Grid.Node.Copies;
+using Grid.Node.Primaries;
+using Grid.Node.Settings;
 using Grid.Replication.Capacity;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
@@ -15,30 +19,34 @@ using Grid.Transport;
 
 namespace Grid.Testing;
 
-/// <summary>Executes the client's requests on shards in this process, which are created on first use. Thread-safe.</summary>
+/// <summary>Executes the client's requests on a <see cref="GridNode"/> in this process, whose shards start on first use. Thread-safe.</summary>
 /// <remarks>
 /// A shard catches up with the clock before each request, so results never depend on a timer. A timer runs only while a shard holds a
-/// request, such as the long poll of a watch.
+/// request, such as the long poll of a watch. The calling thread runs all turns and long calls that its request has caused.
 /// </remarks>
-internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, IShardMessenger, IDisposable
+internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, IShardMessenger, INodeSettings, IWorkQueue, IDisposable
 {
+    private const string Silo = "in-process";
+
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
     private readonly PagePool _pages = new();
     private readonly CapacityLedger _ledger;
 
-    /// <summary>The shards that the ledger has asked to evict, or to retry their writes.</summary>
-    private readonly Queue<int> _woken = new();
-
-    /// <summary>The messages of transactions. They are delivered after the step that sent them, before the lock is released.</summary>
-    private readonly Queue<(int Shard, byte[] Bytes)> _messages = new();
+    /// <summary>Turns, long calls, messages between shards and wake-ups by the ledger. They all run before the lock is released.</summary>
+    private readonly Queue<IThreadPoolWorkItem> _pending = new();
+    private readonly GridNode _node;
     private readonly GridSettings _settings;
     private readonly CommandHost _commands;
     private readonly EngineClock _clock;
     private readonly InProcessShard?[] _shards;
     private readonly ITimer _timer;
-    private PrimaryOptions _options;
+    private EngineOptions? _options;
+
+    /// <summary>The time of all steps under the current acquisition of the lock.</summary>
+    private Instant _now;
+    private int _heldRequests;
     private long _allTickedAtMs;
     private bool _isTicking;
     private bool _isDisposed;
@@ -47,13 +55,36 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
     {
         _settings = settings;
         _commands = commands;
-        _ledger = new CapacityLedger(InProcessShard.Silo, _pages.Memory);
+        _ledger = new CapacityLedger(Silo, _pages.Memory);
         _clock = new EngineClock(time);
         _shards = new InProcessShard?[settings.Current.ShardCount];
-        _options = ToPrimaryOptions(settings.Current);
+        NodeEnvironment environment = new() { Now = () => _now, Hash = ShardHash.Shard, Route = RoutingExtensions.ShardOf };
+        _node = new GridNode(new CopyHost(Silo, _pages) { KeepsOnDisk = true }, this, environment);
         _pages.Memory.BytesMax = settings.Current.MemoryBytesMax;
         _timer = TimeProvider.System.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         settings.Changed += Reconfigure;
+    }
+
+    event Action? INodeSettings.Changed
+    {
+        add => ((INodeSettings)_settings).Changed += value;
+        remove => ((INodeSettings)_settings).Changed -= value;
+    }
+
+    /// <summary>The host's settings without replicas. One tick removes all expired entries, where a silo spreads that over many ticks.</summary>
+    public NodeOptions Current
+    {
+        get
+        {
+            NodeOptions source = ((INodeSettings)_settings).Current;
+            if (!ReferenceEquals(_options?.Source, source))
+            {
+                PrimaryOptions primary = source.Primary with { Replicas = 0, MinInSync = 0, ExpirySliceEntries = int.MaxValue };
+                _options = new EngineOptions(source, source with { Primary = primary });
+            }
+
+            return _options!.Adjusted;
+        }
     }
 
     /// <summary>The index definitions by keyspace name. Each shard builds its indexes before its next request.</summary>
@@ -75,24 +106,39 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
     {
         lock (_lock)
         {
-            Instant now = _clock.Read();
+            _now = _clock.Read();
             ObjectDisposedException.ThrowIf(_isDisposed, typeof(InProcessGrid));
             _shards[shard]?.BuildIndexes(Indexes);
 
             // Under a limit, a write also depends on the entries that have expired in other shards.
-            if (now.UnixMs != _allTickedAtMs && (_ledger.HasKeyspaces || _pages.Memory.Pressure != MemoryPressure.None))
-                TickAll(now);
-            InProcessShard target = _shards[shard] ??= CreateShard(shard, now);
-            Task<PooledBuffer> reply = target.ExecuteAsync(request, now);
-            request.ReleaseReceived();
-            RunPending(now);
-            if (!reply.IsCompleted && !_isTicking)
+            if (_now.UnixMs != _allTickedAtMs && (_ledger.HasKeyspaces || _pages.Memory.Pressure != MemoryPressure.None))
+                TickAll();
+            InProcessShard target = _shards[shard] ??= StartShard(shard);
+            target.Tick();
+            RunPending();
+            target.ThrowIfFailed();
+
+            HeldRequest held = new(this);
+            _heldRequests++;
+            _node.Requests.Dispatch(held, request, elsewhere: this);
+            RunPending();
+
+            // A keyspace's idle time starts with its first tick, which must precede the next jump of the clock.
+            target.Tick();
+            RunPending();
+            if (!held.Reply.IsCompleted && !_isTicking)
                 SetTicking(true);
-            return new ValueTask<PooledBuffer>(reply);
+            return new ValueTask<PooledBuffer>(held.Reply);
         }
     }
 
-    void IShardMessenger.Send(int shard, ReadOnlySpan<byte> message) => _messages.Enqueue((shard, message.ToArray()));
+    void IShardMessenger.Send(int shard, ReadOnlySpan<byte> message)
+    {
+        byte[] bytes = message.ToArray();
+        Queue(() => Deliver(shard, bytes));
+    }
+
+    void IWorkQueue.Queue(IThreadPoolWorkItem work) => _pending.Enqueue(work);
 
     public void Dispose()
     {
@@ -102,26 +148,28 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
             _isDisposed = true;
             _timer.Dispose();
             foreach (InProcessShard? shard in _shards)
-                shard?.Dispose();
+                shard?.Host.Run(static (primary, reason, _) => primary.StepDown(reason), "the grid was disposed");
             Array.Clear(_shards);
+            _pending.Clear();
+            _node.Copies.Dispose();
             _pages.Trim();
         }
     }
-
-    /// <summary>One tick removes all expired entries, where a silo spreads that work over many ticks.</summary>
-    private static PrimaryOptions ToPrimaryOptions(GridOptions options) =>
-        options.ToPrimaryOptions() with { Replicas = 0, MinInSync = 0, ExpirySliceEntries = int.MaxValue };
 
     private void Reconfigure(GridOptions options)
     {
         lock (_lock)
         {
-            Instant now = _clock.Read();
-            _options = ToPrimaryOptions(options);
+            _now = _clock.Read();
             _pages.Memory.BytesMax = options.MemoryBytesMax;
-            foreach (InProcessShard? shard in _shards)
-                shard?.Reconfigure(_options, now);
-            RunPending(now);
+            foreach (InProcessShard shard in _shards.OfType<InProcessShard>())
+            {
+                shard.Tick();
+                shard.Host.Run(static (primary, changed, now) => primary.Reconfigure(changed, now), Current.Primary);
+                shard.Tick();
+            }
+
+            RunPending();
         }
     }
 
@@ -131,44 +179,71 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
         {
             if (_isDisposed)
                 return;
-            TickAll(_clock.Read());
-            SetTicking(Array.Exists(_shards, static shard => shard is { HoldsRequests: true }));
+            _now = _clock.Read();
+            TickAll();
+            SetTicking(_heldRequests > 0);
         }
     }
 
-    private InProcessShard CreateShard(int shard, Instant now) =>
-        new(shard, _pages, _options, _settings, _commands, _ledger, wake: () => _woken.Enqueue(shard), others: this, now);
-
-    private void TickAll(Instant now)
+    private InProcessShard StartShard(int shard)
     {
-        _allTickedAtMs = now.UnixMs;
+        InProcessShard started = new(_node, shard, _commands, work: this);
+        started.Host.Run(
+            (primary, ledger, now) =>
+            {
+                primary.ShareLimits(ledger, () => Queue(started.Tick));
+                primary.ConnectShards(this);
+                primary.Start([Silo], now);
+            },
+            _ledger);
+        _node.Primaries.Add(started.Host);
+        return started;
+    }
+
+    private void TickAll()
+    {
+        _allTickedAtMs = _now.UnixMs;
         foreach (InProcessShard? shard in _shards)
-            shard?.Tick(now);
-        RunPending(now);
+            shard?.Tick();
+        RunPending();
     }
 
-    /// <summary>Runs the steps that shards have caused in other shards.</summary>
-    private void RunPending(Instant now)
+    private void Queue(Action work) => _pending.Enqueue(new ActionWork(work));
+
+    private void RunPending()
     {
-        while (_woken.Count > 0 || _messages.Count > 0)
-        {
-            if (_woken.TryDequeue(out int shard))
-                _shards[shard]!.Tick(now);
-            else if (_messages.TryDequeue(out (int Shard, byte[] Bytes) message))
-                Deliver(message.Shard, message.Bytes, now);
-        }
+        while (_pending.TryDequeue(out IThreadPoolWorkItem? work))
+            work.Execute();
     }
 
-    private void Deliver(int shard, byte[] message, Instant now)
+    private void Deliver(int shard, byte[] message)
     {
-        InProcessShard target = _shards[shard] ??= CreateShard(shard, now);
+        InProcessShard target = _shards[shard] ??= StartShard(shard);
         target.BuildIndexes(Indexes);
-        target.Receive(message, now);
+        target.Tick();
+        target.Host.Receive(message);
+        Queue(target.Tick);
     }
 
     private void SetTicking(bool isTicking)
     {
         _isTicking = isTicking;
         _timer.Change(isTicking ? TickInterval : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    private sealed record EngineOptions(NodeOptions Source, NodeOptions Adjusted);
+
+    /// <summary>A request that is answered under the transport's lock, so its caller continues elsewhere.</summary>
+    private sealed class HeldRequest(InProcessTransport transport) : ReplyToken
+    {
+        private readonly TaskCompletionSource<PooledBuffer> _reply = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<PooledBuffer> Reply => _reply.Task;
+
+        protected override void Answer(PooledBuffer reply)
+        {
+            transport._heldRequests--;
+            _reply.SetResult(reply);
+        }
     }
 }
