@@ -140,8 +140,11 @@ public static partial class GridClientExtensions
         }
 
         // A client that connected before the bootstrap lacks the cluster's first routing, and its batches would take a slower path.
-        if (grid.GetKeyspace(ReadyKeyspace) is Keyspaces.Keyspace { Calls.Dispatcher: var client } && client.Routing == KeyspaceRouting.Initial)
+        if (grid.GetKeyspace(ReadyKeyspace) is Keyspaces.Keyspace { Calls.Dispatcher: var client }
+            && client.Routing == KeyspaceRouting.Initial)
+        {
             await client.Rerouting.RefreshAsync(cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>

@@ -21,6 +21,7 @@ internal static class ChangingCommands
         ["index drop"] = "Check with 'grid index list'",
         ["keyspace set"] = "Check with 'grid keyspace list'",
         ["keyspace reset"] = "Check with 'grid keyspace list'",
+        ["keyspace route"] = "Run it again to wait for the change",
         ["queue replay"] = "Check with 'grid queue dead-letters'",
         ["queue discard"] = "Check with 'grid queue dead-letters'",
         ["user add"] = "Check with 'grid user list'",

@@ -99,8 +99,8 @@ public sealed partial class GridOptions
     /// <summary>Returns an empty string if neither time is set, so that the text matches that of earlier versions.</summary>
     private static string Times(KeyspaceLimits limits) => (limits.TimeToLiveMs, limits.IdleMs) is (0, 0) ? "" : string.Create(CultureInfo.InvariantCulture, $", {limits.TimeToLiveMs} ms to live, {limits.IdleMs} ms idle");
 
-    /// <summary>A followed keyspace has no bounds, because only its source decides what it contains.</summary>
-    private Dictionary<string, KeyspaceBounds> BoundsOfShard() => LimitsInForce.Where(pair => Routing.FindFollowed(pair.Key) is null).ToDictionary(
+    /// <summary>A keyspace has no bounds while it follows a source, or while some of its keys are in two shards.</summary>
+    private Dictionary<string, KeyspaceBounds> BoundsOfShard() => LimitsInForce.Where(pair => !Routing.SuspendsRemovals(pair.Key)).ToDictionary(
         static pair => pair.Key,
         pair => new KeyspaceBounds
         {
@@ -114,7 +114,7 @@ public sealed partial class GridOptions
         StringComparer.Ordinal);
 
     /// <summary>Returns the bounds of a keyspace that is not among <see cref="LimitsInForce"/>, or null if it has none.</summary>
-    private KeyspaceBounds? DefaultBoundsOf(string keyspace) => EvictsByProfile(keyspace) && Routing.FindFollowed(keyspace) is null
+    private KeyspaceBounds? DefaultBoundsOf(string keyspace) => EvictsByProfile(keyspace) && !Routing.SuspendsRemovals(keyspace)
         ? new KeyspaceBounds { Eviction = EvictionPolicy.LeastRecentlyUsed, IsSingleShard = Routing.IsSingleShard(keyspace) }
         : null;
 

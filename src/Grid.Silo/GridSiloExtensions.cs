@@ -6,6 +6,7 @@ using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Silo.Commands;
 using Grid.Silo.Contracts;
+using Grid.Silo.Conversion;
 using Grid.Silo.Copies;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
@@ -179,6 +180,7 @@ public static class GridSiloExtensions
         services.AddLoop<ClusterKeyspaces>();
         services.AddKeyspaceRouting();
         services.AddFollowing();
+        services.AddConversion();
         services.AddSingleton<IFollowSource, RedisSource>();
         RegionSource.AddTo(services);
         services.AddSingleton<SiloCommands>();

@@ -47,6 +47,10 @@ public sealed record ClusterInfo(
     [Id(9)]
     internal Dictionary<string, string>? PrefixRules { get; init; }
 
+    /// <summary>The number of changes of prefix rules that have begun to move keys.</summary>
+    [Id(10)]
+    internal long Conversions { get; init; }
+
     /// <summary>The maximum shard count that a client accepts.</summary>
     public const int ShardCountMax = 65_536;
 }

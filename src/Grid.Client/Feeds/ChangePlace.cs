@@ -9,7 +9,8 @@ namespace Grid.Client.Feeds;
 /// <param name="shardCount">The cluster's shard count.</param>
 /// <param name="placement">The keyspace's placement.</param>
 /// <param name="key">The key's bytes, or null if the change affects all keys of the shard.</param>
-internal sealed class ChangePlace<TKey>(Func<TKey, byte[]> write, int shard, int shardCount, KeyPlacement placement, ReadOnlyMemory<byte>? key)
+internal sealed class ChangePlace<TKey>(
+    Func<TKey, byte[]> write, int shard, int shardCount, KeyPlacement placement, ReadOnlyMemory<byte>? key)
 {
     /// <summary>An earlier placement, whose keys of the shard are affected too, or null.</summary>
     public KeyPlacement? Earlier { get; init; }

@@ -1,6 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Operations;
-using Grid.Client.Routing;
+using Grid.Client.Routes;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
@@ -85,6 +85,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
         if (dispatcher.Capacity.Used.Operations != crossShard.HeldCount)
             return false;
         CollectClaimed(crossShard);
+        FailTornClears(pending.Routing, pipelines.Length);
         if (pending.ShardCount == pipelines.Length)
         {
             _current = pending.Routing;
@@ -180,6 +181,23 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
             _misrouted[i] = (sent.Restore(rejected), OperationScope.Shard, 0, IsClaimed: true);
             admission.Hold(_misrouted[i].Call);
         }
+    }
+
+    /// <summary>Fails the rest of a clear that some shards executed before keys moved, because those shards can have keys again.</summary>
+    private void FailTornClears(KeyspaceRouting next, int shardCount)
+    {
+        HashSet<PendingOperation> torn =
+        [
+            .. _misrouted.Select(static one => one.Call.Operation)
+                .Where(call => call.Kind == OperationKind.Clear && next.Conversions > 0)
+                .Where(call => next.RulesOf(call.Keyspace) != _current.RulesOf(call.Keyspace))
+                .CountBy(static call => call)
+                .Where(parts => parts.Value < shardCount)
+                .Select(static parts => parts.Key),
+        ];
+        foreach (QueuedCall call in _misrouted.Select(static one => one.Call).Where(call => torn.Contains(call.Operation)))
+            admission.Fail(call, RoutingIsChanging(call.Operation));
+        _misrouted.RemoveAll(one => torn.Contains(one.Call.Operation));
     }
 
     /// <summary>Returns the rejected operations in the order in which they were started, and fails those that may have been overtaken.</summary>

@@ -4,6 +4,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;
@@ -35,6 +36,10 @@ internal sealed class QueryRun : IDisposable
     private readonly CancellationToken _token;
     private SlicePermits? _permits;
 
+    /// <summary>The keyspace's prefix rules when the first rows were read. It is valid once <see cref="_hasStarted"/> is true.</summary>
+    private PrefixRules? _rules;
+    private bool _hasStarted;
+
     private QueryRun(PreparedQuery query, CallSettings settings, CancellationToken token)
     {
         (_query, _calls, _pipelines, _settings) = (query, query.Calls, query.Calls.Dispatcher.Shards, settings);
@@ -43,6 +48,8 @@ internal sealed class QueryRun : IDisposable
     }
 
     public int ShardCount => _pipelines.Length;
+
+    private PrefixRules? CurrentRules => _calls.Dispatcher.Routing.RulesOf(_calls.Name);
 
     /// <summary>Creates a run as soon as the cluster's shards are known.</summary>
     public static async ValueTask<QueryRun> OpenAsync(PreparedQuery query, CancellationToken token)
@@ -115,18 +122,21 @@ internal sealed class QueryRun : IDisposable
     /// <param name="siloRows">Returns the number of rows to ask a silo for, or null for all, given the number of its shards.</param>
     public async ValueTask<FirstRows> StartAsync(List<int> shards, byte[] after, int sliceRows, Func<int, int?> siloRows)
     {
-        DirectQuery direct = new(_query, _pipelines, shards);
-        Task<QuerySlice[]> excluded = FirstSlicesAsync(direct.Excluded, after, sliceRows).Observed();
-        (SiloQuery Request, SiloResult Result)[] silos =
-            await direct.RunAsync(_query.Encoded, after, siloRows, _settings, _token).ConfigureAwait(false);
-        List<int> declined = [];
-        foreach ((_, SiloResult result) in silos)
-            declined.AddRange(result.Declined);
-        if (declined.Count + direct.Excluded.Count == 0)
-            return new FirstRows(silos, []);
-        declined.Sort();
-        QuerySlice[] slices = await FirstSlicesAsync(declined, after, sliceRows).ConfigureAwait(false);
-        return new FirstRows(silos, [.. declined.Zip(slices), .. direct.Excluded.Zip(await excluded.ConfigureAwait(false))]);
+        while (true)
+        {
+            PrefixRules? rules = _hasStarted ? _rules : CurrentRules;
+            FirstRows first = await ReadFirstAsync(shards, after, sliceRows, siloRows).ConfigureAwait(false);
+            if (rules == CurrentRules)
+            {
+                _rules = rules;
+                _hasStarted = true;
+                return first;
+            }
+
+            // Some shards may have answered before keys moved, and others afterward.
+            if (_hasStarted)
+                throw Scan.KeysHaveMoved("query", _calls.Name);
+        }
     }
 
     public async Task<QuerySlice> SliceAsync(int shard, byte[] after, byte[] bound, byte[] cursor, int rows, bool isFirst)
@@ -137,7 +147,9 @@ internal sealed class QueryRun : IDisposable
         await permits.WaitAsync(_token).ConfigureAwait(false);
         try
         {
-            return await Send(_query.Query.Output == QueryOutput.Groups ? GroupedSliceVisits : SliceVisits).ConfigureAwait(false);
+            int maxVisits = _query.Query.Output == QueryOutput.Groups ? GroupedSliceVisits : SliceVisits;
+            QuerySlice slice = await Send(maxVisits).ConfigureAwait(false);
+            return _rules == CurrentRules ? slice : throw Scan.KeysHaveMoved("query", _calls.Name);
         }
         finally
         {
@@ -159,6 +171,22 @@ internal sealed class QueryRun : IDisposable
     }
 
     private List<int> ListShards() => [.. Enumerable.Range(0, ShardCount)];
+
+    private async ValueTask<FirstRows> ReadFirstAsync(List<int> shards, byte[] after, int sliceRows, Func<int, int?> siloRows)
+    {
+        DirectQuery direct = new(_query, _pipelines, shards);
+        Task<QuerySlice[]> excluded = FirstSlicesAsync(direct.Excluded, after, sliceRows).Observed();
+        (SiloQuery Request, SiloResult Result)[] silos =
+            await direct.RunAsync(_query.Encoded, after, siloRows, _settings, _token).ConfigureAwait(false);
+        List<int> declined = [];
+        foreach ((_, SiloResult result) in silos)
+            declined.AddRange(result.Declined);
+        if (declined.Count + direct.Excluded.Count == 0)
+            return new FirstRows(silos, []);
+        declined.Sort();
+        QuerySlice[] slices = await FirstSlicesAsync(declined, after, sliceRows).ConfigureAwait(false);
+        return new FirstRows(silos, [.. declined.Zip(slices), .. direct.Excluded.Zip(await excluded.ConfigureAwait(false))]);
+    }
 
     private CommandBuilder Command(byte[] after, byte[] bound, byte[] cursor, int rows, int visits) =>
         CommandBuilder.Start("GRID.QUERY"u8).Add(_query.Encoded).Add(after).Add(bound).Add(cursor).Add(rows).Add(visits);

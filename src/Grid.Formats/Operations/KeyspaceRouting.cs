@@ -57,7 +57,7 @@ internal sealed class KeyspaceRouting
     /// <summary>The version that the cluster stores and publishes. A client that ignores prefix rules states this one.</summary>
     public long BaseVersion { get; }
 
-    /// <summary>The version that requests state. If there are prefix rules, it is even, which proves that the sender applies them.</summary>
+    /// <summary>The version that requests state. With prefix rules, it is even, which proves that the sender applies them.</summary>
     public long Version { get; }
 
     /// <summary>Whether any keyspace has prefix rules.</summary>
@@ -68,6 +68,12 @@ internal sealed class KeyspaceRouting
 
     /// <summary>The keyspaces that no shard serves until the change in progress ends.</summary>
     public IReadOnlyList<string> Frozen { get; init; } = [];
+
+    /// <summary>The move of a frozen keyspace's keys that is in progress, or null. Only silos know it.</summary>
+    public KeyRelocation? Relocation { get; init; }
+
+    /// <summary>The number of changes that have begun to move keys between shards.</summary>
+    public long Conversions { get; init; }
 
     /// <summary>The keyspaces that follow another system, or null if there are none. Only silos know them, and no version covers them.</summary>
     public FrozenDictionary<string, FollowedKeyspace>? Followed { get; init; }
@@ -122,16 +128,29 @@ internal sealed class KeyspaceRouting
     /// <summary>Returns whether a read may skip the primary's checks, because the keyspace is neither frozen nor incomplete.</summary>
     public bool AllowsDirectReads(string keyspace) => !IsFrozen(keyspace) && FindFollowed(keyspace) is not { IsComplete: false };
 
-    public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) =>
-        new(BaseVersion, _routes) { Floor = Floor, Frozen = Frozen, Followed = followed, Unique = Unique };
+    /// <summary>Returns whether only another system or a move of keys decides what a keyspace contains, and no expiry or limit.</summary>
+    public bool SuspendsRemovals(string keyspace) => FindFollowed(keyspace) is not null || IsRelocating(keyspace);
 
-    public KeyspaceRouting With(UniqueIndexes unique) =>
-        new(BaseVersion, _routes) { Floor = Floor, Frozen = Frozen, Followed = Followed, Unique = unique };
+    public bool IsRelocating(string keyspace) => Relocation?.Keyspace == keyspace;
+
+    public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) => With(followed, Unique);
+
+    public KeyspaceRouting With(UniqueIndexes unique) => With(Followed, unique);
 
     /// <summary>Returns whether a keyspace's routing may have changed after a client's version.</summary>
     public bool HasChangedSince(long clientVersion, string keyspace) => _routes.TryGetValue(keyspace, out KeyspaceRoute route)
         ? clientVersion < route.Since
         : clientVersion != InitialVersion && clientVersion < Floor;
+
+    private KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace>? followed, UniqueIndexes? unique) => new(BaseVersion, _routes)
+    {
+        Floor = Floor,
+        Frozen = Frozen,
+        Relocation = Relocation,
+        Conversions = Conversions,
+        Followed = followed,
+        Unique = unique,
+    };
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ReadOnlySpan<byte> ApplyRules(string keyspace, ReadOnlySpan<byte> key) =>

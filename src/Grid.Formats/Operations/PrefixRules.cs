@@ -42,9 +42,11 @@ internal sealed record PrefixRules
     public static string Join(IEnumerable<string> rules) => string.Join(Separator, rules.Distinct().Order(StringComparer.Ordinal));
 
     /// <summary>Returns a clause that describes why a text is invalid, or null.</summary>
-    public static string? FindProblem(string text)
+    public static string? FindProblem(string text) => FindProblem(Split(text));
+
+    /// <summary>Returns a clause that describes why some rules are invalid, or null.</summary>
+    public static string? FindProblem(string[] rules)
     {
-        string[] rules = Split(text);
         if (rules.Length > MaxRules)
             return $"a keyspace can have at most {MaxRules} prefix rules";
         if (Array.Find(rules, static rule => !IsValid(rule)) is { } invalid)
@@ -65,7 +67,7 @@ internal sealed record PrefixRules
         return null;
     }
 
-    /// <summary>Gets the part of a key that a rule makes its tag, and returns whether a rule applies. That part has no tag itself.</summary>
+    /// <summary>Gets the part of a key that a rule makes its tag, and returns whether a rule applies. That part has no tag.</summary>
     public bool TryMatch(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> segment)
     {
         foreach ((byte[] prefix, byte delimiter) in _rules)
@@ -95,7 +97,8 @@ internal sealed record PrefixRules
         if (rule.Length < Placeholder.Length + 2 || !rule.AsSpan(..^1).EndsWith(Placeholder))
             return false;
         string prefix = PrefixOf(rule);
-        bool isPlain = prefix.Append(rule[^1]).All(static c => c is not ('{' or '}') && !char.IsControl(c) && !char.IsSurrogate(c));
+        bool isPlain = prefix.Append(rule[^1])
+            .All(static c => c is not ('{' or '}' or Separator) && !char.IsControl(c) && !char.IsSurrogate(c));
         return isPlain && char.IsAscii(rule[^1]) && Encoding.UTF8.GetByteCount(prefix) <= MaxPrefixBytes;
     }
 }

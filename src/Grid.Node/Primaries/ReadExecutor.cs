@@ -43,7 +43,7 @@ internal sealed class ReadExecutor(
 
     /// <summary>Returns whether a request was routed as the silo would route it.</summary>
     public static bool IsCurrent(KeyspaceRouting routing, long version, string keyspace) =>
-        version == routing.Version && routing.AllowsDirectReads(keyspace);
+        routing.AgreesWith(version, keyspace) && routing.AllowsDirectReads(keyspace);
 
     /// <summary>Executes a request. Call this inside a <see cref="Transport.FlushScope"/>.</summary>
     /// <param name="request">The request.</param>

@@ -174,7 +174,14 @@ internal sealed class ChangePoll
                 {
                     if (page is null || (page.Count > 0 && (page.Count >= _entriesMax || page.Length + mutation.Length > _bytesMax)))
                         return true;
-                    Add(page, copy.Store, mutation, keyspace, version, now);
+
+                    // Keys that moved to or from this shard count as missed. A page reports that first, so it has no earlier changes.
+                    bool isMove = mutation.Kind == MutationKind.Compound && RelocationMarker.IsIn(mutation, copy.Store);
+                    if (isMove && page.Count > 0)
+                        return true;
+                    _hasMissed |= isMove;
+                    if (!isMove)
+                        Add(page, copy.Store, mutation, keyspace, version, now);
                 }
 
                 _position = version;

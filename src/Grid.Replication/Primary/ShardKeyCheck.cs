@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Transactions;
 
 namespace Grid.Replication.Primary;
 
@@ -20,6 +21,9 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
 
     /// <inheritdoc cref="_routing"/>
     public KeyspaceRouting Routing => _routing;
+
+    /// <summary>The prefixes for which a rule would save calls across shards.</summary>
+    public SharedPrefixes SharedPrefixes { get; } = new();
 
     /// <summary>Returns whether a key belongs to this shard.</summary>
     public bool Owns(string keyspace, ReadOnlySpan<byte> key) => ShardOf(keyspace, key) == term.Copy.Shard;
@@ -58,6 +62,14 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     {
         KeyspaceRouting routing = _routing;
 
+        // While keys move, even a count would be wrong. Only the commands that move them can open them from another keyspace.
+        if (routing.IsRelocating(keyspace))
+        {
+            return Encoding.UTF8.GetString(operation.Keyspace) != keyspace ? OperationStatus.Ok
+                : clientVersion == 0 ? OperationStatus.Overloaded
+                : OperationStatus.RoutingChanged;
+        }
+
         // These go to every shard under any routing.
         if (operation.Kind == OperationKind.Statistics || (clientVersion == 0 && operation.Key.IsEmpty))
             return OperationStatus.Ok;
@@ -80,7 +92,8 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     /// <summary>Returns the error for an operation that <see cref="Check"/> found invalid, or null if its client cannot show one.</summary>
     public string? Explain(long clientVersion, string keyspace) => clientVersion == 0 || _routing.RulesOf(keyspace) is not { } rules
         ? null
-        : $"ERR the key matches a prefix rule of its keyspace ({rules}), which this client does not apply. Upgrade the client to 0.4.0 or later";
+        : $"ERR the key matches a prefix rule of its keyspace ({rules}), which this client does not apply. " +
+            "Upgrade the client to 0.4.0 or later";
 
     /// <summary>
     /// Rejects a batch whose client knows how a change ended before this silo does. The client resends it under the same number, which

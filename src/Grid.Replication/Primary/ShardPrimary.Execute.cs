@@ -4,6 +4,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 
 namespace Grid.Replication.Primary;
 
@@ -17,6 +18,9 @@ public sealed partial class ShardPrimary
 
     /// <summary>The number of held batches of long polls.</summary>
     internal int WatchersWaiting => _watchers.Count;
+
+    /// <inheritdoc cref="ShardKeyCheck.SharedPrefixes"/>
+    internal SharedPrefixes SharedPrefixes => _keyCheck?.SharedPrefixes ?? new();
 
     /// <summary>Restricts the primary to the keys of its own shard. Until this is called, it accepts all keys.</summary>
     /// <param name="shardCount">The cluster's number of shards.</param>

@@ -131,7 +131,10 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
 
         if (kind == ChangeStepKind.Changes)
         {
+            // The follower cannot repeat a move of keys between shards, even one that was undone later.
+            int translated = _ordinary.Buffer.Length;
             Translate(mutation.Changes, _ordinary.Buffer);
+            _isLost |= _ordinary.Buffer.Length > translated && RelocationMarker.IsIn(mutation, _store);
             return;
         }
 

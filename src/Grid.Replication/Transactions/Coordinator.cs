@@ -235,6 +235,8 @@ internal sealed class Coordinator(
     {
         ref BatchRun run = ref call.Run;
         Transaction transaction = evaluation.Transaction;
+        if (call.Outcome.Reply is null)
+            Commands.KeyCheck!.SharedPrefixes.Note(transaction, run.Now);
         List<ShardPart> parts = call.View is null ? [] : transaction.Split();
         bool changesOthers = parts.Exists(static part => part.HasChanges);
         bool hasChanges = changesOthers || transaction.Entries.Exists(static entry => entry.IsChanged);

@@ -75,6 +75,8 @@ internal sealed class CutPoint(ICutSource source, int shards, CutSettings settin
                 return;
             ShardMark? busy = _marks!.FirstOrDefault(static mark => mark.InFlight > 0);
             quiet = busy is null ? _marks : null;
+            if (busy?.MovingKeyspace is { } keyspace)
+                throw new InvalidOperationException($"Entries are moving between shards; see 'grid keyspace route {keyspace}'.");
             if (poll == MaxPolls)
                 throw new InvalidOperationException($"The transactions of shard {(busy ?? _marks![0]).Shard} did not finish; see 'grid transactions'.");
             if (busy is not null)

@@ -53,10 +53,17 @@ internal sealed partial class ClusterKeyspaces(
     /// <summary>Changes the routing and notifies the other silos.</summary>
     /// <param name="change">Computes the new routing, or returns null for no change. It is called again after a conflict.</param>
     /// <returns>Whether the routing was changed.</returns>
-    public async Task<bool> ChangeRoutingAsync(Func<RoutingState, RoutingState?> change)
+    public Task<bool> ChangeRoutingAsync(Func<RoutingState, RoutingState?> change) => ChangeRoutingAsync((_, routing) => change(routing));
+
+    /// <summary>Like the other overload, for a change that depends on the other settings too.</summary>
+    public async Task<bool> ChangeRoutingAsync(Func<KeyspacesState, RoutingState, RoutingState?> change)
     {
         RoutingState? next = null;
-        await ChangeAsync(present => Task.FromResult((next = change(present.Routing ?? new())) is null ? null : present.With(next)));
+        await ChangeAsync(present =>
+        {
+            next = change(present, present.Routing ?? new());
+            return Task.FromResult(next is null ? null : present.With(next));
+        });
         return next is not null;
     }
 

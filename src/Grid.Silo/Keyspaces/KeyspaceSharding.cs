@@ -90,7 +90,9 @@ internal sealed partial class KeyspaceSharding(
             while (settings.Current.Routing.Frozen.Count > 0)
             {
                 await Task.Delay(RoutingChanges.PollInterval, time, stopping);
-                string changeId = keyspaces.State.Routing?.ChangeId ?? "";
+
+                // A conversion is never abandoned, because another silo continues it.
+                string changeId = keyspaces.State.Routing is { IsConverting: false } routing ? routing.ChangeId : "";
                 if (changeId != seen.Id)
                     seen = (changeId, time.GetTimestamp());
                 bool isAbandoned = changeId.Length > 0 && time.GetElapsedTime(seen.Since) > RoutingChanges.MaxFreezeTime;

@@ -45,7 +45,9 @@ internal sealed class RoutingCopy(string? copiesFolder)
         {
             if (_file is null || routing.Version <= _savedVersion)
                 return;
-            AtomicFile.Write(_file, JsonSerializer.Serialize(routing.Freeze([], "")));
+
+            // Only a conversion must be completed after a loss. Any other change has had no effect yet.
+            AtomicFile.Write(_file, JsonSerializer.Serialize(routing.IsConverting ? routing : routing.Freeze([], "")));
             _savedVersion = routing.Version;
         }
     }

@@ -32,6 +32,14 @@ internal sealed record RoutingState
     /// <summary>The <see cref="PrefixRules.Text"/> by keyspace, or null. Rules exist only from format level 4 on.</summary>
     [Id(6)] public Dictionary<string, string>? Rules { get; set; }
 
+    /// <summary>The latest conversion, or null. While it is active, it is the change in progress, and only a run can end it.</summary>
+    [Id(7)] public RuleConversion? Conversion { get; set; }
+
+    internal bool IsConverting => Conversion is { IsActive: true };
+
+    /// <inheritdoc cref="KeyspaceRouting.Conversions"/>
+    internal long Conversions => Conversion?.Number ?? 0;
+
     /// <summary>Returns the routing of a cluster without data, in which some keyspaces have the rule for BullMQ.</summary>
     public static RoutingState ForNewCluster(IReadOnlyCollection<string> keyspaces, DateTimeOffset now) =>
         new RoutingState { Rules = keyspaces.ToDictionary(static name => name, static _ => PrefixRules.BullMq) }
@@ -54,6 +62,15 @@ internal sealed record RoutingState
         }
 
         return this with { Rules = next.Count == 0 ? null : next };
+    }
+
+    /// <summary>Records a step of the conversion of the frozen keyspace. Each step has its own version, so that silos save it.</summary>
+    public RoutingState With(RuleConversion conversion, DateTimeOffset now)
+    {
+        RoutingState next = this with { Conversion = conversion };
+        if (conversion.IsActive)
+            return next.Advance(now);
+        return (conversion.CancelReason is null ? next.WithRules([conversion.Keyspace], conversion.Rules) : next).Thaw([], now);
     }
 
     /// <summary>Begins a change.</summary>
@@ -89,7 +106,21 @@ internal sealed record RoutingState
             routes[keyspace] = new KeyspaceRoute(KeyspaceRoute.ByKey, since) { Rules = PrefixRules.Parse(RulesOf(keyspace)) };
         foreach ((string keyspace, long since) in SingleShard)
             routes[keyspace] = new KeyspaceRoute(RoutingExtensions.HomeShard(keyspace, shardCount), since);
-        return new KeyspaceRouting(Version, routes) { Floor = Floor, Frozen = Frozen };
+        return new KeyspaceRouting(Version, routes)
+        {
+            Floor = Floor,
+            Frozen = Frozen,
+            Relocation = ToRelocation(),
+            Conversions = Conversions,
+        };
+    }
+
+    private KeyRelocation? ToRelocation()
+    {
+        if (Conversion is not { IsActive: true } conversion)
+            return null;
+        string rules = conversion.CancelReason is null ? conversion.Rules : RulesOf(conversion.Keyspace);
+        return new KeyRelocation(conversion.Keyspace, conversion.Token, new KeyPlacement(KeyspaceRoute.ByKey, PrefixRules.Parse(rules)));
     }
 
     /// <summary>Moves to the next odd version. The even one in between belongs to <see cref="KeyspaceRouting.Version"/>.</summary>

@@ -157,9 +157,10 @@ internal sealed class GridSiloService(
     public ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name) =>
         OffTurn<IReadOnlyList<KeyspaceReport>>(() => KeyspaceCensus.Of(host, operations, name));
 
-    public ValueTask<TransactionReport> GetTransactionsAsync(TransactionQuery query) => OffTurn(() => TransactionCensus.Of(host, query, time.Now));
+    public ValueTask<TransactionReport> GetTransactionsAsync(TransactionQuery query) =>
+        OffTurn(() => TransactionCensus.WithoutRuled(TransactionCensus.Of(host, query, time.Now), settings.Current.Routing));
 
-    public ValueTask<ShardMark[]> GetMarksAsync() => OffTurn(() => TransactionCensus.MarksOf(host, time));
+    public ValueTask<ShardMark[]> GetMarksAsync() => OffTurn(() => TransactionCensus.MarksOf(host, time, () => settings.Current.Routing));
 
     public ValueTask PauseTransactionsAsync(bool isPaused)
     {

@@ -1,7 +1,7 @@
 using System.Reflection;
 using Grid.Client;
 using Grid.Client.Contracts;
-using Grid.Client.Routing;
+using Grid.Client.Routes;
 using Grid.Formats.Operations;
 using Grid.Silo.Metadata;
 using Grid.Silo.Security;

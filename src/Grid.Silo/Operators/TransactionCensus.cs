@@ -1,8 +1,10 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 using Grid.Formats.Transactions;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
+using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Silo.Contracts;
@@ -13,10 +15,11 @@ namespace Grid.Silo.Operators;
 internal static class TransactionCensus
 {
     /// <summary>Returns the marks of the silo's primaries that hold their leases. Any other primary may have been replaced.</summary>
-    public static ShardMark[] MarksOf(CopyHost host, TimeProvider time) =>
+    /// <remarks>A conversion counts as a transaction of every shard, so that no cut tears it, not even that of an older tool.</remarks>
+    public static ShardMark[] MarksOf(CopyHost host, TimeProvider time, Func<KeyspaceRouting> routing) =>
     [
         .. host.All.Select(hosted => hosted.Use(_ => hosted.Primary is { IsDown: false } primary && primary.HoldsLease(time.Now)
-            ? new ShardMark(hosted.Shard, primary.Epoch, primary.Transactions.Decided, primary.Transactions.InFlight, primary.LogEnd)
+            ? MarkOf(hosted.Shard, primary, routing())
             : null)).OfType<ShardMark>(),
     ];
 
@@ -36,6 +39,11 @@ internal static class TransactionCensus
             [
                 .. primary.Transactions.Conflicts.Top(now.MonotonicMs)
                     .Select(hot => new KeyConflicts(ReportedKey.Of(hot.Keyspace, hot.Key), copy.Shard, hot.Conflicts)),
+            ],
+            SharedPrefixes =
+            [
+                .. primary.SharedPrefixes.Top(now)
+                    .Select(static one => new SharedPrefix(ReportedKey.Of(one.Keyspace, one.Prefix), one.Calls)),
             ],
         };
     })));
@@ -61,7 +69,30 @@ internal static class TransactionCensus
             InDoubt = [.. inDoubt.Take(TransactionReport.MaxListed)],
             HasMore = inDoubt.Length > TransactionReport.MaxListed || all.Any(static report => report.HasMore),
             Conflicts = [.. all.SelectMany(static report => report.Conflicts).OrderByDescending(static one => one.Conflicts).Take(TransactionReport.MaxListed)],
+            SharedPrefixes =
+            [
+                .. all.SelectMany(static report => report.SharedPrefixes ?? [])
+                    .GroupBy(static one => one.Prefix)
+                    .Select(static same => new SharedPrefix(same.Key, same.Sum(static one => one.Transactions)))
+                    .OrderByDescending(static one => one.Transactions)
+                    .Take(TransactionReport.MaxListed),
+            ],
         };
+    }
+
+    /// <summary>Removes the prefixes that have a rule by now.</summary>
+    public static TransactionReport WithoutRuled(TransactionReport report, KeyspaceRouting routing) => report with
+    {
+        SharedPrefixes = report.SharedPrefixes?
+            .Where(one => !PrefixRules.Split(routing.RulesOf(one.Prefix.Keyspace)?.Text).Contains($"{one.Prefix.Text}{{}}:"))
+            .ToArray(),
+    };
+
+    private static ShardMark MarkOf(int shard, ShardPrimary primary, KeyspaceRouting routing)
+    {
+        long decided = primary.Transactions.Decided + routing.Conversions;
+        int inFlight = primary.Transactions.InFlight + (routing.Relocation is null ? 0 : 1);
+        return new ShardMark(shard, primary.Epoch, decided, inFlight, primary.LogEnd) { MovingKeyspace = routing.Relocation?.Keyspace };
     }
 
     private static InDoubtTransaction[] InDoubt(ShardCopy copy, TransactionQuery query, Instant now)

@@ -26,7 +26,9 @@ internal sealed class RegionCluster(IGrainFactory grains, GridSettings settings,
     public RoutedKeyspace[] KeyspacesOf(FollowLink link)
     {
         KeyspaceRouting routing = settings.Current.Routing;
-        return [.. link.Keyspaces.Select(name => new RoutedKeyspace(name, routing.IsSingleShard(name)) { PrefixRules = routing.RulesOf(name)?.Text })];
+        return [.. link.Keyspaces.Select(Describe)];
+
+        RoutedKeyspace Describe(string name) => new(name, routing.IsSingleShard(name)) { PrefixRules = routing.RulesOf(name)?.Text };
     }
 
     /// <summary>Waits until every shard has a primary, and describes the cluster.</summary>
@@ -36,7 +38,8 @@ internal sealed class RegionCluster(IGrainFactory grains, GridSettings settings,
         RegionDescription found = await RetryAsync(() => Grain.DescribeRegionAsync(keyspaces), cancellation);
 
         // A source of version 0.3.0 does not compare the prefix rules.
-        IEnumerable<string?> problems = keyspaces.Zip(found.Keyspaces, static (own, theirs) => SourceRules.FindRuleProblem(own, theirs.PrefixRules));
+        IEnumerable<string?> problems =
+            keyspaces.Zip(found.Keyspaces, static (own, theirs) => SourceRules.FindRuleProblem(own, theirs.PrefixRules));
         return found with { RoutingProblem = found.RoutingProblem ?? problems.FirstOrDefault(static problem => problem is not null) };
     }
 

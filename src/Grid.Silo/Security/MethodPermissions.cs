@@ -47,6 +47,8 @@ internal static class MethodPermissions
             or nameof(IFollowGrain.StopLinkAsync) => GridPermissions.Administer,
         nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) or nameof(IIndexGrain.GetIndexesAsync) => GridPermissions.View,
         nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) or nameof(IIndexGrain.SetIndexAsync) => GridPermissions.Administer,
+        nameof(IKeyspaceRouteGrain.GetConversionAsync) => GridPermissions.View,
+        nameof(IKeyspaceRouteGrain.ChangeRulesAsync) or nameof(IKeyspaceRouteGrain.CancelConversionAsync) => GridPermissions.Administer,
         nameof(IIndexGrain.BeginVerificationAsync) or nameof(IIndexGrain.EndVerificationAsync) => GridPermissions.Administer,
         _ => null,
     };

@@ -22,13 +22,21 @@ public sealed record TransactionReport
     /// <summary>The silos that did not respond.</summary>
     [Id(3)] public IReadOnlyList<string> Silent { get; init; } = [];
 
+    /// <summary>The prefixes with the most transactions in the last five to ten minutes, most first. Null before version 0.4.0.</summary>
+    [Id(4)] internal SharedPrefix[]? SharedPrefixes { get; init; }
+
     /// <summary>Returns the report without the keys of the keyspaces that the viewer may not read.</summary>
     internal TransactionReport ShowingKeysOf(Func<string, bool> mayRead) => this with
     {
         InDoubt = [.. InDoubt.Select(one => one with { Keys = [.. one.Keys.Select(key => key.ShownIf(mayRead))] })],
         Conflicts = [.. Conflicts.Select(one => one with { Key = one.Key.ShownIf(mayRead) })],
+        SharedPrefixes = SharedPrefixes?.Select(one => one with { Prefix = one.Prefix.ShownIf(mayRead) }).ToArray(),
     };
 }
+
+/// <summary>A lower bound on the transactions across shards whose keys all start with a prefix, the same name, and a colon.</summary>
+[GenerateSerializer, Immutable, Alias("Grid.SharedPrefix")]
+internal sealed record SharedPrefix([property: Id(0)] ReportedKey Prefix, [property: Id(1)] long Transactions);
 
 /// <summary>A transaction that has been prepared on a shard, and that has not finished on all of its shards.</summary>
 /// <param name="Id">The ID of the attempt.</param>
@@ -97,4 +105,7 @@ public sealed record ShardMark(
 {
     /// <summary>How long transactions stay paused if nobody resumes them.</summary>
     internal const int MaxPauseMs = 2000;
+
+    /// <summary>The keyspace whose keys are moving between shards, or null.</summary>
+    [Id(5)] internal string? MovingKeyspace { get; init; }
 }

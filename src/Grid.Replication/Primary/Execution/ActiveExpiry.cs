@@ -44,7 +44,7 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
         return true;
     }
 
-    bool IExpiredSink.Skips(Keyspace keyspace) => term.IsFollowed(keyspace.Name);
+    bool IExpiredSink.Skips(Keyspace keyspace) => term.Routing().SuspendsRemovals(keyspace.Name);
 
     void IExpiredSink.OnFieldsExpired(Keyspace keyspace, ReadOnlySpan<byte> key) => Add(keyspace, key, isWhole: false);
 

@@ -1,8 +1,10 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
+using Grid.Formats.Operations;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Following;
+using Grid.Server.Commands.Operations;
 using Grid.Server.Commands.Status;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
@@ -111,7 +113,16 @@ internal static class DoctorCommand
             ClusterChecks.Check(status, findings);
             RecordChecks.Check(status, findings);
             DiskChecks.Check(status, findings);
-            TransactionChecks.Check(await TransactionsCommand.AskAsync(cluster.Operator, status, TransactionChecks.MinAge, cancellation), findings);
+            TransactionReport transactions =
+                await TransactionsCommand.AskAsync(cluster.Operator, status, TransactionChecks.MinAge, cancellation);
+            TransactionChecks.Check(transactions, findings);
+            if (status.FormatLevel >= FormatLevels.Fourth)
+            {
+                IKeyspaceRouteGrain routes = KeyspaceRouteCommand.GrainOf(cluster);
+                RoutingChecks.Check(await OperatorCalls.ReadAsync(routes.GetConversionAsync, cancellation), findings);
+            }
+
+            RoutingChecks.Check(transactions, findings);
             FollowChecks.Check(await FollowCalls.GetLinksAsync(cluster, status, cancellation), findings);
             SiloChecks.Check(silos, NameOf, findings);
             foreach (SiloExamination silo in silos.Where(static silo => silo is { Problem: null, StopGraceSeconds: > 0 }))

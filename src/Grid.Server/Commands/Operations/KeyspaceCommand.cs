@@ -15,8 +15,8 @@ namespace Grid.Server.Commands.Operations;
 internal static class KeyspaceCommand
 {
     public static Command Create() => new("keyspace",
-        "Manage keyspace limits and entry lifetimes. The settings are stored in the cluster and apply on all silos.")
-    { CreateSet(), CreateReset(), CreateList() };
+        "Manage keyspace limits, entry lifetimes and routing. The settings are stored in the cluster and apply on all silos.")
+    { CreateSet(), CreateReset(), CreateList(), KeyspaceRouteCommand.Create() };
 
     private static Command CreateSet()
     {
@@ -168,15 +168,15 @@ internal static class KeyspaceCommand
             $"{Describe(answer.Settings)}.");
     }
 
-    private static KeyspaceSettingsCalls CallsOf(ClusterConnection cluster) => new(cluster.Services, own: null, cluster.Plan.Timeout);
+    internal static KeyspaceSettingsCalls CallsOf(ClusterConnection cluster) => new(cluster.Services, own: null, cluster.Plan.Timeout);
 
-    private static Argument<string> Name() => new("KEYSPACE") { Description = "The keyspace name." };
+    internal static Argument<string> Name() => new("KEYSPACE") { Description = "The keyspace name." };
 
     /// <summary>Returns the specified value (null if it is zero), or the current value if none was specified.</summary>
     private static T? Chosen<T>(T? named, T? there)
         where T : struct => named is not { } value ? there : value.Equals(default(T)) ? null : value;
 
-    private static string Checked(string keyspace)
+    internal static string Checked(string keyspace)
     {
         try
         {

@@ -118,7 +118,8 @@ internal sealed class DefinitionRestorer(IGrid grid)
         try
         {
             KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
-            await grid.ConfigureKeyspaceAsync(keyspace, current with { PrefixRules = [.. current.PrefixRules ?? [], .. missing] }, cancellation);
+            string[] rules = [.. current.PrefixRules ?? [], .. missing];
+            await grid.ConfigureKeyspaceAsync(keyspace, current with { PrefixRules = rules }, cancellation);
             Restored.Add(setting);
         }
         catch (GridException failure)

@@ -54,7 +54,7 @@ internal sealed record KeyspaceDefinition
             List<KeyspaceDefinition> all = [];
             foreach (string name in names.Order(StringComparer.Ordinal))
                 all.Add(await ReadAsync(grid, name, cancellation));
-            return [.. all.Where(static one => one.SingleShard || one.PrefixRules is not null || one.Limits is not null || one.Indexes.Count > 0)];
+            return [.. all.Where(static one => one is not { SingleShard: false, PrefixRules: null, Limits: null, Indexes.Count: 0 })];
         }
         catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
         {
