@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Routes;
+using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Queries;
