@@ -2,8 +2,10 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
+using Grid.Transport;
 
 namespace Grid.Client.Commands;
 
@@ -24,7 +26,7 @@ namespace Grid.Client.Commands;
 /// found nothing, because the pipeline puts its elements back.
 /// </para>
 /// </remarks>
-internal sealed class KeyWaiter(TimeProvider time) : IThreadPoolWorkItem
+internal sealed class KeyWaiter(TimeProvider time, IWorkQueue work) : IThreadPoolWorkItem
 {
     /// <summary>A caller asks once for each of its keys, so one with more keys takes no turns with other clients.</summary>
     private const int MaxKeysForTurns = 32;
@@ -56,8 +58,8 @@ internal sealed class KeyWaiter(TimeProvider time) : IThreadPoolWorkItem
         KeyspaceCalls calls, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<T>>> attempt, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
-        KeyWaiter waiter = Instances.GetOrAdd(calls.Feeds, static (_, time) => new KeyWaiter(time), calls.Dispatcher.Clock.Time);
-        using WaitTicket ticket = new(wait, calls.Dispatcher.WaitTime, token);
+        KeyWaiter waiter = Instances.GetOrAdd(calls.Feeds, static (_, client) => new KeyWaiter(client.Clock.Time, client.Work), calls.Dispatcher);
+        using WaitTicket ticket = new(wait, calls.Dispatcher.WaitTime, calls.Dispatcher.Work, token);
         if (wait.Timeout == TimeSpan.Zero)
             return await attempt(ticket).ConfigureAwait(false);
 
@@ -85,7 +87,8 @@ internal sealed class KeyWaiter(TimeProvider time) : IThreadPoolWorkItem
                 places.ForEach(static place => place.Key.IsIdle = true);
                 if (!hasFailed)
                     continue;
-                await Task.Delay(RetryDelay, calls.Dispatcher.Clock.Time, token).ConfigureAwait(false);
+                Task pause = Task.Delay(RetryDelay, calls.Dispatcher.Clock.Time, CancellationToken.None);
+                await new QueuedResumption(pause.WaitAsync(token), calls.Dispatcher.Work);
                 ticket.Wake();
             }
 
@@ -207,7 +210,7 @@ internal sealed class KeyWaiter(TimeProvider time) : IThreadPoolWorkItem
     private void OnVacant((string Keyspace, string Key) name)
     {
         if (_vacant.Add(name) && _vacant.Count == 1)
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            work.Queue(this);
     }
 
     private async Task SweepAsync()

@@ -1,4 +1,5 @@
 using Grid.Client.Operations;
+using Grid.Transport;
 
 namespace Grid.Client.Commands;
 
@@ -10,16 +11,18 @@ internal sealed class WaitTicket : IRecipient, IDisposable
 
     private readonly CancellationToken _token;
     private readonly TimeProvider _time;
+    private readonly IWorkQueue _work;
     private readonly ITimer? _timer;
     private ITimer? _reminder;
-    private TaskCompletionSource _woken = NewSignal();
+    private TaskCompletionSource _woken = new();
     private TimeSpan _timerRest;
     private volatile bool _hasTimedOut;
     private volatile int _attempts;
 
     /// <summary>Starts the timeout.</summary>
-    public WaitTicket(KeyWait wait, TimeProvider time, CancellationToken token)
+    public WaitTicket(KeyWait wait, TimeProvider time, IWorkQueue work, CancellationToken token)
     {
+        _work = work;
         (Line, Request, _token, _timerRest) = (wait.Line ?? "", wait.Request, token, wait.Timeout);
         (_hasTimedOut, _time, SinceTicks) = (wait.Timeout == TimeSpan.Zero, time, time.GetUtcNow().UtcTicks);
         if (wait.Timeout <= TimeSpan.Zero)
@@ -66,9 +69,9 @@ internal sealed class WaitTicket : IRecipient, IDisposable
     public async ValueTask<bool> WaitAsync()
     {
         if (!_hasTimedOut)
-            await _woken.Task.WaitAsync(_token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await new QueuedResumption(_woken.Task.WaitAsync(_token), _work);
         _token.ThrowIfCancellationRequested();
-        Interlocked.Exchange(ref _woken, NewSignal());
+        Interlocked.Exchange(ref _woken, new TaskCompletionSource());
         return !_hasTimedOut;
     }
 
@@ -77,8 +80,6 @@ internal sealed class WaitTicket : IRecipient, IDisposable
         _timer?.Dispose();
         _reminder?.Dispose();
     }
-
-    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private void OnTimer()
     {

@@ -132,7 +132,7 @@ internal sealed class KeyWatches(OperationDispatcher dispatcher, ChangeFeeds fee
         _isTimerRunning = true;
 
         // Do not capture the caller's context, because the loop outlives its watch.
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        dispatcher.Work.Queue(this);
     }
 
     private async Task NotifySuspendedAsync()

@@ -1,3 +1,4 @@
+using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -25,7 +26,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
     private readonly Lock _lock = new();
     private readonly List<IShardSubscriber> _readers = [];
-    private TaskCompletionSource _activity = NewSignal();
+    private TaskCompletionSource _activity = new();
     private bool _runs;
     private long _receivedAtMs;
 
@@ -54,7 +55,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         }
 
         // Do not capture the caller's context, because the loop outlives the first reader.
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        dispatcher.Work.Queue(this);
     }
 
     public void Remove(IShardSubscriber reader)
@@ -84,8 +85,6 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
     void IThreadPoolWorkItem.Execute() => _ = RunAsync();
 
-    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
-
     private async Task RunAsync()
     {
         int failures = 0;
@@ -100,7 +99,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
             if (asking.Length == 0)
             {
-                await activity.ConfigureAwait(false);
+                await new QueuedResumption(activity, dispatcher.Work);
                 continue;
             }
 
@@ -130,7 +129,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         {
             _runs = _readers.Count > 0;
             asking = [.. _readers.Where(static reader => reader.WantsMore)];
-            _activity = NewSignal();
+            _activity = new TaskCompletionSource();
             activity = _activity.Task;
             return _runs;
         }
@@ -148,9 +147,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         bool isUrgent = dueInMs < MinHoldMs, endsWhenDue = !isUrgent && dueInMs < WaitMs + LateMs;
         TimeSpan timeout = TimeSpan.FromMilliseconds(endsWhenDue ? dueInMs : WaitMs + LateMs);
         Task<PooledBuffer> call = SendAsync(Write(asking, routing.Version, isUrgent));
-        using CancellationTokenSource over = new();
-        await Task.WhenAny(call, activity, Task.Delay(timeout, dispatcher.Clock.Time, over.Token)).ConfigureAwait(false);
-        await over.CancelAsync().ConfigureAwait(false);
+        await new QueuedResumption(Task.WhenAny(call, activity).WaitAsync(timeout, dispatcher.Clock.Time), dispatcher.Work);
         if (!call.IsCompleted)
         {
             _ = call.ContinueWith(static late => Drop(late), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
