@@ -18,6 +18,12 @@ internal static class Tool
         return Miss(name);
     }
 
+    /// <summary>
+    /// Returns the server that generated commands are compared with: the one in <c>GRID_REDIS_SERVER</c>, or else Valkey if it is installed,
+    /// because it has more commands than the Redis of <c>tools.txt</c>, or else that Redis.
+    /// </summary>
+    public static string NeedReferenceServer() => Chosen("redis-server") ?? Find("valkey-server") ?? Need("redis-server");
+
     /// <summary>Ends the calling test as if the program were not installed.</summary>
     /// <param name="name">The program.</param>
     /// <param name="version">An additional requirement to include in the message.</param>
@@ -39,11 +45,13 @@ internal static class Tool
     /// </summary>
     public static string? Find(string name)
     {
-        if (Environment.GetEnvironmentVariable($"GRID_{name.ToUpperInvariant().Replace('-', '_')}") is { Length: > 0 } chosen)
-            return chosen;
-        IEnumerable<string> folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries).Concat(All[name][2..].SelectMany(Unfold));
-        return folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists);
+        string[] path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
+        string[] listed = All.GetValueOrDefault(name)?[2..] ?? [];
+        return Chosen(name) ?? path.Concat(listed.SelectMany(Unfold)).Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists);
     }
+
+    private static string? Chosen(string name) =>
+        Environment.GetEnvironmentVariable($"GRID_{name.ToUpperInvariant().Replace('-', '_')}") is { Length: > 0 } chosen ? chosen : null;
 
     /// <summary>Expands a path with one <c>*</c> to the matching folders, newest version first.</summary>
     private static IEnumerable<string> Unfold(string folder)

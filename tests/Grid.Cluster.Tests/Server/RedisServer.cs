@@ -31,11 +31,18 @@ internal sealed class RedisServer : IAsyncDisposable
     /// <summary>Returns true, or skips the calling test if redis-server is not installed.</summary>
     public static bool IsInstalled => Tool.NeedAll("redis-server");
 
-    /// <summary>Starts a server in <paramref name="directory"/> and waits until it has loaded any dump.rdb there.</summary>
-    public static async Task<RedisServer> StartAsync(string directory)
+    /// <summary>Starts a server and waits until it has loaded any dump.rdb in its directory.</summary>
+    /// <param name="directory">The working directory.</param>
+    /// <param name="program">The server's path, or null for redis-server.</param>
+    public static async Task<RedisServer> StartAsync(string directory, string? program = null)
     {
         int port = Ports.Free(1)[0];
-        RedisServer server = new(ChildProcess.Start(Tool.Need("redis-server"), ["--port", port.ToString(CultureInfo.InvariantCulture), "--dir", directory, "--save", "", "--bind", "127.0.0.1", "--enable-debug-command", "local"], directory), port, directory);
+        string[] arguments =
+        [
+            "--port", port.ToString(CultureInfo.InvariantCulture), "--dir", directory, "--save", "", "--bind", "127.0.0.1",
+            "--enable-debug-command", "local",
+        ];
+        RedisServer server = new(ChildProcess.Start(program ?? Tool.Need("redis-server"), arguments, directory), port, directory);
         try
         {
             await Until.TrueAsync(server.IsReady, () => $"redis-server is not ready:\n{server._process.Output}");

@@ -12,7 +12,7 @@ using Xunit;
 namespace Grid.Tests.Scripting;
 
 /// <summary>Runs the same generated Lua on Grid and on a real server, and compares all results and error messages.</summary>
-/// <remarks>To compare with another server, such as Valkey, set GRID_REDIS_SERVER to its path. GRID_SEEDS sets the number of scripts.</remarks>
+/// <remarks>The server is Valkey if it is installed. GRID_REDIS_SERVER selects another one. GRID_SEEDS sets the number of scripts.</remarks>
 public sealed class ScriptDifferentialTests
 {
     private const int BodiesPerScript = 50;
@@ -21,7 +21,7 @@ public sealed class ScriptDifferentialTests
     [Fact]
     public async Task Generated_scripts_return_the_same_as_on_a_real_server()
     {
-        await using RedisServer process = await RedisServer.StartAsync();
+        await using RedisServer process = await RedisServer.StartReferenceAsync();
         using RespConnection server = new(new UnixDomainSocketEndPoint(process.SocketPath), isResp3: false);
         GridOptions options = new() { MaxScriptMs = 600_000 };
         CommandTable table = CommandTable.Standard.With(new ScriptCommands(NullLogger.Instance, TimeProvider.System, () => options).Commands);

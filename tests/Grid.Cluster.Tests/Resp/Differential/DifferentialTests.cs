@@ -4,6 +4,7 @@ using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
 using Grid.Commands;
 using Grid.Commands.Streams;
+using Grid.Testing;
 using Grid.Tests.Engine;
 using Grid.Tests.Engine.Differential;
 using Xunit;
@@ -12,8 +13,8 @@ namespace Grid.Cluster.Tests.Resp.Differential;
 
 /// <summary>Sends the same generated commands, including invalid ones, to the RESP port and a real server, and compares the results.</summary>
 /// <remarks>
-/// The keys are spread over the shards of three silos, and each command goes to any of their ports. To compare with Valkey, and to
-/// include the commands that an older Redis lacks, set GRID_REDIS_SERVER to its path.
+/// The keys are spread over the shards of three silos, and each command goes to any of their ports. The server is Valkey if it is
+/// installed, which includes the commands that an older Redis lacks. GRID_REDIS_SERVER selects another one.
 /// </remarks>
 [Collection(SharedSilos.Name)]
 public sealed class DifferentialTests(StableSilos live)
@@ -40,7 +41,7 @@ public sealed class DifferentialTests(StableSilos live)
     public async Task Replies_and_data_equal_those_of_a_real_server()
     {
         using TemporaryDirectory home = new();
-        await using RedisServer redis = await RedisServer.StartAsync(home.Sub("redis"));
+        await using RedisServer redis = await RedisServer.StartAsync(home.Sub("redis"), Tool.NeedReferenceServer());
         GridCluster cluster = await live.HealthyAsync();
         int[] ports = [.. cluster.Silos.Select(silo => cluster.SettingsOf(silo).Current.RespPort)];
         await OnOwnThreadAsync(() =>

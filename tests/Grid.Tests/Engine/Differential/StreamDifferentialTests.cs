@@ -5,7 +5,7 @@ using Xunit;
 namespace Grid.Tests.Engine.Differential;
 
 /// <summary>Sends the same generated stream commands, including invalid ones, to the engine and to a real server.</summary>
-/// <remarks>To compare with another server, such as Valkey, set GRID_REDIS_SERVER to its path.</remarks>
+/// <remarks>The server is Valkey if it is installed. GRID_REDIS_SERVER selects another one.</remarks>
 public sealed class StreamDifferentialTests
 {
     private const int Rounds = 6;
@@ -52,7 +52,7 @@ public sealed class StreamDifferentialTests
     [InlineData(2, true)]
     public async Task Replies_and_streams_equal_those_of_a_real_server(int seed, bool isResp3)
     {
-        await using RedisServer process = await RedisServer.StartAsync();
+        await using RedisServer process = await RedisServer.StartReferenceAsync();
         using RespConnection server = new(new UnixDomainSocketEndPoint(process.SocketPath), isResp3);
         Generator generator = new(new Random(seed));
         for (int round = 0; round < Rounds; round++)

@@ -30,28 +30,11 @@ internal sealed class RedisServer : IAsyncDisposable
     public string SocketPath => _folder.File(SocketName);
 
     /// <summary>Starts a server, which loads <paramref name="dump"/> if there is one.</summary>
-    public static async Task<RedisServer> StartAsync(byte[]? dump = null, params string[] settings)
-    {
-        TemporaryFolder folder = new();
-        if (dump is not null)
-            await File.WriteAllBytesAsync(folder.File("dump.rdb"), dump);
-        string socketPath = folder.File(SocketName);
-        ProcessStartInfo start = new(
-            Tool.Need("redis-server"),
-            ["--port", "0", "--unixsocket", socketPath, "--dir", folder.Root, "--save", "", "--databases", "32", .. settings])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
+    public static Task<RedisServer> StartAsync(byte[]? dump = null, params string[] settings) =>
+        StartProgramAsync(Tool.Need("redis-server"), dump, settings);
 
-            // SORT compares text in the order of the server's locale.
-            Environment = { ["LC_ALL"] = "C" },
-        };
-        Process process = Process.Start(start)!;
-        await WaitUntilReadyAsync(process);
-        Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await socket.ConnectAsync(new UnixDomainSocketEndPoint(socketPath));
-        return new RedisServer(folder, process, socket);
-    }
+    /// <summary>Starts the server of <see cref="Tool.NeedReferenceServer"/>.</summary>
+    public static Task<RedisServer> StartReferenceAsync() => StartProgramAsync(Tool.NeedReferenceServer(), dump: null, settings: []);
 
     /// <summary>Sends a command and returns a string, a number, null or a list of these. Each character represents one byte.</summary>
     public object? Do(params string[] words) => Do(words.Select(Encoding.Latin1.GetBytes).ToArray());
@@ -73,6 +56,29 @@ internal sealed class RedisServer : IAsyncDisposable
         await _process.WaitForExitAsync();
         _process.Dispose();
         _folder.Dispose();
+    }
+
+    private static async Task<RedisServer> StartProgramAsync(string program, byte[]? dump, string[] settings)
+    {
+        TemporaryFolder folder = new();
+        if (dump is not null)
+            await File.WriteAllBytesAsync(folder.File("dump.rdb"), dump);
+        string socketPath = folder.File(SocketName);
+        ProcessStartInfo start = new(
+            program,
+            ["--port", "0", "--unixsocket", socketPath, "--dir", folder.Root, "--save", "", "--databases", "32", .. settings])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+
+            // SORT compares text in the order of the server's locale.
+            Environment = { ["LC_ALL"] = "C" },
+        };
+        Process process = Process.Start(start)!;
+        await WaitUntilReadyAsync(process);
+        Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(socketPath));
+        return new RedisServer(folder, process, socket);
     }
 
     private static async Task WaitUntilReadyAsync(Process process)
