@@ -90,11 +90,44 @@ public sealed class PeersReportTests
         Assert.Equal([0.5, 2], report.RoundRatios);
     }
 
+    [Fact]
+    public void The_other_clients_of_Grid_are_not_its_competitors()
+    {
+        PeersRowReport report = Report("production-set-1x1", ("grid", 100), ("grid-embedded", 400), ("grid-resp", 300), ("valkey", 50));
+        Assert.Equal(("valkey", 2.0), (report.BestOther, report.Ratio));
+    }
+
+    [Fact]
+    public void The_production_tables_have_the_median_latency_and_the_ratios_of_the_measured_servers()
+    {
+        PeersRowReport[] rows =
+        [
+            Report("production-set-1x1", ("grid", 6000), ("grid-embedded", 9000), ("valkey", 12_000), ("valkey-wait", 4000)),
+            Report("production-get-1x1", ("grid", 2000), ("grid-embedded", 8000), ("valkey", 1000)),
+        ];
+        Assert.Equal(
+            [
+                ["per second (p50)", "grid", "grid-embedded", "valkey", "valkey-wait"],
+                ["three copies, set, 1 x 1", "6,000 (7.0 us)", "9,000 (7.0 us)", "12,000 (7.0 us)", "4,000 (7.0 us)"],
+                ["three copies, get, 1 x 1", "2,000 (7.0 us)", "8,000 (7.0 us)", "1,000 (7.0 us)", ""],
+            ],
+            ProductionTable.Figures(rows));
+        Assert.Equal(
+            [
+                ["ratio", "grid / valkey", "grid / valkey-wait", "grid-embedded / grid"],
+                ["three copies, set, 1 x 1", "0.50", "1.50", "1.50"],
+                ["three copies, get, 1 x 1", "2.00", "", "4.00"],
+            ],
+            ProductionTable.Ratios(rows));
+    }
+
     [Theory]
     [InlineData("processor\t: 0\nmodel\t\t: 1\nmodel name\t: AMD EPYC 7R13\n", "AMD EPYC 7R13")]
     [InlineData("processor\t: 0\nCPU part\t: 0xd0c\n", null)]
     public void The_CPU_name_comes_from_cpuinfo(string text, string? name) => Assert.Equal(name, CpuModel.Parse(text.Split('\n')));
 
     private static PeersRowReport Report(string row, params (string Server, double Value)[] measured) =>
-        PeersRowReport.Of(PeersRow.All.Single(known => known.Name == row), measured.Select(one => new PeersMeasurement(row, one.Server, one.Value, 1, 1, 1, 0)));
+        PeersRowReport.Of(
+            PeersRow.All.Single(known => known.Name == row),
+            measured.Select(one => new PeersMeasurement(row, one.Server, one.Value, 1, 1, 1, 0) { P50Us = 7 }));
 }
