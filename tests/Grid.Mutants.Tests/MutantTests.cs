@@ -53,7 +53,7 @@ public sealed class MutantTests(ITestOutputHelper output)
     [
         FaultProfile.Placements, FaultProfile.Losses, FaultProfile.Founding, FaultProfile.Power, FaultProfile.BadDisks, FaultProfile.Quiet,
         FaultProfile.Pauses, FaultProfile.Callers, FaultProfile.Busy, FaultProfile.Deltas, FaultProfile.Transactions,
-        FaultProfile.TransactionFailovers, FaultProfile.PersistedTransactions, FaultProfile.TransactionLosses,
+        FaultProfile.TransactionFailovers, FaultProfile.PersistedTransactions, FaultProfile.TransactionLosses, FaultProfile.RedisPort,
     ];
 
     public static TheoryData<string> OfTheCore => [.. NamesOf<Mutant>().Except(RegisterMutantTests.Names()).Except(RegisterMutantTests.Names(JournalMutantTests.File)).Except(RegisterMutantTests.Names(PairMutantTests.File)).Except(RegisterMutantTests.Names(RollbackMutantTests.File))

@@ -1,6 +1,7 @@
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Storage;
+using Grid.Tests.Simulation.Port;
 
 namespace Grid.Tests.Simulation;
 
@@ -51,6 +52,9 @@ internal static partial class FaultProfile
 
     /// <summary>Transactions cross shards while an operator accepts losses.</summary>
     public const string TransactionLosses = "TransactionLosses";
+
+    /// <summary>Redis clients use the ports of all silos while primaries are replaced often.</summary>
+    public const string RedisPort = "RedisPort";
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
     private static readonly Dictionary<string, KeyspaceBounds> SmallCaches = new()
@@ -263,6 +267,10 @@ internal static partial class FaultProfile
             plan => AcrossShards(Failovers(plan)) with { HandOverMs = 500 }),
         ([PersistedTransactions, "PromisesWithoutDisks"], plan => AcrossShards(PowerLosses(plan))),
         ([TransactionLosses], plan => AcrossShards(AfterLosses(plan))),
+        ([
+            RedisPort, "PortIgnoresSharedKeys", "PushOvertakesWrites", "ExecIgnoresWatch", "DropsUnwantedPop", "InvitesRetryOfUnknownWrite",
+            "RepeatsUnknownScripts", "IgnoresPushForBlocked",
+        ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)))),
         (["LeavesInboxOpen"], plan => HandOvers(plan) with { Paths = [ClientPath.GrainCalls], NemesisMs = 200 }),
         (["ReadsWithoutLease"], plan => Depositions(plan) with { Paths = [ClientPath.Connections], Readers = 1 }),
         (["IgnoresDraining"], plan => plan with { PlacementChangeMs = 150, NemesisMs = 300 }),

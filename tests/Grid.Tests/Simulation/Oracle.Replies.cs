@@ -42,7 +42,9 @@ internal sealed partial class Oracle
         world.Count($"Reply{header.Status}");
         world.Note($"{primary.Silo.Name} answers {call}: {header.Status}");
         Require(header.Status != BatchStatus.Malformed, $"10: {call} is malformed: {ReplyHeader.ReadMessage(reply)}");
-        if (header.Status != BatchStatus.Ok)
+
+        // The reply to a long poll only wakes a blocked command, whose own attempt is checked.
+        if (header.Status != BatchStatus.Ok || call.Operations is [{ Kind: OperationKind.Changes }, ..])
             return;
         CheckLeases(primary.Core.Epoch, "answers");
         Require(call.Header.Committed || !IsAbandoned(primary.Core.Record.Lineage), $"loss: epoch {primary.Core.Epoch} of a line of data that was given up answers {call}");

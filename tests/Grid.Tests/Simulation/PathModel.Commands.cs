@@ -3,6 +3,7 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
+using Grid.Tests.Simulation.Port;
 
 namespace Grid.Tests.Simulation;
 
@@ -11,6 +12,12 @@ internal sealed partial class PathModel
 {
     /// <summary>The elements that were popped and not put back.</summary>
     private readonly HashSet<string> _popped = [];
+
+    /// <summary>
+    /// For each element that was removed from a list of the Redis port, the client that removed it last. It is null if the command ran at
+    /// another shard.
+    /// </summary>
+    public Dictionary<string, ulong?> Removers { get; } = [];
 
     /// <summary>Checks that money is conserved at every offset, and that each element is pushed once and is the reply to its one pop.</summary>
     private string? ApplyCompound(TrueMutation mutation)
@@ -24,6 +31,7 @@ internal sealed partial class PathModel
             {
                 KeyChangeKind.Set => ApplySet(entry, change, mutation),
                 _ when _names[entry.Keyspace] == SimCommands.Queues => ApplyToQueue(entry, change, mutation),
+                _ when _names[entry.Keyspace] == SimPort.Keyspace => ApplyListChange(entry, change, mutation),
                 KeyChangeKind.Delete => ApplyDelete(entry, mutation),
                 _ => ApplyAppends(entry, change, mutation),
             };
@@ -63,6 +71,34 @@ internal sealed partial class PathModel
         _entries[entry] = (string.Join(' ', list), mutation.Version, 0);
         Times?.Note(_names[entry.Keyspace], mutation with { Kind = MutationKind.Set, Key = entry.Key, ExpiryUnixMs = 0 });
         return null;
+    }
+
+    private string? ApplyListChange((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)
+    {
+        List<string> list = _entries.Remove(entry, out (string Value, ulong, long) old) ? [.. old.Value.Split(' ')] : [];
+        if (change.Kind != KeyChangeKind.Edit)
+            Remove(0, list.Count);
+        for (SpanReader edits = new(change.Body); edits.Remaining > 0;)
+        {
+            ItemEdit edit = ItemEdit.Read(ref edits);
+            if (edit.Kind == ItemEditKind.Insert)
+                list.Insert((int)edit.Rank, Encoding.UTF8.GetString(edit.Item.Value));
+            else if (edit.Kind == ItemEditKind.Remove)
+                Remove((int)edit.Rank, (int)edit.Count);
+            else
+                return $"{mutation.At} replaces an element of {entry.Key}";
+        }
+
+        if (list.Count > 0)
+            _entries[entry] = (string.Join(' ', list), mutation.Version, 0);
+        return null;
+
+        void Remove(int rank, int count)
+        {
+            foreach (string element in list.GetRange(rank, count))
+                Removers[element] = mutation.Origin.IsNone ? null : Sessions.ClientOf(mutation.Origin.Session);
+            list.RemoveRange(rank, count);
+        }
     }
 
     private string? ApplyToQueue((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)

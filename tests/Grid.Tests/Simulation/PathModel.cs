@@ -4,6 +4,7 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 using Grid.Formats.Transactions;
+using Grid.Tests.Simulation.Port;
 
 namespace Grid.Tests.Simulation;
 
@@ -101,7 +102,9 @@ internal sealed partial class PathModel
                 return Sessions.Apply(mutation);
         }
 
-        if (!mutation.Origin.IsNone && Sessions.Record(mutation) is { } wrong)
+        // The connections of a Redis port share one client, and each has its own order.
+        bool isOrdered = _names.GetValueOrDefault(mutation.Keyspace) != SimPort.Keyspace;
+        if (!mutation.Origin.IsNone && Sessions.Record(mutation, isOrdered) is { } wrong)
             return wrong;
 
         if (!_names.TryGetValue(mutation.Keyspace, out string? keyspace))

@@ -39,7 +39,9 @@ internal sealed class SessionModel
     }
 
     /// <summary>Records the effect of an operation. Returns a description of the violation, or null if there is none.</summary>
-    public string? Record(TrueMutation mutation)
+    /// <param name="mutation">The effect.</param>
+    /// <param name="isOrdered">Whether the client promises the order of its operations on every key that they change.</param>
+    public string? Record(TrueMutation mutation, bool isOrdered)
     {
         MutationOrigin origin = mutation.Origin;
         if (!_open.TryGetValue(origin.Session, out Session? session))
@@ -51,7 +53,7 @@ internal sealed class SessionModel
             session.Applied[origin.Number] = mutation;
         if (!_took.TryAdd((session.Client, origin.Number), mutation))
             return $"operation {origin.Number} of client {session.Client} takes effect twice, at {_took[(session.Client, origin.Number)].At} and {mutation.At}";
-        return CheckOrder(session.Client, mutation);
+        return isOrdered ? CheckOrder(session.Client, mutation) : null;
     }
 
     /// <summary>Returns how a copy's session table differs from the model, or null if it matches.</summary>

@@ -44,7 +44,7 @@ internal sealed class SimClient : IClusterInfoSource
         Home = home;
         (_openReads, _openWrites, _lastSuccessMs) = (new int[world.Plan.Shards], new int[world.Plan.Shards], new long[world.Plan.Shards]);
         SimScheduler scheduler = new(world, home);
-        SimRoutes routes = new(world, this, scheduler);
+        SimRoutes routes = new(world, home, path, scheduler);
         _dispatcher = new OperationDispatcher(DrawOptions(), routes.Router, this, scheduler, scheduler, new Random(Random.Below(int.MaxValue)));
         Grid = new GridClient(_dispatcher, new NoSerializer());
         _sharedKeys = new SharedKeysWorkload(world, this);
@@ -251,7 +251,7 @@ internal sealed class SimClient : IClusterInfoSource
     }
 
     /// <summary>The workloads use only strings and bytes, which need no serializer.</summary>
-    private sealed class NoSerializer : IGridSerializer
+    internal sealed class NoSerializer : IGridSerializer
     {
         public void Serialize<T>(T value, IBufferWriter<byte> destination) => throw new NotSupportedException();
 

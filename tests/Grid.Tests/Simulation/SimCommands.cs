@@ -4,10 +4,11 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
+using Grid.Tests.Simulation.Port;
 
 namespace Grid.Tests.Simulation;
 
-/// <summary>The commands of simulated silos: the standard ones, and three procedures.</summary>
+/// <summary>The commands of simulated silos: the standard ones, scripts, and three procedures.</summary>
 internal static class SimCommands
 {
     public const string Bank = "bank";
@@ -22,8 +23,8 @@ internal static class SimCommands
     /// <summary>The procedure that appends to strings and returns their values. Its argument is "key+suffix key+suffix ...".</summary>
     public const string Append = "append";
 
-    private static readonly CommandTable Table =
-        CommandTable.Standard.With([new CommandSpec("GRID.CALL", 4, KeyAccess.None, Call) { CanWrite = true, Keys = (2, 2, 1) }]);
+    private static readonly CommandTable Table = CommandTable.Standard.With(
+        [new CommandSpec("GRID.CALL", 4, KeyAccess.None, Call) { CanWrite = true, Keys = (2, 2, 1) }, .. SimScripts.Engine.Commands]);
 
     public static CommandHost Host { get; } = new() { Commands = static () => Table };
 
@@ -34,6 +35,8 @@ internal static class SimCommands
     public static WireResult Interpret(WireOperation operation, WireResult result) => result.Status != OperationStatus.Ok ? result : result.Value! switch
     {
         "_\r\n" => result with { Status = OperationStatus.NotFound },
+        "$-1\r\n" or "*-1\r\n" or [':' or '-', ..] when operation.Keyspace == SimPort.Keyspace =>
+            result with { Status = OperationStatus.NotFound },
         [':', ..] when operation.Keyspace == ListHistory.Keyspace => result with { Status = OperationStatus.NotFound },
         [':', .. var digits] => result with { Number = long.Parse(digits, CultureInfo.InvariantCulture) },
         _ => result with { Number = -1 },

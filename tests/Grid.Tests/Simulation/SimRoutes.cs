@@ -12,7 +12,8 @@ namespace Grid.Tests.Simulation;
 internal sealed class SimRoutes
 {
     private readonly World _world;
-    private readonly SimClient _client;
+    private readonly SimSilo? _home;
+    private readonly ClientPath _path;
     private readonly SimScheduler _scheduler;
     private readonly SimGrainCalls _grains;
     private readonly RouteTable _table = new();
@@ -20,17 +21,18 @@ internal sealed class SimRoutes
     private readonly Dictionary<SimSilo, RequestConnection> _connections = [];
     private readonly int _maxBundles;
 
-    public SimRoutes(World world, SimClient client, SimScheduler scheduler)
+    public SimRoutes(World world, SimSilo? home, ClientPath path, SimScheduler scheduler)
     {
         _world = world;
-        _client = client;
+        _home = home;
+        _path = path;
         _scheduler = scheduler;
-        _grains = new SimGrainCalls(world, client.Home);
+        _grains = new SimGrainCalls(world, home);
         _maxBundles = world.Random.Between(1, 3);
-        LocalChannel? local = client.Home is { Front: var front } ? new(new InProcessShards(front.Shards, front.Reads), scheduler) : null;
+        LocalChannel? local = home is { Front: var front } ? new(new InProcessShards(front.Shards, front.Reads), scheduler) : null;
         Router = new ShardRouter(_grains, _table, local);
-        if (client.Path != ClientPath.GrainCalls)
-            world.After(world.Random.Below(100_000), client.Home, Refresh);
+        if (path != ClientPath.GrainCalls)
+            world.After(world.Random.Below(100_000), home, Refresh);
     }
 
     public ShardRouter Router { get; }
@@ -39,7 +41,7 @@ internal sealed class SimRoutes
     {
         SiloRoute?[] routes = [.. Enumerable.Range(0, _world.Plan.Shards).Select(shard => RouteTo(Locate(shard)))];
         (_table.Routes, _table.PrimaryRoutes) = (routes, routes);
-        _world.After(_world.Random.Between(200, 700) * 1000L, _client.Home, Refresh);
+        _world.After(_world.Random.Between(200, 700) * 1000L, _home, Refresh);
     }
 
     private SimSilo? Locate(int shard)
@@ -56,13 +58,13 @@ internal sealed class SimRoutes
 
     private SiloRoute? RouteTo(SimSilo? silo)
     {
-        if (silo is not { Up: true } || silo == _client.Home)
+        if (silo is not { Up: true } || silo == _home)
             return null;
-        if (_client.Path != ClientPath.Bundles && _connections.GetValueOrDefault(silo) is not { IsOpen: true })
-            _connections[silo] = new SimConnection(_world, _client.Home, _scheduler, silo).Client;
+        if (_path != ClientPath.Bundles && _connections.GetValueOrDefault(silo) is not { IsOpen: true })
+            _connections[silo] = new SimConnection(_world, _home, _scheduler, silo).Client;
         if (_routes.GetValueOrDefault(silo) is { IsBroken: false } route)
             return route;
-        BundleChannel bundles = new(new SimBundleCalls(_world, _client.Home, silo), new ShardRouter(_grains), _maxBundles, _scheduler, new MonotonicClock(_scheduler));
+        BundleChannel bundles = new(new SimBundleCalls(_world, _home, silo), new ShardRouter(_grains), _maxBundles, _scheduler, new MonotonicClock(_scheduler));
         return _routes[silo] = new SiloRoute(() => _connections.GetValueOrDefault(silo), bundles);
     }
 }

@@ -81,6 +81,8 @@ internal static class Simulator
         Expect(world, "12: not every shard is writable again", () => Alive(world).All(shard => world.Clients.Any(client => client.LastSuccessMs(shard) > quietSince)));
         world.AreClientsStopped = true;
         Expect(world, "12: not all calls end", () => world.Clients.TrueForAll(static client => client.IsIdle));
+        if (world.Ports is { } ports && Alive(world).Count() == world.Plan.Shards)
+            Expect(world, "P5: not all Redis commands end", () => ports.IsIdle);
         Expect(world, "12: not all links come online and level", () => Alive(world).All(shard => Unsettled(world, shard) is null));
         bool hasAllShards = Alive(world).Count() == world.Plan.Shards;
         if (world.Plan.Transactions > 0 && hasAllShards)
@@ -107,6 +109,8 @@ internal static class Simulator
         }
 
         CheckRest(world);
+        if (hasAllShards && !hasTornTransactions)
+            world.Ports?.Check();
         return new Outcome(
             world.Steps,
             world.NowMs,

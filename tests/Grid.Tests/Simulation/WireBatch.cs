@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
+using Grid.Tests.Simulation.Port;
 
 namespace Grid.Tests.Simulation;
 
@@ -19,7 +20,10 @@ internal sealed record WireBatch(RequestHeader Header, IReadOnlyList<WireOperati
             bool onlyWrites = operation.Kind == OperationKind.WriteCommand
                 ? keyspace == ListHistory.Keyspace || keyspace.StartsWith(OwnKeysWorkload.Prefix, StringComparison.Ordinal)
                 : operation is { Kind: OperationKind.Set, Condition: WriteCondition.None, Flags: OperationFlags.None or OperationFlags.OnlyLookUp };
-            operations.Add(new WireOperation(operation.Number, operation.Kind, keyspace, Encoding.UTF8.GetString(operation.Key), !onlyWrites));
+
+            // So can a transaction or script of the Redis port.
+            bool readsEntry = !onlyWrites && !(keyspace == SimPort.Keyspace && operation.IsCommand);
+            operations.Add(new WireOperation(operation.Number, operation.Kind, keyspace, Encoding.UTF8.GetString(operation.Key), readsEntry));
         }
 
         return new WireBatch(header, operations);

@@ -8,6 +8,7 @@ using Grid.Client.Routing;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Storage;
+using Grid.Tests.Simulation.Port;
 
 namespace Grid.Tests.Simulation;
 
@@ -102,6 +103,9 @@ internal sealed partial class World
     public IReadOnlyList<ClientHistory> Histories { get; }
 
     public ListHistory Lists { get; }
+
+    /// <summary>The Redis ports and their clients, or null if the run has none.</summary>
+    public PortWorkload? Ports { get; set; }
 
     /// <summary>Returns a silo's disk, which outlives its process.</summary>
     public SimDisk DiskOf(int silo) => _disks[silo];

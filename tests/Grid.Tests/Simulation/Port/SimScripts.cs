@@ -1,0 +1,59 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
+using Grid.Formats.Commands;
+using Grid.Resp.Commands;
+using Grid.Resp.Scripting;
+using Grid.Resp.Scripting.Runtime;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Grid.Tests.Simulation.Port;
+
+/// <summary>The script of the Redis clients, and the real Lua engine that runs it. All runs share the engine.</summary>
+internal static class SimScripts
+{
+    /// <summary>
+    /// Takes pairs of a key and an element. It appends each element that is not empty, and returns the other keys' contents. A key that
+    /// starts with "s" is a string, and any other is a list. The padding lets it travel by hash.
+    /// </summary>
+    public static readonly string Append = """
+        local results = {}
+        for i = 1, #ARGV, 2 do
+          local key, element, result = ARGV[i], ARGV[i + 1], ''
+          local isString = string.sub(key, 1, 1) == 's'
+          if element == '' then
+            result = isString and (redis.call('GET', key) or '') or table.concat(redis.call('LRANGE', key, 0, -1))
+          elseif isString then
+            redis.call('SET', key, (redis.call('GET', key) or '') .. element)
+          else
+            redis.call('RPUSH', key, element)
+          end
+          results[#results + 1] = result
+        end
+        return results
+        """.PadRight(ScriptLoading.MinHashedBytes);
+
+    [SuppressMessage("Security", "CA5350", Justification = "The protocol names a script by its SHA-1.")]
+    public static string AppendSha { get; } = Convert.ToHexStringLower(SHA1.HashData(Encoding.ASCII.GetBytes(Append)));
+
+    public static ScriptCommands Engine { get; } =
+        new(NullLogger.Instance, new StoppedClock(), static () => new SimPortSettings()) { Port = new KnownScript() };
+
+    /// <summary>A step of the simulation takes no time, so no script reaches its time limit.</summary>
+    private sealed class StoppedClock : TimeProvider
+    {
+        public override long GetTimestamp() => 1;
+    }
+
+    /// <summary>Every silo has the script's text. Fetching it would need a second thread.</summary>
+    private sealed class KnownScript : IScriptPort
+    {
+        public byte[]? FindScript(string sha) => sha == AppendSha ? Encoding.ASCII.GetBytes(Append) : null;
+
+        public Task<byte[]?> FetchScriptAsync(string silo, string sha) => throw new NotSupportedException();
+
+        public bool TryRun(ScriptCall call, CommandArguments arguments, ReadOnlySpan<byte> encoded, RespWriter reply) => false;
+
+        public bool? IsPermitted(ScriptCall call, CommandArguments arguments) => true;
+    }
+}
