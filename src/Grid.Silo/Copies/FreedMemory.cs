@@ -34,6 +34,9 @@ internal sealed partial class FreedMemory(
     private const int MinCollectionsInARow = 6;
     private const int MaxCollectionsInARow = 24;
 
+    /// <summary>A request starts no collection while the previous one is running, or if the runtime has no background collections.</summary>
+    private const int MaxRequestsInARow = 3 * MaxCollectionsInARow;
+
     /// <summary>The GC keeps about this much free memory for new objects in any case.</summary>
     private const long RetainedBytes = 32 << 20;
 
@@ -50,7 +53,9 @@ internal sealed partial class FreedMemory(
     private long _rentedBytes;
     private long _garbageBytes;
     private int _collectionsSeen;
-    private int _collectionsInARow;
+    private int _collectionsBefore;
+    private int _requestsInARow;
+    private long _peakArrayBytes;
     private bool _isCollecting;
     private int _quietSeconds;
 
@@ -93,19 +98,28 @@ internal sealed partial class FreedMemory(
     {
         NoteCollections();
         _garbageBytes += garbageBytes;
-        if (slabBytes >= CollectFromBytes || (_garbageBytes >= CollectWhenQuietFromBytes && _quietSeconds >= QuietSeconds))
+
+        // Logs return their arrays to the buffer pool, which drops most of them, so only the total shows that they are garbage.
+        long arrayBytes = pages.Memory.UsedBytes - pages.RentedBytes;
+        _peakArrayBytes = Math.Max(_peakArrayBytes, arrayBytes);
+        long shrunkBytes = _peakArrayBytes - arrayBytes;
+        bool isDueWhenQuiet = Math.Max(_garbageBytes, shrunkBytes) >= CollectWhenQuietFromBytes;
+        if (Math.Max(slabBytes, shrunkBytes) >= CollectFromBytes || (isDueWhenQuiet && _quietSeconds >= QuietSeconds))
         {
             _isCollecting = true;
             _garbageBytes = 0;
-            _collectionsInARow = 0;
+            _peakArrayBytes = arrayBytes;
+            _collectionsBefore = _collectionsSeen;
+            _requestsInARow = 0;
         }
 
-        bool isReturned = _collectionsInARow >= MinCollectionsInARow && Process.FreeHeapBytes < RetainedBytes;
-        if (isReturned || _collectionsInARow == MaxCollectionsInARow)
+        int collections = _collectionsSeen - _collectionsBefore;
+        bool isReturned = _isCollecting && collections >= MinCollectionsInARow && Process.FreeHeapBytes < RetainedBytes;
+        if (isReturned || collections >= MaxCollectionsInARow || _requestsInARow == MaxRequestsInARow)
             _isCollecting = false;
         if (!_isCollecting)
             return;
-        _collectionsInARow++;
+        _requestsInARow++;
         Process.CollectInBackground();
     }
 
@@ -115,6 +129,7 @@ internal sealed partial class FreedMemory(
         if (_compaction.Tick(garbageBytes) is not { } pause)
             return;
         _garbageBytes = 0;
+        _peakArrayBytes = pages.Memory.UsedBytes - pages.RentedBytes;
         _isCollecting = false;
         long residentBytes = Process.ResidentBytes;
         LogCompacted(pause.TotalMilliseconds, residentBytes);

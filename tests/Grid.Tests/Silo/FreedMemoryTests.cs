@@ -47,6 +47,21 @@ public sealed class FreedMemoryTests : IDisposable
     }
 
     [Fact]
+    public void A_dropped_backlog_is_collected_at_once_even_just_after_other_collections()
+    {
+        _pages.Memory.Take(300 * MiB);
+        RemoveData(300 * MiB);
+        Run(seconds: 30);
+        Assert.Equal(6, _process.FullCollections);
+
+        _pages.Memory.Take(-300 * MiB);
+        Run(seconds: 6);
+        Assert.Equal(12, _process.FullCollections);
+        Run(seconds: 600);
+        Assert.Equal(12, _process.FullCollections);
+    }
+
+    [Fact]
     public void Idle_buffers_are_collected()
     {
         _buffers.Return(_buffers.Rent(16 * MiB));
