@@ -41,6 +41,9 @@ internal sealed class InitialRouting(
 
         // ClusterWatch retries and reports a failure to save the level.
         _ = bootstrap.Store.Format.Adopt(claim.State.FormatLevel);
+
+        // This silo has the level now, so this only announces it to the others.
+        await format.RaiseAsync(claim.State.FormatLevel);
         await keyspaces.ChangeRoutingAsync(routing =>
             routing.Version == KeyspaceRouting.InitialVersion ? RoutingState.ForNewCluster(names, time.GetUtcNow()) : null);
         return await cluster.ReloadEverywhereAsync() is [];

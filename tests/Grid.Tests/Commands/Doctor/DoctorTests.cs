@@ -80,6 +80,9 @@ public sealed partial class DoctorTests
         ("insync.faulted", Severity.Error, all => ClusterChecks.Check(Status(Shard(0) with { Copies = [new CopyStatus { Shard = 0, Silo = "b", CopyId = "", State = "", Phase = "", Faulted = true, Fault = "a block's checksum differs." }] }), all)),
         ("transactions.indoubt", Severity.Error, all => TransactionChecks.Check(new() { InDoubt = [new("1:1:1", 1, false, [2], 40_000, [])] }, all)),
         ("transactions.conflicts", Severity.Note, all => TransactionChecks.Check(new() { Conflicts = [new(new("bank", null, null), 1, 10_000)] }, all)),
+        ("routing.moving", Severity.Warning, all => RoutingChecks.Check(new ConversionStatus(1, "jobs", IsActive: true, null, null), all)),
+        ("routing.prefix", Severity.Note, all =>
+            RoutingChecks.Check(new TransactionReport { SharedPrefixes = [new(new("jobs", "bull:", null), 1000)] }, all)),
         ("follow.failed", Severity.Error, all => FollowChecks.Check([new() { State = FollowState.Failed, Error = "It cannot apply BF.ADD." }], all)),
         ("follow.disconnected", Severity.Warning, all => FollowChecks.Check([new() { State = FollowState.Connecting }], all)),
         ("follow.ending", Severity.Warning, all => FollowChecks.Check([new() { State = FollowState.Promoted }], all)),
