@@ -1,6 +1,5 @@
 using System.Globalization;
 using Grid.Histories;
-using Grid.Tests.Engine;
 
 namespace Grid.Tests.Simulation.Port;
 
@@ -81,7 +80,7 @@ internal sealed class PortJobs(World world, SimRandom random)
         }
     }
 
-    private void Process(PortConnection connection, Job job)
+    private static void Process(PortConnection connection, Job job)
     {
         job.Deliveries++;
         if (connection.IsOpen)
