@@ -20,7 +20,6 @@ using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Operators;
 using Grid.Silo.Pairs;
-using Grid.Silo.Psync;
 using Grid.Silo.Rebalancing;
 using Grid.Silo.Regions;
 using Grid.Silo.Requests;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Node.Copies;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
@@ -14,6 +15,7 @@ namespace Grid.Node.Replicas;
 /// </para>
 /// <para>Call the members on a turn, unless they say otherwise. The items of pair calls run on the thread that receives them.</para>
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "Release disposes the replica, and the host can take a copy again afterward.")]
 internal sealed partial class ReplicaHost(int shard, IReplicaOwner owner, TaskScheduler turns, ReplicaServices services)
     : IReplicaOutput, ICommandReceiver
 {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;

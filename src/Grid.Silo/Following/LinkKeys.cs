@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Node.Files;
 using Grid.Silo.Keyspaces;
 
@@ -15,7 +16,7 @@ namespace Grid.Silo.Following;
 internal sealed class LinkKeys
 {
     /// <summary>The name of the secret that holds all others.</summary>
-    public const string Encrypted = "encrypted";
+    public const string Encrypted = LinkCredentials.Encrypted;
 
     private const int KeyBytes = 32;
     private const int NonceBytes = 12;

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Silo.Keyspaces;
 
 namespace Grid.Silo.Following;

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Following.Links;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.Logging;
 

@@ -1,3 +1,5 @@
+using Grid.Following.Links;
+
 namespace Grid.Silo.Keyspaces;
 
 /// <summary>The stored phase of a link. Persisted: never reuse a value.</summary>
@@ -25,7 +27,7 @@ internal enum FollowPhase
 /// <summary>A link in the metadata store. Persisted: never reuse a field ID or change its meaning.</summary>
 /// <remarks>The setters are for serializers. A change creates a new instance.</remarks>
 [GenerateSerializer, Alias("Grid.FollowLink")]
-internal sealed record FollowLink
+internal sealed record FollowLink : ILink
 {
     [Id(0)] public string Name { get; set; } = "";
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
 using Grid.Replication.Regions;
 using Grid.Silo.Contracts;
-using Grid.Silo.Following;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Regions;

@@ -1,3 +1,4 @@
+using Grid.Following.Links;
 using Grid.Formats.Mutations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Following;

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Silo.Following;
+using Grid.Following.Links;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;

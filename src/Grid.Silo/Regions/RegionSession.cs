@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Formats.Queries;
 using Grid.Replication.Regions;
 using Grid.Silo.Contracts;

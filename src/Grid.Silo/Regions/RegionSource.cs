@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Following;
+using Grid.Following.Links;
 using Grid.Formats.Mutations;
 using Grid.Replication.Regions;
 using Grid.Silo.Commands;

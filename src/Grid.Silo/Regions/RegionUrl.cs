@@ -1,6 +1,6 @@
 using System.Web;
 using Grid.Client.Hosting;
-using Grid.Silo.Following;
+using Grid.Following.Links;
 
 namespace Grid.Silo.Regions;
 

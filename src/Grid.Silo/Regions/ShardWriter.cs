@@ -1,3 +1,4 @@
+using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;

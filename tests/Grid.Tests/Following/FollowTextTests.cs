@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Server.Commands.Doctor;
 using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;

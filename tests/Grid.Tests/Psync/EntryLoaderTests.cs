@@ -1,8 +1,8 @@
 using System.Text;
 using Grid.Client;
+using Grid.Following.Psync;
 using Grid.Formats.Collections;
 using Grid.Formats.Operations;
-using Grid.Silo.Psync;
 using Grid.Tests.Following;
 using Grid.Tests.Replication.Rigs;
 using Xunit;

@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;

@@ -1,7 +1,7 @@
 using System.Text;
+using Grid.Following.Links;
+using Grid.Following.Psync;
 using Grid.Replication.Following;
-using Grid.Silo.Following;
-using Grid.Silo.Psync;
 using Grid.Tests.Following;
 using Grid.Tests.Formats.Oracles;
 using Xunit;

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Grid.Silo.Psync;
+using Grid.Following.Psync;
 
 namespace Grid.Tests.Psync;
 

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Text;
+using Grid.Following.Psync;
 using Grid.Formats;
 using Grid.Formats.Rdb;
 using Grid.Formats.Vcs;
-using Grid.Silo.Psync;
 using Xunit;
 
 namespace Grid.Tests.Psync;

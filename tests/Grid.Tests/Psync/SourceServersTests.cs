@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Psync;
 using Grid.Silo.Keyspaces;
-using Grid.Silo.Psync;
 using Xunit;
 
 namespace Grid.Tests.Psync;

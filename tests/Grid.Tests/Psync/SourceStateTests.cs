@@ -1,9 +1,9 @@
+using Grid.Following.Links;
+using Grid.Following.Psync;
 using Grid.Formats.Buffers;
 using Grid.Formats.Rdb;
 using Grid.Replication.Following;
-using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
-using Grid.Silo.Psync;
 using Grid.Tests.Following;
 using Xunit;
 

@@ -1,11 +1,11 @@
 using System.Buffers;
 using System.Text;
+using Grid.Following.Links;
+using Grid.Following.Psync;
 using Grid.Formats.Following;
 using Grid.Formats.Rdb;
 using Grid.Formats.Vcs;
 using Grid.Replication.Following;
-using Grid.Silo.Following;
-using Grid.Silo.Psync;
 using Xunit;
 
 namespace Grid.Tests.Psync;

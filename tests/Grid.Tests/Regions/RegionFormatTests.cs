@@ -1,10 +1,10 @@
 using System.Text;
+using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Transactions;
 using Grid.Replication.Regions;
 using Grid.Silo.Contracts;
-using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Regions;
 using Grid.Storage;

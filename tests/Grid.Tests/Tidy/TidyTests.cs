@@ -34,7 +34,10 @@ public sealed partial class TidyTests
     [Fact]
     public void Files_with_data_are_created_only_through_PrivateFiles()
     {
-        string[] folders = ["src/Grid.Node/", "src/Grid.Silo/", "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/"];
+        string[] folders =
+        [
+            "src/Grid.Following/", "src/Grid.Node/", "src/Grid.Silo/", "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/",
+        ];
         IEnumerable<string> creations = Sources()
             .Where(file => folders.Any(folder => Shown(file).StartsWith(folder, StringComparison.Ordinal)))
             .Where(static file => Path.GetFileName(file) != "PrivateFiles.cs")
@@ -72,7 +75,7 @@ public sealed partial class TidyTests
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()
-            .Where(file => Shown(file).Split('/') is ["src", "Grid.Node" or "Grid.Silo" or "Grid.Resp", ..])
+            .Where(file => Shown(file).Split('/') is ["src", "Grid.Following" or "Grid.Node" or "Grid.Silo" or "Grid.Resp", ..])
             .Where(file => File.ReadLines(file).Any(line => clocks.Any(WithoutComment(line).Contains)))
             .Select(Path.GetFileNameWithoutExtension)
             .Order(StringComparer.Ordinal));

@@ -3,7 +3,7 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
-using Grid.Silo.Psync;
+using Grid.Following.Psync;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

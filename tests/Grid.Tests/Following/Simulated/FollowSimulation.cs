@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Formats.Operations;
 using Grid.Replication.Following;
 using Grid.Silo.Following;

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;
