@@ -35,7 +35,7 @@ internal abstract class PendingOperation
     /// <remarks>True for a call that only resumes its awaiter. False for one whose callbacks take locks or start other calls.</remarks>
     public virtual bool CanCompleteInline => false;
 
-    /// <summary>Whether a get may be a direct read. The thread that starts it then reads a local primary, which completes no other call.</summary>
+    /// <summary>Whether a get may be a direct read. Its starting thread then reads a local primary, and completes no other call.</summary>
     public virtual bool CanReadDirectly => CanCompleteInline;
 
     /// <summary>Whether a local primary may execute the call on a shared thread even if its scope is wider than a key.</summary>

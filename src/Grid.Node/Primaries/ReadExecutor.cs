@@ -49,10 +49,9 @@ internal sealed class ReadExecutor(
     /// <param name="request">The request.</param>
     /// <param name="mayRead">The connection's permissions.</param>
     /// <param name="arrivedAt">The timestamp of the request's arrival.</param>
-    /// <param name="stopsAtDeclined">Whether the reply ends with the first read that is declined.</param>
     /// <returns>The reply, which is valid until the thread's next call.</returns>
     /// <exception cref="Formats.Binary.MalformedException">The request is corrupt.</exception>
-    public ReadOnlySpan<byte> Execute(ReadOnlySpan<byte> request, MayRead mayRead, long arrivedAt, bool stopsAtDeclined = false)
+    public ReadOnlySpan<byte> Execute(ReadOnlySpan<byte> request, MayRead mayRead, long arrivedAt)
     {
         Scratch scratch = _scratch ??= new Scratch();
         PooledBuffer reply = scratch.ClearReply();
@@ -70,8 +69,7 @@ internal sealed class ReadExecutor(
                 Locate(ref scratch.Window[count], reader, keyspace, routing, shardCount, now);
             }
 
-            if (!Execute(scratch.Window.AsSpan(0, count), request, now, reply, stopsAtDeclined, ref tally))
-                break;
+            Execute(scratch.Window.AsSpan(0, count), request, now, reply, ref tally);
         }
 
         if (tally.Count > 0 && !MergedTally.TryAdd(meter, tally, Environment.CurrentManagedThreadId))
@@ -112,15 +110,12 @@ internal sealed class ReadExecutor(
         read.Host = host is not null && host.TryBeginRead(keyspace!, now, out read.Keyspace) ? host : null;
     }
 
-    /// <returns>False if it stopped at a declined read.</returns>
-    private bool Execute(
-        Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, bool stopsAtDeclined, ref BatchTally tally)
+    private void Execute(Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)
     {
         if (reads.Length > 1)
             Prefetch(reads);
         (string Keyspace, OperationKind Kind, OperationStatus Status) run = ("", default, default);
         int runLength = 0;
-        bool hasStopped = false;
         foreach (ref readonly Read read in reads)
         {
             OperationStatus status = read.Host is null || reply.Length >= MaxReplyBytes
@@ -129,9 +124,6 @@ internal sealed class ReadExecutor(
             if (status == DirectReadReader.Declined)
             {
                 new OperationResult { Status = status }.Write(reply);
-                hasStopped = stopsAtDeclined;
-                if (hasStopped)
-                    break;
                 continue;
             }
 
@@ -152,7 +144,6 @@ internal sealed class ReadExecutor(
 
         // An idle thread must not keep a dropped copy alive.
         reads.Clear();
-        return !hasStopped;
     }
 
     /// <summary>Keep these loops short: the CPU overlaps address translations only if their prefetches are close together.</summary>

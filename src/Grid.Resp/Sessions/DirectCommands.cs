@@ -13,7 +13,7 @@ internal sealed class DirectCommands(RespSession session)
 {
     private DirectWindow? _window;
 
-    /// <summary>Whether a write may still take effect although it was answered. Only the shard's pipeline can order a command after it.</summary>
+    /// <summary>Whether a write may still take effect although it was answered. Only a call can be ordered after it.</summary>
     public bool HasUnknownWrite { get; set; }
 
     /// <summary>Writes the reply for the result of a get, a set or a command that its shard has not rejected.</summary>

@@ -80,7 +80,7 @@ internal sealed class DirectRun
         _hasStepped = false;
     }
 
-    /// <summary>Keep the loops for prefetching short: the CPU overlaps address translations only if their prefetches are close together.</summary>
+    /// <summary>Keep the prefetching loops short: the CPU overlaps address translations only if they are close together.</summary>
     private void Locate(LocalShards shards, Instant now)
     {
         ReadOnlySpan<DirectCommand> commands = _window.Commands;
@@ -114,7 +114,8 @@ internal sealed class DirectRun
         if (_hasStepped && !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
             return false;
         PooledBuffer result = EmptyResult();
-        OperationStatus status = host.Read(target.Keyspace, OperationKind.Get, _window.KeyOf(_window.Commands[_answered]), target.Hash, now, result);
+        ReadOnlySpan<byte> key = _window.KeyOf(_window.Commands[_answered]);
+        OperationStatus status = host.Read(target.Keyspace, OperationKind.Get, key, target.Hash, now, result);
         if (status == DirectReadReader.Declined)
             return false;
         target.Keyspace?.CountSharedRead(target.Hash, status == OperationStatus.Ok);

@@ -17,8 +17,8 @@ using Orleans.Serialization;
 namespace Grid.Silo.Resp.Data;
 
 /// <summary>
-/// The RESP port's access to the cluster. Its client is separate from the application's <see cref="IGrid"/>, so that neither uses up the other's limits
-/// and its work can run on the threads that read the connections.
+/// The RESP port's access to the cluster. Its client is separate from the application's <see cref="IGrid"/>, so that neither uses up
+/// the other's limits and its work can run on the threads that read the connections.
 /// </summary>
 internal sealed partial class RespData : IRespData, IAsyncDisposable
 {
