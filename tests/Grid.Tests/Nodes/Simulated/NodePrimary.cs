@@ -9,7 +9,6 @@ using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Tests.Replication.Rigs;
-using Grid.Tests.Simulation;
 using Grid.Transport;
 
 namespace Grid.Tests.Nodes.Simulated;
