@@ -121,8 +121,8 @@ public sealed class LeaseRenewalsTests : IDisposable
 
         public SiloAddress SiloAddress => address;
 
-    /// <summary>The name under which copies and other silos know this silo.</summary>
-    public string Address => SiloAddress.ToParsableString();
+        /// <summary>The name under which copies and other silos know this silo.</summary>
+        public string Address => SiloAddress.ToParsableString();
 
         public SiloAddress GatewayAddress => address;
     }
