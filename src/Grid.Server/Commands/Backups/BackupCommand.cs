@@ -56,6 +56,7 @@ internal static class BackupCommand
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
             SyncGuard syncs = new(() => FollowCalls.GetLinksAsync(cluster, cancellation), [], parsed.GetValue(allowIncomplete));
             await syncs.BeginAsync();
+            Func<Task> confirmPlacement = await perShard.GuardAsync(parsed, cluster, status, cancellation);
             using FileFolder files = Open(path);
             ClusterSource source = new(cluster.Operator, cluster.Services.GetRequiredService<IGrainFactory>(), cluster.Services.GetRequiredService<IClusterManifestProvider>(), status)
             {
@@ -68,7 +69,7 @@ internal static class BackupCommand
                 Keep = parsed.GetValue(keep),
                 AcceptShrink = parsed.GetValue(acceptShrink),
                 Codec = parsed.GetValue(compression).ToCodec(),
-                ConfirmAsync = syncs.ConfirmAsync,
+                ConfirmAsync = () => Task.WhenAll(syncs.ConfirmAsync(), confirmPlacement()),
             };
             BackupRun run = new(new BackupDirectory(files), source, settings, TimeProvider.System);
             long began = Stopwatch.GetTimestamp();

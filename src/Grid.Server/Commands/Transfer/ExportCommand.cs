@@ -63,6 +63,7 @@ internal static class ExportCommand
             string[] chosen = parsed.GetValue(keyspace) ?? [];
             SyncGuard syncs = new(() => FollowCalls.GetLinksAsync(cluster, cancellation), chosen, parsed.GetValue(allowIncomplete));
             await syncs.BeginAsync();
+            Func<Task> confirmPlacement = await perShard.GuardAsync(parsed, cluster, status, cancellation);
             KeyspacePage known = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
             ExpectKnown(known, chosen);
             ExportSettings settings = new(
@@ -82,7 +83,8 @@ internal static class ExportCommand
                 target.CanRestart ? new CutSettings() : new CutSettings { MaxRuns = 1 },
                 TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
-            ExportReport report = await WriteAsync(cut, settings, target, syncs, status.Shards.Count, cancellation);
+            Func<Task> confirm = () => Task.WhenAll(syncs.ConfirmAsync(), confirmPlacement());
+            ExportReport report = await WriteAsync(cut, settings, target, confirm, status.Shards.Count, cancellation);
             Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
             Warn(report, settings);
             return ExitCode.Done;
@@ -128,7 +130,7 @@ internal static class ExportCommand
     }
 
     private static async Task<ExportReport> WriteAsync(
-        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, SyncGuard syncs, int shards, CancellationToken cancellation)
+        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, Func<Task> confirm, int shards, CancellationToken cancellation)
     {
         try
         {
@@ -155,7 +157,7 @@ internal static class ExportCommand
                 stream.SetLength(0);
             RdbExport export = new(cut, shards, settings, TimeProvider.System);
             ExportReport report = await export.RunAsync(stream.WriteAsync, progress, cancellation);
-            await syncs.ConfirmAsync();
+            await confirm();
             return report;
         }
     }
