@@ -68,7 +68,7 @@ internal sealed class GridNode
         }
     }
 
-    /// <summary>Creates the host of a shard's replica. It takes the copy when it is told to follow or to resume.</summary>
+    /// <summary>Creates the host of a shard's replica. It takes the copy when it starts to follow, or resumes.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="owner">Reaches the shard's primary.</param>
     /// <param name="turns">Runs one task at a time, in the context that the owner needs.</param>
