@@ -27,6 +27,7 @@ using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Services;
 using Grid.Silo.Shards;
+using Grid.Silo.Stores;
 using Grid.Silo.Time;
 using Grid.Silo.Topics;
 using Grid.Storage;
@@ -184,6 +185,7 @@ public static class GridSiloExtensions
         RegionSource.AddTo(services);
         services.AddSingleton<SiloCommands>();
         services.AddLoop<IndexBuilder>();
+        services.AddSingleton<StoreReports>();
         EncryptedListeners.AddTo(services);
         services.AddLoop<RecordsMover>();
         MovingTable.AddTo(services);

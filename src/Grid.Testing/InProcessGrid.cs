@@ -8,6 +8,7 @@ using Grid.Commands;
 using Grid.Silo;
 using Grid.Silo.Commands;
 using Grid.Silo.Hosting;
+using Grid.Silo.Stores;
 using Grid.Silo.Topics;
 using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
@@ -37,6 +38,7 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     private readonly GridClient _client;
     private readonly IGridSerializer _serializer;
     private readonly ProcedureCommands _procedures;
+    private readonly List<StoreRegistration> _stores = [];
 
     /// <summary>Creates an empty grid, which is ready immediately.</summary>
     /// <param name="timeProvider">The clock for expiry, such as a <c>FakeTimeProvider</c>, or null for the system clock.</param>
@@ -118,6 +120,20 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     {
         ArgumentNullException.ThrowIfNull(procedure);
         _procedures.Add(new InstalledProcedure(procedure, _serializer));
+    }
+
+    /// <summary>Puts a database behind a keyspace, as <c>AddGridBackingStore</c> does in a silo.</summary>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
+    /// <param name="keyspace">The keyspace, which must be empty unless the store is read-only.</param>
+    /// <param name="store">The store, which is called concurrently on the thread pool.</param>
+    /// <param name="configure">Configures the options, or null for the defaults.</param>
+    /// <exception cref="ArgumentException">The name or an option is invalid, or the keyspace cannot get the store.</exception>
+    public void AddBackingStore<TKey, TValue>(string keyspace, IBackingStore<TKey, TValue> store, Action<BackingStoreOptions>? configure = null)
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        _stores.Add(new StoreRegistration<TKey, TValue>(keyspace, _ => store, configure));
     }
 
     /// <summary>Fails pending calls and watches, and frees the data.</summary>

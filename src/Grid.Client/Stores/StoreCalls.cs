@@ -1,0 +1,175 @@
+using System.Text;
+using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
+using Grid.Client.Pipelines;
+using Grid.Client.Queries;
+using Grid.Formats.Commands;
+using Grid.Formats.Operations;
+
+namespace Grid.Client.Stores;
+
+/// <summary>Sends the <c>GRID.STORE</c> commands, which control a keyspace's backing store on its primaries.</summary>
+internal sealed class StoreCalls(IKeyspace keyspace)
+{
+    private const int PreloadBatchSize = 1000;
+    private const int MaxPollDelayMs = 100;
+
+    private static readonly ResultReader<long> ReadNumber = static (operation, in result) => Open(operation, result).Read().Number;
+
+    private static readonly ResultReader<FlushState> ReadFlush = static (operation, in result) =>
+    {
+        RespReader reader = Open(operation, result);
+        reader.Read();
+        return new FlushState(Target: reader.Read().Number, IsPending: reader.Read().Number != 0, SetAsideError: TextOf(reader.Read()));
+    };
+
+    private static readonly ResultReader<BackingStoreStatus?> ReadStatus = static (operation, in result) =>
+    {
+        RespReader reader = Open(operation, result);
+        return reader.Read().IsNull ? null : new BackingStoreStatus
+        {
+            Keyspace = operation.Keyspace,
+            Mode = (BackingStoreMode)reader.Read().Number,
+            MaxUnsavedEntriesPerShard = (int)reader.Read().Number,
+            UnsavedEntries = reader.Read().Number,
+            OldestUnsavedAge = TimeSpan.FromMilliseconds(reader.Read().Number),
+            SetAsideEntries = reader.Read().Number,
+            IsFailing = reader.Read().Number != 0,
+            FullShards = (int)reader.Read().Number,
+            LastError = TextOf(reader.Read()),
+            LastErrorAt = reader.Read().Number is > 0 and var unixMs ? DateTimeOffset.FromUnixTimeMilliseconds(unixMs) : null,
+            Problem = TextOf(reader.Read()),
+            IsPreloading = reader.Read().Number != 0,
+            PreloadedKeys = reader.Read().Number,
+        };
+    };
+
+    private static readonly ResultReader<List<SetAsideEntry>> ReadEntries = static (operation, in result) =>
+    {
+        RespReader reader = Open(operation, result);
+        List<SetAsideEntry> entries = [];
+        for (long left = reader.Read().Number; left > 0; left--)
+        {
+            reader.Read();
+            entries.Add(new SetAsideEntry(
+                Key: new GridKey(reader.Read().Text),
+                IsDelete: reader.Read().Number != 0,
+                UnsavedSince: DateTimeOffset.FromUnixTimeMilliseconds(reader.Read().Number),
+                Error: TextOf(reader.Read()) ?? ""));
+        }
+
+        return entries;
+    };
+
+    private readonly KeyspaceCalls _calls = Keyspace.Of(keyspace).Calls;
+
+    private CallSettings Settings => _calls.Settings(default) with { ReadMode = ReadMode.Linearizable, FormatLevel = FormatLevels.Fourth };
+
+    public async ValueTask FlushAsync(CancellationToken token)
+    {
+        await _calls.Dispatcher.OpenAsync(Settings.TimeoutMs, token).ConfigureAwait(false);
+        string?[] errors = await Task.WhenAll(_calls.Dispatcher.Shards.Select(shard => FlushAsync(shard, token))).ConfigureAwait(false);
+        if (Array.Find(errors, static error => error is not null) is { } first)
+        {
+            string message = $"The flush of keyspace '{_calls.Name}' is incomplete, because entries are set aside. One of them failed with: "
+                + $"{first.TrimEnd('.')}. Correct and retry them, or discard them.";
+            throw new GridCommandException(StoreErrorCodes.Rejected, message) { Keyspace = _calls.Name };
+        }
+    }
+
+    public async ValueTask<PreloadProgress> PreloadAsync(
+        IAsyncEnumerable<byte[]> keys, IProgress<PreloadProgress>? progress, CancellationToken token)
+    {
+        PreloadProgress totals = default;
+        CallOptions options = new() { ReadMode = ReadMode.Primary };
+        await foreach (byte[][] batch in keys.Chunk(PreloadBatchSize).WithCancellation(token).ConfigureAwait(false))
+        {
+            ReadOnlyMemory<byte>[] wanted = [.. batch];
+            int found = await Keyspace.CountAsync(_calls.Many(OperationKind.Peek, wanted, Readers.IsOk, options, token)).ConfigureAwait(false);
+            totals = new PreloadProgress(totals.Keys + batch.Length, totals.Found + found);
+            progress?.Report(totals);
+        }
+
+        return totals;
+    }
+
+    public async ValueTask<BackingStoreStatus?> GetStatusAsync(CancellationToken token) =>
+        (await AskAllAsync(Encode("GRID.STORE.STATUS"u8), ReadStatus, token).ConfigureAwait(false))
+        .Aggregate(static (all, shard) => shard is null ? all : all?.Combine(shard) ?? shard);
+
+    public async ValueTask<IReadOnlyList<SetAsideEntry>> ListSetAsideAsync(CancellationToken token)
+    {
+        List<SetAsideEntry>[] shards = await AskAllAsync(Encode("GRID.STORE.LIST"u8), ReadEntries, token).ConfigureAwait(false);
+        return [.. shards.SelectMany(static entries => entries).OrderBy(static entry => entry.UnsavedSince)];
+    }
+
+    public async ValueTask<long> RetrySetAsideAsync(CancellationToken token) =>
+        (await AskAllAsync(Encode("GRID.STORE.RETRY"u8), ReadNumber, token).ConfigureAwait(false)).Sum();
+
+    public async ValueTask<bool> EvictAsync(byte[] key, CancellationToken token) =>
+        await WriteAsync(key, Encode("GRID.STORE.EVICT"u8, key), token).ConfigureAwait(false) != 0;
+
+    /// <summary>Repeats the request for the version that the first reply names, so that a new primary continues it.</summary>
+    public async ValueTask<bool> DiscardAsync(byte[] key, CancellationToken token)
+    {
+        long version = await WriteAsync(key, Encode("GRID.STORE.DISCARD"u8, key, 0), token).ConfigureAwait(false);
+        for (int polls = 0; version != 0; polls++)
+        {
+            await DelayAsync(polls, token).ConfigureAwait(false);
+            if (await WriteAsync(key, Encode("GRID.STORE.DISCARD"u8, key, version), token).ConfigureAwait(false) == 0)
+                return true;
+        }
+
+        return false;
+    }
+
+    private static RespReader Open(PendingOperation operation, in OperationResult result) =>
+        CommandErrors.Of(result.Value, operation.Keyspace) is { } error ? throw error : new RespReader(result.Value);
+
+    private static string? TextOf(RespValue value) => value.IsNull ? null : Encoding.UTF8.GetString(value.Text);
+
+    private static byte[] Encode(ReadOnlySpan<byte> name, byte[]? key = null, long? number = null)
+    {
+        using CommandBuilder command = CommandBuilder.Start(name);
+        if (key is not null)
+            command.Add(key);
+        if (number is not null)
+            command.Add(number.Value);
+        return command.Written.ToArray();
+    }
+
+    /// <returns>The error of an entry that is set aside, or null if there is none.</returns>
+    private async Task<string?> FlushAsync(ShardPipeline shard, CancellationToken token)
+    {
+        FlushState state = default;
+        for (int polls = 0; ; polls++)
+        {
+            state = await _calls.ReadShard(shard, Encode("GRID.STORE.FLUSH"u8, number: state.Target), ReadFlush, Settings, token)
+                .ConfigureAwait(false);
+            if (!state.IsPending)
+                return state.SetAsideError;
+            await DelayAsync(polls, token).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<T[]> AskAllAsync<T>(byte[] command, ResultReader<T> reader, CancellationToken token)
+    {
+        await _calls.Dispatcher.OpenAsync(Settings.TimeoutMs, token).ConfigureAwait(false);
+        return await _calls.ReadAllShards(command, reader, Settings, token).ConfigureAwait(false);
+    }
+
+    private ValueTask<long> WriteAsync(byte[] key, byte[] command, CancellationToken token)
+    {
+        Operation operation = new() { Kind = OperationKind.WriteCommand, Value = command };
+        return _calls.Command(key, operation, ReadNumber, null, default, token, FormatLevels.Fourth);
+    }
+
+    private Task DelayAsync(int polls, CancellationToken token) =>
+        Task.Delay(TimeSpan.FromMilliseconds(Math.Min(2 * (polls + 1L), MaxPollDelayMs)), _calls.Dispatcher.Clock.Time, token);
+
+    /// <param name="Target">The version up to which the shard's writes must be stored.</param>
+    /// <param name="IsPending">Whether one of those is neither stored nor set aside.</param>
+    /// <param name="SetAsideError">The error of one that is set aside, or null.</param>
+    private readonly record struct FlushState(long Target, bool IsPending, string? SetAsideError);
+}

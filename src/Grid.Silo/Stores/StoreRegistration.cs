@@ -1,0 +1,36 @@
+using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Silo.Keyspaces;
+
+namespace Grid.Silo.Stores;
+
+/// <summary>A keyspace's backing store as the application has registered it.</summary>
+internal abstract class StoreRegistration
+{
+    /// <exception cref="ArgumentException">The name or an option is invalid.</exception>
+    protected StoreRegistration(string keyspace, Action<BackingStoreOptions>? configure)
+    {
+        Checks.KeyspaceName(keyspace);
+        if (KeyspaceRules.IsReserved(keyspace))
+            throw new ArgumentException($"'{keyspace}' is one of Grid's own keyspaces, which cannot have a backing store.", nameof(keyspace));
+        Keyspace = keyspace;
+        configure?.Invoke(Options);
+        if (Options.FindProblem() is { } problem)
+            throw new ArgumentException($"The backing store of keyspace '{keyspace}' has an invalid option: {problem}.", nameof(configure));
+    }
+
+    public string Keyspace { get; }
+
+    public BackingStoreOptions Options { get; } = new();
+
+    public static ArgumentException Duplicate(string keyspace) => new($"Keyspace '{keyspace}' has a backing store already.", nameof(keyspace));
+}
+
+/// <inheritdoc/>
+internal sealed class StoreRegistration<TKey, TValue>(
+    string keyspace, Func<IServiceProvider, IBackingStore<TKey, TValue>> factory, Action<BackingStoreOptions>? configure)
+    : StoreRegistration(keyspace, configure)
+    where TKey : notnull
+{
+    public Func<IServiceProvider, IBackingStore<TKey, TValue>> Factory => factory;
+}
