@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
 using Grid.Server;
@@ -9,8 +8,6 @@ namespace Grid.Tests.Pages;
 /// <summary>Checks that the manual is consistent with itself and with the code.</summary>
 public sealed partial class PagesTests
 {
-    private const string CommandLine = "src/docs/reference/command-line.md";
-
     public static TheoryData<string> Projects =>
         [.. Directory.GetFiles(Path.Combine(Page.Root, "src"), "*.csproj", SearchOption.AllDirectories).Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
 
@@ -74,13 +71,6 @@ public sealed partial class PagesTests
             select $"{page.Name}: {named.Value}");
     }
 
-    [Fact]
-    public void The_page_of_the_command_line_has_every_command_and_option()
-    {
-        string page = string.Join('\n', Page.Read(CommandLine).Lines.Concat(Page.Read("src/docs/operating/configuration.md").Lines));
-        AssertNone(Missing(GridCommand.Create(), "grid", page));
-    }
-
     /// <summary>The program must parse every command that a reader can copy from a page.</summary>
     [Fact]
     public void Every_command_on_a_page_can_be_used_as_it_is_printed()
@@ -99,23 +89,6 @@ public sealed partial class PagesTests
     {
         string text = string.Join('\n', wrong);
         Assert.True(text.Length == 0, text);
-    }
-
-    private static IEnumerable<string> Missing(Command command, string name, string page)
-    {
-        foreach (Option option in command.Options.Where(option => !option.Hidden && option.Name is not ("--help" or "--version")))
-        {
-            if (!Regex.IsMatch(page, $@"(?<![\w-]){Regex.Escape(option.Name)}(?![\w-])"))
-                yield return $"{name} {option.Name}";
-        }
-
-        foreach (Command inner in command.Subcommands.Where(inner => !inner.Hidden))
-        {
-            if (!page.Contains($"{name} {inner.Name}", StringComparison.Ordinal))
-                yield return $"{name} {inner.Name}";
-            foreach (string missing in Missing(inner, $"{name} {inner.Name}", page))
-                yield return missing;
-        }
     }
 
     private static IEnumerable<string> Broken(Page page) =>

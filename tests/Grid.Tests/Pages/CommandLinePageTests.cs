@@ -1,0 +1,112 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Grid.Server;
+using Grid.Server.Clusters;
+using Grid.Tests.Replication.Rigs;
+using Xunit;
+
+namespace Grid.Tests.Pages;
+
+/// <summary>Generates the manual's reference of the <c>grid</c> commands from their help texts, and checks that it is current.</summary>
+public sealed partial class CommandLinePageTests
+{
+    private const string PagePath = "src/docs/reference/command-line.md";
+    private const string Marker = "<!-- The rest of this page is generated from the help texts by CommandLinePageTests. -->";
+
+    /// <summary>The options that connect a command to a cluster, which the page lists once.</summary>
+    private static readonly string[] ConnectionRows = CreateConnectionRows();
+
+    [Fact]
+    public void The_page_has_every_command_and_option()
+    {
+        string[] lines = Page.Read(PagePath).Lines;
+        string[] handwritten = lines[..(Array.IndexOf(lines, Marker) + 1)];
+        Assert.NotEmpty(handwritten);
+        string[] expected = [.. handwritten, .. Generate()];
+        if (Environment.GetEnvironmentVariable(Transcript.WriteVariable) is not null)
+            File.WriteAllLines(Path.Combine(Page.Root, PagePath), expected);
+
+        bool isCurrent = expected.SequenceEqual(Page.Read(PagePath).Lines);
+        Assert.True(isCurrent, $"{PagePath} is out of date. Run this test with {Transcript.WriteVariable}=1.");
+    }
+
+    private static IEnumerable<string> Generate() =>
+    [
+        "",
+        "## Connection options",
+        .. Table(ConnectionRows),
+        "",
+        "## Commands",
+        .. GridCommand.Create().Subcommands.SelectMany(static command => Section(command, "grid")),
+    ];
+
+    private static IEnumerable<string> Section(Command command, string parent)
+    {
+        if (command.Hidden)
+            return [];
+
+        string name = $"{parent} {command.Name}";
+        List<string> rows = [.. command.Arguments.Select(Row), .. OptionRows(command)];
+        List<string> lines = ["", $"### `{name}`", "", Escape(command.Description)];
+        if (ConnectionRows.All(rows.Contains))
+        {
+            rows.RemoveAll(ConnectionRows.Contains);
+            lines[^1] += " Takes the [connection options](#connection-options).";
+        }
+
+        return [.. lines, .. Table(rows), .. command.Subcommands.SelectMany(inner => Section(inner, name))];
+    }
+
+    private static string[] CreateConnectionRows()
+    {
+        Command command = new("any");
+        new ConnectOptions().AddTo(command);
+        return [.. OptionRows(command)];
+    }
+
+    private static IEnumerable<string> Table(IReadOnlyCollection<string> rows) =>
+        rows.Count == 0 ? [] : ["", "| Parameter | Description |", "| --- | --- |", .. rows];
+
+    private static IEnumerable<string> OptionRows(Command command) => command.Options.Where(static option => !option.Hidden).Select(Row);
+
+    private static string Row(Argument argument)
+    {
+        string usage = argument.Arity.MaximumNumberOfValues > 1 ? $"{argument.Name}..." : argument.Name;
+        if (argument.Arity.MinimumNumberOfValues == 0)
+            usage = $"[{usage}]";
+        return Row([usage], argument.Description, argument.HasDefaultValue ? argument.GetDefaultValue() : null);
+    }
+
+    private static string Row(Option option)
+    {
+        string[] names = [$"{option.Name} {ValueName(option)}".TrimEnd(), .. option.Aliases];
+        return Row(names, option.Description, option.HasDefaultValue ? option.GetDefaultValue() : null);
+    }
+
+    private static string Row(string[] names, string? description, object? defaultValue)
+    {
+        string usage = string.Join(", ", names.Select(static name => $"`{name.Replace("|", @"\|", StringComparison.Ordinal)}`"));
+        string value = defaultValue switch
+        {
+            null or false or long.MaxValue => "",
+            Array items => string.Join(',', items.Cast<object>()),
+            _ => Convert.ToString(defaultValue, CultureInfo.InvariantCulture)!,
+        };
+        return $"| {usage} | {Escape(description)}{(value.Length == 0 ? "" : $" Default: `{value}`.")} |";
+    }
+
+    private static string ValueName(Option option)
+    {
+        Type type = Nullable.GetUnderlyingType(option.ValueType) ?? option.ValueType.GetElementType() ?? option.ValueType;
+        if (type == typeof(bool))
+            return "";
+        return option.HelpName ?? (type.IsEnum ? string.Join('|', Enum.GetNames(type)) : "VALUE");
+    }
+
+    /// <summary>Turns plain text into one line of Markdown.</summary>
+    private static string Escape(string? text) => Markup().Replace((text ?? "").ReplaceLineEndings(" "), @"\$0");
+
+    [GeneratedRegex(@"[\\|*<\[]")]
+    private static partial Regex Markup();
+}
