@@ -37,7 +37,7 @@ internal static class DiskChecks
                 $"{disk.CopiesMissing} of {silo.Name}'s copies are not on its disk yet.", "Wait; the copies are written one at a time.");
         if (disk.FreeBytes is { } free && free < FreeSpaceRatio * silo.DataBytes)
             findings.Warn("disk.room", $"{silo.Name} has {Amounts.Bytes(free)} of free disk space for {Amounts.Bytes(silo.DataBytes)} of data.",
-                "Use a disk of at least three times the silo's memory limit.");
+                "Use a disk of at least twice the silo's memory limit.");
     }
 
     private static string Names(SiloStatus[] silos) => string.Join(", ", silos.Take(8).Select(static silo => silo.Name)) + (silos.Length > 8 ? " ..." : "");
