@@ -1,0 +1,72 @@
+using Grid.Client;
+using Grid.Silo;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Grid.EntityFrameworkCore;
+
+/// <summary>Puts tables of Entity Framework Core behind keyspaces.</summary>
+public static class GridEntityFrameworkExtensions
+{
+    /// <summary>Makes an entity type's table the backing store of a keyspace. Every silo needs the same registration.</summary>
+    /// <remarks>
+    /// Unless the mode is <see cref="BackingStoreMode.ReadOnly"/>, the model also needs <see cref="AddGridFences"/>. The host fails to
+    /// start with an <see cref="InvalidOperationException"/> if the model is not supported. It starts even if the database is down.
+    /// </remarks>
+    /// <typeparam name="TContext">The context, which must be a service. Each load and each batch resolves it from a new scope.</typeparam>
+    /// <typeparam name="TKey">The type of the entity's primary key, and of the keyspace's keys.</typeparam>
+    /// <typeparam name="TEntity">The entity type, and the type of the keyspace's values.</typeparam>
+    /// <param name="services">The services of the silo's host, or of an in-process grid.</param>
+    /// <param name="keyspace">The keyspace's name.</param>
+    /// <param name="configure">Configures the options, or null for the defaults.</param>
+    /// <param name="preload">Selects the rows that <see cref="BackingStoreOptions.Preload"/> loads, or null for all rows.</param>
+    /// <exception cref="ArgumentException">The name or an option is invalid, or the keyspace has a store already.</exception>
+    public static IServiceCollection AddGridEntityStore<TContext, TKey, TEntity>(
+        this IServiceCollection services,
+        string keyspace,
+        Action<BackingStoreOptions>? configure = null,
+        Func<IQueryable<TEntity>, IQueryable<TEntity>>? preload = null)
+        where TContext : DbContext
+        where TKey : notnull
+        where TEntity : class
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        EntityTable<TKey, TEntity>? table = null;
+        BackingStoreOptions options = new();
+        services.AddGridBackingStore(keyspace, CreateStore, registered =>
+        {
+            configure?.Invoke(registered);
+            if (preload is not null && !registered.Preload)
+                throw new ArgumentException($"Keyspace '{keyspace}' has a preload query, so set Preload to true.", nameof(preload));
+            options = registered;
+        });
+        return services.AddSingleton<IHostedService>(root => new ModelCheck(root, scope => CreateStore(scope).Prepare()));
+
+        EntityStore<TKey, TEntity> CreateStore(IServiceProvider scope)
+        {
+            DbContext context = scope.GetService<TContext>() ?? throw new InvalidOperationException(
+                $"Keyspace '{keyspace}' needs {typeof(TContext).Name} as a service. Call AddDbContext<{typeof(TContext).Name}>().");
+            EntityTable<TKey, TEntity> known =
+                LazyInitializer.EnsureInitialized(ref table, () => new EntityTable<TKey, TEntity>(context, keyspace, options));
+            return new EntityStore<TKey, TEntity>(context, known, preload);
+        }
+    }
+
+    /// <summary>Adds the table with which the database refuses the batches of a replaced primary. Add a migration afterwards.</summary>
+    /// <remarks>One table serves all keyspaces. It has at most one row for each keyspace and shard.</remarks>
+    /// <param name="modelBuilder">The builder that <c>OnModelCreating</c> receives.</param>
+    /// <param name="table">The table's name.</param>
+    /// <param name="schema">The table's schema, or null for the model's default.</param>
+    public static ModelBuilder AddGridFences(this ModelBuilder modelBuilder, string table = "GridFences", string? schema = null)
+    {
+        ArgumentNullException.ThrowIfNull(modelBuilder);
+        ArgumentException.ThrowIfNullOrWhiteSpace(table);
+        return modelBuilder.Entity<GridFence>(fences =>
+        {
+            fences.ToTable(table, schema);
+            fences.HasKey(fence => new { fence.Keyspace, fence.Shard });
+            fences.Property(fence => fence.Keyspace).HasMaxLength(GridLimits.KeyspaceNameLengthMax);
+        });
+    }
+}

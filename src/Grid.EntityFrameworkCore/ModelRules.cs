@@ -1,0 +1,63 @@
+using Grid.Client;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata;
+
+namespace Grid.EntityFrameworkCore;
+
+/// <summary>Finds the models in which a key and a value would not correspond to exactly one row.</summary>
+internal static class ModelRules
+{
+    private const string OwnStore = "implement IBackingStore<TKey, TValue> yourself";
+
+    /// <summary>Returns the first problem and its remedy, or null if the entity type is supported.</summary>
+    public static string? FindProblem(DbContext context, Type keyType, Type valueType, BackingStoreMode mode)
+    {
+        string contextName = context.GetType().Name;
+        if (!context.Database.IsRelational())
+            return $"{contextName} does not use a relational database. For tests, use SQLite";
+        if (context.Model.FindEntityType(valueType) is not { } entity || entity.IsOwned())
+            return $"it is not an entity type of {contextName}. Add a DbSet<{valueType.Name}> property";
+        string? problem = FindInKey(entity, keyType) ?? FindInShape(entity);
+        if (problem is not null || mode == BackingStoreMode.ReadOnly)
+            return problem;
+        if (entity.GetTableName() is null)
+            return "it is not mapped to a table. Set Mode to ReadOnly";
+        if (entity.GetViewName() is not null || entity.GetSqlQuery() is not null || entity.GetFunctionName() is not null)
+            return "it is read from a view or a query, but written to a table. Map it to the table only, or set Mode to ReadOnly";
+        return context.Model.FindEntityType(typeof(GridFence)) is null
+            ? $"{contextName} has no fence table. Call modelBuilder.AddGridFences() in OnModelCreating, and add a migration"
+            : null;
+    }
+
+    private static string? FindInKey(IEntityType entity, Type keyType) => entity.FindPrimaryKey()?.Properties switch
+    {
+        null => "it has no primary key. Configure one with HasKey",
+        [var key] when key.IsShadowProperty() => $"its key {key.Name} is a shadow property. Add the property to the class",
+        [var key] when key.ClrType != keyType =>
+            $"its key {key.Name} has the type {key.ClrType.Name}, not {keyType.Name}. Register it with the key's type",
+        [_] when keyType.IsArray => $"its key is an array, which is not compared by value. Use another key, or {OwnStore}",
+        [_] => null,
+        _ => $"it has a composite key. Use a key of one property, or {OwnStore}",
+    };
+
+    private static string? FindInShape(IEntityType entity)
+    {
+        if (entity.BaseType is not null || entity.GetDirectlyDerivedTypes().Any())
+            return $"it is part of an inheritance hierarchy, in which a write could change a row's type. Map it alone, or {OwnStore}";
+        if (entity.GetDeclaredQueryFilters().Count > 0)
+            return $"it has a query filter, so existing rows could look missing. Use a context without the filter, or {OwnStore}";
+        if (entity.GetServiceProperties().Any())
+            return "it uses lazy loading or injected services, which cannot be serialized. Use a context without them";
+        return FindSeparateOwned(entity) is { } owned
+            ? $"its owned navigation {owned.Name} has its own table. Map it to the same table or with ToJson, or {OwnStore}"
+            : null;
+    }
+
+    private static INavigation? FindSeparateOwned(IEntityType owner) => owner.GetNavigations()
+        .Where(static navigation => navigation.ForeignKey.IsOwnership && !navigation.IsOnDependent)
+        .Select(navigation => SharesTable(owner, navigation.TargetEntityType) ? FindSeparateOwned(navigation.TargetEntityType) : navigation)
+        .FirstOrDefault(static navigation => navigation is not null);
+
+    private static bool SharesTable(IEntityType owner, IEntityType owned) =>
+        owned.GetTableName() == owner.GetTableName() && owned.GetSchema() == owner.GetSchema();
+}
