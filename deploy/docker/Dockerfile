@@ -22,6 +22,7 @@ COPY src/Grid.Silo/Grid.Silo.csproj src/Grid.Silo/packages.lock.json src/Grid.Si
 COPY src/Grid.OrleansProviders/Grid.OrleansProviders.csproj src/Grid.OrleansProviders/packages.lock.json src/Grid.OrleansProviders/
 COPY src/Grid.WorkQueues/Grid.WorkQueues.csproj src/Grid.WorkQueues/packages.lock.json src/Grid.WorkQueues/
 COPY src/Grid.DurableStreams/Grid.DurableStreams.csproj src/Grid.DurableStreams/packages.lock.json src/Grid.DurableStreams/
+COPY src/Grid.EntityFrameworkCore/Grid.EntityFrameworkCore.csproj src/Grid.EntityFrameworkCore/packages.lock.json src/Grid.EntityFrameworkCore/
 COPY src/Grid.Admin/Grid.Admin.csproj src/Grid.Admin/packages.lock.json src/Grid.Admin/
 COPY src/Grid.Histories/Grid.Histories.csproj src/Grid.Histories/packages.lock.json src/Grid.Histories/
 COPY src/Grid.CommandLine/Grid.CommandLine.csproj src/Grid.CommandLine/packages.lock.json src/Grid.CommandLine/

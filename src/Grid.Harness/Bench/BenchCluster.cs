@@ -13,14 +13,17 @@ internal sealed class BenchCluster(ServedSilos silos, HarnessClient client) : IA
     /// <param name="folder">The working directory.</param>
     /// <param name="cancellation">Cancels the start.</param>
     /// <param name="settings">The settings that differ from the defaults.</param>
-    public static async Task<BenchCluster> StartAsync(
-        int count, string folder, CancellationToken cancellation, params (string Key, object Value)[] settings)
+    public static Task<BenchCluster> StartAsync(
+        int count, string folder, CancellationToken cancellation, params (string Key, object Value)[] settings) =>
+        StartAsync(new ServedSilos(count, folder, settings), cancellation);
+
+    /// <summary>Starts the given silos, which the cluster then owns, and waits until every shard has all its copies.</summary>
+    public static async Task<BenchCluster> StartAsync(ServedSilos silos, CancellationToken cancellation)
     {
-        ServedSilos silos = new(count, folder, settings);
         HarnessClient? client = null;
         try
         {
-            for (int silo = 0; silo < count; silo++)
+            for (int silo = 0; silo < silos.Count; silo++)
             {
                 silos.Begin(silo);
                 await silos.UntilUpAsync(silo, cancellation);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Grid.Client;
+using Grid.Harness.Bench.BackingStores;
 using Grid.Harness.Bench.Local;
 using Grid.Harness.Bench.Memory;
 using Grid.Harness.Bench.Peers;
@@ -49,6 +50,7 @@ internal static class BenchCommand
         bench.Add(MemoryBenchCommand.Create());
         bench.Add(QueriesBenchCommand.Create());
         bench.Add(TransactionsBenchCommand.Create());
+        bench.Add(DatabaseBenchCommand.Create());
         seconds.Limit(0.1, 86_400);
         warmUp.Limit(0, 3600);
         bench.SetAction(async (parsed, cancellation) =>

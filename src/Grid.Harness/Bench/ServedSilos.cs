@@ -36,6 +36,12 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
     /// <summary>Whether the silos accept Redis clients.</summary>
     public bool HasRespPorts { get; init; }
 
+    /// <summary>Further arguments of <c>grid serve</c>.</summary>
+    public string[] Arguments { get; init; } = [];
+
+    /// <summary>The number of silos.</summary>
+    public int Count => count;
+
     /// <summary>The IDs of the running processes.</summary>
     public IReadOnlyList<int> Processes => [.. _silos.OfType<LoggedProcess>().Select(static silo => silo.Id)];
 
@@ -43,7 +49,8 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
         string.Join(',', Enumerable.Range(0, Keepers).Select(voter => new IPEndPoint(IPAddress.Loopback, _ports[PortsOfSilo * voter])));
 
     /// <summary>Starts the process of a stopped silo without waiting for it to be ready.</summary>
-    public void Begin(int silo) => _silos[silo] = LoggedProcess.Start([.. OwnProgram.Command(), "serve", .. Settings(silo)], TextWriter.Null, folder, ready: " is up: ");
+    public void Begin(int silo) =>
+        _silos[silo] = LoggedProcess.Start([.. OwnProgram.Command(), "serve", .. Arguments, .. Settings(silo)], TextWriter.Null, folder, ready: " is up: ");
 
     /// <summary>Waits until a started silo reports that it is up.</summary>
     /// <exception cref="CommandException">The silo exited. The message contains its output.</exception>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using Grid.Harness.Chaos.Delivery;
+using Grid.Harness.Databases;
 using Grid.Harness.Networks;
 using Grid.Harness.Processes;
 using Grid.Server;
@@ -47,17 +48,22 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <summary>Returns the directory in which the silos record the events and jobs that they receive.</summary>
     public static string DeliveriesOf(ChaosOptions options) => Path.Combine(DataOf(options), "deliveries");
 
+    /// <summary>The database behind the silos' backing stores, or null if they have none.</summary>
+    public HarnessDatabase? Database { get; private init; }
+
     /// <summary>The number of silos.</summary>
     public int Count => _silos.Length;
 
     /// <summary>Starts redis-server if it is the metadata store, and then the silos.</summary>
-    public static async Task<ChaosCluster> StartAsync(ChaosNetwork network, ChaosOptions options, CancellationToken cancellation)
+    public static async Task<ChaosCluster> StartAsync(
+        ChaosNetwork network, ChaosOptions options, CancellationToken cancellation, HarnessDatabase? database = null)
     {
         // Delete the data of an earlier run, which would appear as values that no client wrote.
         if (Directory.Exists(DataOf(options)))
             Directory.Delete(DataOf(options), recursive: true);
         Directory.CreateDirectory(DeliveriesOf(options));
-        ChaosCluster cluster = new(network, options, options.Provider == MetadataStore.Redis ? await StartStoreAsync(network, options, cancellation) : null);
+        RedisServer? store = options.Provider == MetadataStore.Redis ? await StartStoreAsync(network, options, cancellation) : null;
+        ChaosCluster cluster = new(network, options, store) { Database = database };
         try
         {
             // A new cluster needs a quorum to bootstrap. Start the other silos one at a time, because on few cores concurrent startups
@@ -177,6 +183,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     private string[] Settings(int silo) =>
     [
         .. Consumers(silo),
+        .. Database?.SiloArguments ?? [],
         "--set", $"Clustering:Provider={_options.Provider}",
         "--set", $"Clustering:ConnectionString={StoreConnection}",
         "--set", $"Clustering:Silos={string.Join(',', Enumerable.Range(0, Count).Select(static one => ChaosNetwork.AddressOf(one)))}",

@@ -26,7 +26,7 @@ internal static class ChaosCommand
         Option<string?> plan = new("--plan") { Description = "An alternative to --rounds: a JSON array of rounds. Each can override seed, seconds, count, faults, overlap, durability and mustLose.", HelpName = "FILE" };
         Option<int?> seed = new("--seed") { Description = "The random seed. Default: a new seed, which is printed." };
         Option<bool> overlap = new("--overlap") { Description = "Inject up to three faults at once, without waiting for the cluster to recover." };
-        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge and Rolling, and KillMost only with --durability Persisted.", AllowMultipleArgumentsPerToken = true };
+        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge and Rolling, KillMost only with --durability Persisted, and those of the database only with --database.", AllowMultipleArgumentsPerToken = true };
         Option<Durability> durability = new("--durability") { Description = "The durability of writes. Primary loses acknowledged writes, which the checker must detect with exit code 4.", DefaultValueFactory = _ => round.Durability };
         Option<int> silos = new("--silos") { Description = "The number of silos.", DefaultValueFactory = _ => defaults.Silos };
         Option<int> shards = new("--shards") { Description = "The number of shards.", DefaultValueFactory = _ => defaults.Shards };
@@ -39,6 +39,11 @@ internal static class ChaosCommand
             Description = "Calls per second that publish numbered events to durable streams or enqueue numbered jobs. 0 disables them.",
             DefaultValueFactory = _ => defaults.Messages,
         };
+        Option<int> database = new("--database")
+        {
+            Description = "Calls per second to keyspaces that have a private PostgreSQL server behind them, which faults also hit. 0 disables them.",
+            DefaultValueFactory = _ => defaults.DatabaseCalls,
+        };
         Option<int> faultsMax = new("--count") { Description = "End a round after this many faults. 0 means no limit.", DefaultValueFactory = _ => round.FaultsMax };
         Option<string[]> set = new("--set") { Description = "A setting for all silos.", HelpName = "SECTION:KEY=VALUE" };
         Option<string?> logs = new("--logs") { Description = "The directory for logs and evidence. Default: a temporary directory, which is kept if a check fails.", HelpName = "FOLDER" };
@@ -47,7 +52,7 @@ internal static class ChaosCommand
         Command chaos = new("chaos", "Start a test cluster, kill, freeze and partition its silos under load, and check the clients' results. Exits with 4 if a check fails.")
         {
             seconds, rounds, plan, seed, overlap, faults, durability, provider, silos, shards, keys, rate, flood, messages, faultsMax,
-            set, logs, json, within, MeasureCommand.Create(),
+            database, set, logs, json, within, MeasureCommand.Create(),
         };
         silos.Limit(3, 9);
         shards.Limit(1, GridOptions.ShardCountMax);
@@ -55,6 +60,7 @@ internal static class ChaosCommand
         rate.Limit(1, 1_000_000);
         flood.Limit(0, 10_000_000);
         messages.Limit(0, 10_000);
+        database.Limit(0, 100_000);
         chaos.SetAction(async (parsed, cancellation) =>
         {
             string? folder = parsed.GetValue(logs);
@@ -65,6 +71,7 @@ internal static class ChaosCommand
                 FaultsMax = parsed.GetValue(faultsMax),
                 Overlap = parsed.GetValue(overlap),
                 Durability = parsed.GetValue(durability),
+                HasDatabase = parsed.GetValue(database) > 0,
             };
             if (parsed.GetValue(faults) is { Length: > 0 } chosen)
                 first = first with { Faults = chosen };
@@ -79,6 +86,7 @@ internal static class ChaosCommand
                 Rate = parsed.GetValue(rate),
                 Flood = parsed.GetValue(flood),
                 Messages = parsed.GetValue(messages),
+                DatabaseCalls = parsed.GetValue(database),
                 Settings = parsed.GetValue(set) ?? [],
                 Folder = "",
             };

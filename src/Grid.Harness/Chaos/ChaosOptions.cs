@@ -40,6 +40,9 @@ internal sealed record ChaosOptions
     /// <summary>The durability of events and jobs. It applies to all rounds, because the silos host their consumers.</summary>
     public Durability MessageDurability => PersistsRespWrites ? Durability.Persisted : Durability.Replicated;
 
+    /// <summary>The calls per second to keyspaces that have PostgreSQL behind them. 0 disables them and the database.</summary>
+    public int DatabaseCalls { get; init; }
+
     /// <summary>The number of contended keys.</summary>
     public int Keys { get; init; } = 150;
 

@@ -1,3 +1,4 @@
+using Grid.Harness.Chaos.BackingStores;
 using Grid.Harness.Chaos.Delivery;
 using Grid.Histories;
 
@@ -78,6 +79,9 @@ internal sealed record ChaosReport
     /// <summary>The numbered jobs, which went through work queues.</summary>
     public DeliveryReport Jobs { get; init; } = DeliveryReport.Empty;
 
+    /// <summary>The results of the keyspaces that have a database behind them.</summary>
+    public IReadOnlyList<RowReport> Rows { get; init; } = [];
+
     /// <summary>The number of shards whose copies differ at the end.</summary>
     public int Differing { get; init; }
 
@@ -98,6 +102,7 @@ internal sealed record ChaosReport
     /// </summary>
     public bool IsGood => Violated > 0 == MustLose && GaveUp == 0 && Differing == 0 && Problem is null && TransactionAnomalies.Count == 0
         && Events.Violations.Count + Jobs.Violations.Count == 0
+        && (MustLose || Rows.All(static keyspace => keyspace.Violations.Count == 0))
         && (MustLose || FloodWrong.Count + AtomicViolations.Count + OrderViolations.Count + ConsumerViolations.Count == 0);
 
     /// <summary>Counts the calls with each outcome.</summary>

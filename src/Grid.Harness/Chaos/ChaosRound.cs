@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
+using Grid.Harness.Chaos.BackingStores;
 using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Faults;
 using Grid.Harness.Chaos.Load;
@@ -56,13 +57,15 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await using ListLoad lists = new(clients, ListPrefix, options, plan, clock);
         await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
         await using DeliveryLoad messages = new(clients, number, options, plan);
+        await using RowLoad rows = new(clients, cluster.Database, number, options, plan);
         await using WriteFlood? flood = options.Flood > 0 ? new WriteFlood(clients, FloodKeyspace, options.Flood, plan.Durability) : null;
         await Task.Delay(QuietPeriod, cancellation);
         problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, lists, clock, cancellation);
         Task<string?> consumersLeft = consumers.StopAsync();
         await Task.Delay(QuietPeriod, cancellation);
         string?[] hung = await Task.WhenAll(
-            load.StopAsync(), atomic.StopAsync(), order.StopAsync(), lists.StopAsync(), consumersLeft, messages.StopAsync());
+            load.StopAsync(), atomic.StopAsync(), order.StopAsync(), lists.StopAsync(), consumersLeft, messages.StopAsync(),
+            rows.StopAsync());
         problem ??= hung.OfType<string>().FirstOrDefault();
         if (flood is not null && await flood.StopAsync() is { } left)
             problem ??= left;
@@ -85,13 +88,15 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             problem ??= $"the queues of {unknown} consumers cannot be read although every shard has a primary";
         string? undecided = await messages.FinishAsync(cancellation);
         problem ??= undecided;
+        string? unflushed = await rows.FinishAsync(cancellation);
+        problem ??= unflushed;
         if (flood is not null)
             await flood.ReadAllAsync(clients[0], FloodKeyspace, cancellation);
         if (unavailable == 0)
             problem ??= await observer.UntilNoneInDoubtAsync(DigestTime, cancellation);
         int differing = unavailable == 0 ? await CountDifferingAsync(cancellation) : 0;
         progress($"round {number}: checking {load.Count:N0} calls");
-        return Check(load, atomic, order, lists, consumers, messages, clock, flood, problem, unavailable, differing);
+        return Check(load, atomic, order, lists, consumers, messages, rows, clock, flood, problem, unavailable, differing);
     }
 
     /// <summary>
@@ -189,7 +194,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     }
 
     private ChaosReport Check(
-        MixedLoad load, AtomicLoad atomic, OrderLoad order, ListLoad lists, ConsumerLoad consumers, DeliveryLoad messages,
+        MixedLoad load, AtomicLoad atomic, OrderLoad order, ListLoad lists, ConsumerLoad consumers, DeliveryLoad messages, RowLoad rows,
         HistoryClock clock, WriteFlood? flood, string? problem, int unavailable, int differing)
     {
         History history = load.History();
@@ -221,12 +226,13 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             ConsumerViolations = consumers.Violations,
             Events = messages.Events,
             Jobs = messages.Jobs,
+            Rows = rows.Reports,
             Differing = differing,
             Unavailable = unavailable,
             Unexpected =
             [
                 .. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. lists.Unexpected, .. consumers.Unexpected,
-                .. messages.Unexpected,
+                .. messages.Unexpected, .. rows.Unexpected,
             ],
             Problem = problem,
         };

@@ -1,5 +1,6 @@
 using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Load;
+using Grid.Harness.Databases;
 using Grid.Harness.Networks;
 
 namespace Grid.Harness.Chaos;
@@ -12,7 +13,8 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
     {
         List<ChaosReport> reports = [];
         await using StreamWriter log = new(Path.Combine(options.Folder, "clients.log"), append: true);
-        await using ChaosCluster cluster = await ChaosCluster.StartAsync(network, options, cancellation);
+        await using HarnessDatabase? database = options.DatabaseCalls > 0 ? await HarnessDatabase.StartAsync(network, cancellation) : null;
+        await using ChaosCluster cluster = await ChaosCluster.StartAsync(network, options, cancellation, database);
         Action<IClientBuilder>? addStreams = options.Messages > 0 ? client => ChaosEvents.AddTo(client, options.MessageDurability) : null;
         List<HarnessClient> clients = [];
         try

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Grid.Harness.Chaos.BackingStores;
 using Grid.Harness.Chaos.Delivery;
 
 namespace Grid.Harness.Chaos;
@@ -30,6 +31,8 @@ internal static class ChaosText
                 Console.WriteLine($"  VIOLATED: {violation}");
             Show("events", report.Events);
             Show("jobs", report.Jobs);
+            foreach (RowReport rows in report.Rows)
+                Show(rows);
             if (report.MustLose)
                 Console.WriteLine(report.Violated > 0 ? "  the checker detected the expected write loss" : "  NOT FOUND: this round must lose writes, but the checker detected no loss");
             if (report.FloodWrites > 0)
@@ -45,6 +48,15 @@ internal static class ChaosText
         }
 
         Console.WriteLine(reports.All(static report => report.IsGood) ? "all checks passed" : "checks FAILED");
+    }
+
+    private static void Show(RowReport report)
+    {
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+            $"  {report.Keyspace}: {report.Acknowledged:N0} writes, {report.Reads:N0} reads and {report.RowsCompared:N0} flushed rows " +
+            $"checked: {report.Violations.Count} violations; {report.Failed:N0} more writes were refused or have an unknown outcome"));
+        foreach (string violation in report.Violations)
+            Console.WriteLine($"  VIOLATED: {violation}");
     }
 
     private static void Show(string items, DeliveryReport report)

@@ -29,6 +29,9 @@ internal sealed record RoundPlan
         init;
     }
 
+    /// <summary>Whether the run has a database, which the faults then include.</summary>
+    public bool HasDatabase { get; init; }
+
     /// <summary>Whether faults overlap.</summary>
     public bool Overlap { get; init; }
 
@@ -55,14 +58,18 @@ internal sealed record RoundPlan
         { Overlap: true } when Faults.Contains(FaultKind.KillMost) => throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.KillMost} cannot overlap with other faults."),
         { Overlap: true } when Faults.Contains(FaultKind.Rolling) =>
             throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.Rolling} cannot overlap with other faults."),
+        { HasDatabase: false } when Faults.Any(NeedsDatabase) =>
+            throw new CommandException(ExitCode.Usage, $"{place}: {Faults.First(NeedsDatabase)} needs --database."),
         { Faults.Count: 0 } => throw new CommandException(ExitCode.Usage, $"{place}: faults is empty; specify any of {string.Join(", ", Enum.GetNames<FaultKind>())}, or omit it to use the default ones."),
         _ => this,
     };
+
+    private static bool NeedsDatabase(FaultKind kind) => kind is FaultKind.DatabaseRestart or FaultKind.DatabaseFreeze;
 
     private bool IsDefault(FaultKind kind) => kind switch
     {
         FaultKind.KillMost => Durability == Durability.Persisted && !Overlap,
         FaultKind.Bridge or FaultKind.Rolling => false,
-        _ => true,
+        _ => HasDatabase || !NeedsDatabase(kind),
     };
 }

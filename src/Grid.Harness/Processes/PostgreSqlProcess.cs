@@ -1,29 +1,32 @@
 using System.Globalization;
+using System.Net;
 using Grid.Harness.Networks;
 using Grid.Server;
 
 namespace Grid.Harness.Processes;
 
-/// <summary>A private PostgreSQL server on loopback. PostgreSQL refuses to run as root, so under root it runs as its package's user.</summary>
-internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string password) : IAsyncDisposable
+/// <summary>A private PostgreSQL server. PostgreSQL refuses to run as root, so under root it runs as its package's user.</summary>
+internal sealed class PostgreSqlProcess(Func<LoggedProcess> start, IPEndPoint endpoint, string password) : IAsyncDisposable
 {
     private const string PackageUser = "postgres";
     private const string DebianFolder = "/usr/lib/postgresql";
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
     private readonly List<PostgreSqlProcess> _standbys = [];
+    private LoggedProcess _process = start();
 
     /// <summary>The directory of PostgreSQL's programs, or null if it is not installed.</summary>
     public static string? Programs => Path.GetDirectoryName(InstalledProgram.Find("initdb") ?? (Directory.Exists(DebianFolder)
         ? Directory.GetDirectories(DebianFolder).Select(static version => Path.Combine(version, "bin", "initdb")).Where(File.Exists).Max()
         : null));
 
-    public string ConnectionString => $"Host=127.0.0.1;Port={port};Username=grid;Password={password};Database=postgres";
+    public string ConnectionString => $"Host={endpoint.Address};Port={endpoint.Port};Username=grid;Password={password};Database=postgres";
 
     /// <summary>Creates a database in a new directory and starts its server, and any streaming standbys with the same settings.</summary>
+    /// <remarks>The server listens on loopback, or at the store's address in a chaos network.</remarks>
     /// <exception cref="CommandException">The server did not start. The message contains its output.</exception>
     public static async Task<PostgreSqlProcess> StartAsync(
-        string folder, IReadOnlyList<string> settings, CancellationToken cancellation, int standbys = 0)
+        string folder, IReadOnlyList<string> settings, CancellationToken cancellation, int standbys = 0, ChaosNetwork? network = null)
     {
         // The user is a superuser, so other users of the machine must not be able to connect.
         (string data, string passwordFile, string password) = (Path.Combine(folder, "data"), Path.Combine(folder, "password"), $"{Guid.NewGuid():N}");
@@ -52,16 +55,20 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
             await File.AppendAllTextAsync(Path.Combine(standby, "postgresql.auto.conf"), primary, cancellation);
         }
 
-        LoggedProcess process = StartServer(data, ports[0], settings, "ready to accept connections");
-        PostgreSqlProcess server = new(process, ports[0], password);
+        if (network is not null)
+            await File.AppendAllTextAsync(Path.Combine(data, "pg_hba.conf"), "host all all samenet scram-sha-256\n", cancellation);
+        IPEndPoint address = new(network is null ? IPAddress.Loopback : ChaosNetwork.StoreAddress, ports[0]);
+        PostgreSqlProcess server = new(
+            () => StartServer(data, address, settings, "ready to accept connections", network?.WithinStore), address, password);
         try
         {
-            await UntilReadyAsync(process, cancellation);
+            await UntilReadyAsync(server._process, cancellation);
             foreach ((string standby, int standbyPort) in standbyFolders.Zip(ports.Skip(1)))
             {
-                LoggedProcess follower = StartServer(standby, standbyPort, settings, "started streaming WAL");
-                server._standbys.Add(new PostgreSqlProcess(follower, standbyPort, password));
-                await UntilReadyAsync(follower, cancellation);
+                IPEndPoint own = new(IPAddress.Loopback, standbyPort);
+                PostgreSqlProcess follower = new(() => StartServer(standby, own, settings, "started streaming WAL"), own, password);
+                server._standbys.Add(follower);
+                await UntilReadyAsync(follower._process, cancellation);
             }
 
             return server;
@@ -77,26 +84,66 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
     public TimeSpan? ReadCpuTime()
     {
         const int MillisecondsPerTick = 10;
-        string id = process.Id.ToString(CultureInfo.InvariantCulture), children = $"/proc/{id}/task/{id}/children";
-        return File.Exists(children)
-            ? TimeSpan.FromMilliseconds(MillisecondsPerTick * (id + " " + File.ReadAllText(children)).Trim().Split(' ').Sum(TicksOf))
+        return File.Exists(ChildrenFile)
+            ? TimeSpan.FromMilliseconds(MillisecondsPerTick * ReadChildren().Prepend(_process.Id).Sum(TicksOf))
                 + new TimeSpan(_standbys.Sum(static standby => standby.ReadCpuTime()?.Ticks ?? 0))
             : null;
+    }
+
+    /// <summary>Ends the server without a checkpoint, so that its next start runs crash recovery. It must not be frozen.</summary>
+    public async Task CrashAsync()
+    {
+        // SIGQUIT requests an immediate shutdown. Unlike SIGKILL, it also ends the child processes and frees the shared memory.
+        if (!_process.HasExited && !OperatingSystem.IsWindows() && ProcessSignal.TrySend(_process.Id, ProcessSignal.Quit))
+            await _process.EndsWithinAsync(Limit);
+    }
+
+    /// <summary>Starts the server again after <see cref="CrashAsync"/>.</summary>
+    /// <exception cref="CommandException">The server did not start. The message contains its output.</exception>
+    public async Task RestartAsync(CancellationToken cancellation)
+    {
+        await _process.DisposeAsync();
+        _process = start();
+        await UntilReadyAsync(_process, cancellation);
+    }
+
+    /// <summary>Suspends the server and its connections for a time, on Linux. Afterwards, they run the statements that have arrived.</summary>
+    public async Task FreezeAsync(TimeSpan duration, CancellationToken cancellation)
+    {
+        _process.Freeze();
+        SignalChildren(ProcessSignal.Stop);
+        try
+        {
+            await Task.Delay(duration, cancellation);
+        }
+        finally
+        {
+            SignalChildren(ProcessSignal.Continue);
+            _process.Thaw();
+        }
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (PostgreSqlProcess standby in _standbys)
             await standby.DisposeAsync();
+        await CrashAsync();
+        await _process.DisposeAsync();
+    }
 
-        // SIGQUIT requests an immediate shutdown. Unlike SIGKILL, it also ends the child processes and frees the shared memory.
-        if (!process.HasExited && !OperatingSystem.IsWindows() && ProcessSignal.TrySend(process.Id, ProcessSignal.Quit))
-            await process.EndsWithinAsync(Limit);
-        await process.DisposeAsync();
+    private string ChildrenFile => string.Create(CultureInfo.InvariantCulture, $"/proc/{_process.Id}/task/{_process.Id}/children");
+
+    private IEnumerable<int> ReadChildren() => File.ReadAllText(ChildrenFile).Split(' ', StringSplitOptions.RemoveEmptyEntries)
+        .Select(static child => int.Parse(child, CultureInfo.InvariantCulture));
+
+    private void SignalChildren(int signal)
+    {
+        foreach (int child in ReadChildren())
+            ProcessSignal.TrySend(child, signal);
     }
 
     /// <summary>Adds utime, stime, cutime and cstime. See https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html.</summary>
-    private static long TicksOf(string id)
+    private static long TicksOf(int id)
     {
         try
         {
@@ -110,10 +157,11 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
         }
     }
 
-    private static LoggedProcess StartServer(string data, int port, IEnumerable<string> settings, string ready)
+    private static LoggedProcess StartServer(string data, IPEndPoint at, IEnumerable<string> settings, string ready, string[]? within = null)
     {
-        string[] arguments = ["-D", data, "-h", "127.0.0.1", "-p", port.ToString(CultureInfo.InvariantCulture), "-k", ""];
-        return Start("postgres", [.. arguments, .. settings.Select(static setting => $"--{setting}")], Path.GetDirectoryName(data)!, ready);
+        string[] arguments = ["-D", data, "-h", $"{at.Address}", "-p", at.Port.ToString(CultureInfo.InvariantCulture), "-k", ""];
+        string folder = Path.GetDirectoryName(data)!;
+        return Start("postgres", [.. arguments, .. settings.Select(static setting => $"--{setting}")], folder, ready, within);
     }
 
     private static async Task UntilReadyAsync(LoggedProcess server, CancellationToken cancellation)
@@ -123,10 +171,11 @@ internal sealed class PostgreSqlProcess(LoggedProcess process, int port, string 
             throw Failure(server);
     }
 
-    private static LoggedProcess Start(string program, string[] arguments, string folder, string? ready = null)
+    private static LoggedProcess Start(string program, string[] arguments, string folder, string? ready = null, string[]? within = null)
     {
         string[] user = Environment.IsPrivilegedProcess ? ["setpriv", "--reuid", PackageUser, "--regid", PackageUser, "--clear-groups"] : [];
-        return LoggedProcess.Start([.. user, Path.Combine(Programs!, program), .. arguments], TextWriter.Null, folder, ready);
+        string[] command = [.. within ?? [], .. user, Path.Combine(Programs!, program), .. arguments];
+        return LoggedProcess.Start(command, TextWriter.Null, folder, ready);
     }
 
     private static CommandException Failure(LoggedProcess process) => new(

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Grid.Harness.Chaos.Delivery;
+using Grid.Harness.Databases;
 using Grid.Server.Configuration;
 
 namespace Grid.Server.Serving;
@@ -34,9 +35,10 @@ internal static class ServeCommand
             HelpName = "HOST:PORT,...",
         };
         Option<string?> consumers = new(ConsumerSettings.OptionName) { Hidden = true };
+        Option<string?> database = new(HarnessDatabase.OptionName) { Hidden = true };
         Command serve = new("serve", "Run a silo until SIGTERM or Ctrl-C.")
         {
-            siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first, consumers,
+            siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first, consumers, database,
         };
         options.AddTo(serve);
         serve.SetAction((parsed, _) => RunAsync(ServerSettings.Read(options.Load(
@@ -48,13 +50,15 @@ internal static class ServeCommand
             ("Grid:RespSingleShard", parsed.GetValue(singleShard) ? "true" : null),
             ("Silo:Name", parsed.GetValue(name)),
             ("Clustering:Silos", parsed.GetValue(join)),
-            ("Clustering:FirstSilo", parsed.GetValue(first))), startsSilo: true), parsed.GetValue(consumers)));
+            ("Clustering:FirstSilo", parsed.GetValue(first))), startsSilo: true), parsed.GetValue(consumers), parsed.GetValue(database)));
         return serve;
     }
 
-    private static async Task<int> RunAsync(ServerSettings settings, string? chaosConsumers)
+    private static async Task<int> RunAsync(ServerSettings settings, string? chaosConsumers, string? harnessDatabase)
     {
         Action<ISiloBuilder>? extend = chaosConsumers is null ? null : ConsumerSettings.Parse(chaosConsumers).AddTo;
+        if (harnessDatabase is not null)
+            extend += silo => HarnessDatabase.AddStores(silo.Services, harnessDatabase);
         await new DefaultClustering(settings).ResolveAsync();
         return await SiloProcess.RunAsync(settings, extend);
     }

@@ -6,7 +6,7 @@ namespace Grid.Harness.Chaos.Faults;
 /// <param name="Kind">The kind of fault.</param>
 /// <param name="Silos">The affected silos. In a one-way partition, the first is the sender whose packets are dropped.</param>
 /// <param name="Time">The duration.</param>
-/// <param name="WithStore">Whether a partition also cuts off the Redis metadata store.</param>
+/// <param name="WithStore">Whether a partition also cuts off the Redis metadata store and the database.</param>
 internal sealed record Fault(FaultKind Kind, IReadOnlyList<int> Silos, TimeSpan Time, bool WithStore)
 {
     /// <summary>Whether the fault terminates the silos' processes, which are restarted afterwards.</summary>
@@ -14,5 +14,5 @@ internal sealed record Fault(FaultKind Kind, IReadOnlyList<int> Silos, TimeSpan 
 
     /// <inheritdoc/>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"{Kind} {string.Join(",", Silos)}{(WithStore ? " and the store" : "")} for {Time.TotalSeconds:0.0} s");
+        $"{Kind}{(Silos.Count > 0 ? " " : "")}{string.Join(",", Silos)}{(WithStore ? " and the store" : "")} for {Time.TotalSeconds:0.0} s");
 }

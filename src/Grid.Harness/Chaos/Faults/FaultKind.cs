@@ -42,4 +42,10 @@ internal enum FaultKind
 
     /// <summary>Stops and restarts every silo in turn, each when the cluster is healthy again.</summary>
     Rolling,
+
+    /// <summary>Crashes the database behind the backing stores, and restarts it after a delay.</summary>
+    DatabaseRestart,
+
+    /// <summary>Freezes that database, often for longer than a call's timeout, so that abandoned statements run late.</summary>
+    DatabaseFreeze,
 }

@@ -26,6 +26,8 @@ internal sealed class FaultPlan(int seed, int silos, IReadOnlyList<FaultKind> ki
             FaultKind.Split => new Fault(kind, order[..(silos / 2)], Seconds(0.5, 6, rng), withStore),
             FaultKind.Bridge => new Fault(kind, order[..2], Seconds(4, 10, rng), false),
             FaultKind.Rolling => new Fault(kind, order, TimeSpan.Zero, false),
+            FaultKind.DatabaseRestart => new Fault(kind, [], Seconds(0, 2, rng), false),
+            FaultKind.DatabaseFreeze => new Fault(kind, [], Seconds(1, 5, rng), false),
             _ => new Fault(kind, order[..(withStore ? 2 : 1)], Seconds(0.5, 5, rng), false),
         };
     }

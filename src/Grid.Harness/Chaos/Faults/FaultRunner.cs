@@ -32,6 +32,9 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
             case FaultKind.Stop:
                 await StopAsync(fault.Silos[0]);
                 break;
+            case FaultKind.DatabaseRestart or FaultKind.DatabaseFreeze:
+                await cluster.Database!.InterruptAsync(crashes: fault.Kind == FaultKind.DatabaseRestart, fault.Time, cancellation);
+                return;
             case FaultKind.Freeze or FaultKind.LongFreeze or FaultKind.FreezeMost:
                 foreach (int silo in fault.Silos)
                     cluster.Silo(silo)?.Freeze();
