@@ -157,6 +157,7 @@ internal sealed partial class AdminApi(
             Shards = Overview.ViewsOf(status),
             Keyspaces = (await keyspaces).Keyspaces,
             Limited = status.Limited ?? [],
+            BackingStores = status.BackingStores ?? [],
             Warnings = status.Warnings,
             Rebalance = status.Rebalance,
             Records = RecordsLine.Of(status),

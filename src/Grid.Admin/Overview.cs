@@ -1,4 +1,5 @@
 using Grid.Admin.Queues;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
@@ -41,6 +42,9 @@ internal sealed record Overview
 
     /// <summary>The keyspaces that have settings.</summary>
     public required IReadOnlyList<LimitedKeyspace> Limited { get; init; }
+
+    /// <summary>The keyspaces that have a backing store.</summary>
+    public IReadOnlyList<BackingStoreStatus> BackingStores { get; init; } = [];
 
     public required IReadOnlyList<string> Warnings { get; init; }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Server.Commands.BackingStores;
 using Grid.Server.Commands.Backups;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Commands.Digests;
@@ -105,6 +106,7 @@ internal static class GridCommand
         FollowCommand.Create(),
         TransactionsCommand.Create(),
         QueueCommand.Create(),
+        StoreCommand.Create(),
         DigestCommand.Create(),
         DoctorCommand.Create(),
         DropCommand.Create(),

@@ -222,6 +222,56 @@ groups:
           description: "Jobs or events have failed permanently, and stay until they are replayed or discarded. Run 'grid queue dead-letters'."
           runbook_url: deploy/README.md#gridqueuedeadletters
 
+      - alert: GridStoreFailing
+        expr: sum by (job, grid_keyspace) (rate(grid_store_calls_total{grid_store_outcome=~"failed|timeout"}[2m])) > 0.1 * sum by (job, grid_keyspace) (rate(grid_store_calls_total[2m]))
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The database behind keyspace {{ $labels.grid_keyspace }} is failing"
+          description: "For 5 minutes, more than 10% of its calls have failed or timed out. Misses and writes through fail, and writes behind accumulate. Run 'grid store list'."
+          runbook_url: deploy/README.md#gridstorefailing
+
+      - alert: GridStoreBehind
+        expr: max by (job, grid_keyspace) (grid_store_unsaved_age_seconds) > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Writes to keyspace {{ $labels.grid_keyspace }} are not reaching the database"
+          description: "The oldest unsaved write is more than 5 minutes old. Run 'grid store list'."
+          runbook_url: deploy/README.md#gridstorebehind
+
+      - alert: GridStoreFull
+        expr: sum by (job, grid_keyspace) (grid_store_full_shards) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Keyspace {{ $labels.grid_keyspace }} has too many unsaved entries"
+          description: "Shards have reached MaxUnsavedEntriesPerShard, and delay or reject writes."
+          runbook_url: deploy/README.md#gridstorefull
+
+      - alert: GridStoreEntriesSetAside
+        expr: sum by (job, grid_keyspace) (grid_store_set_aside) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The database rejects entries of keyspace {{ $labels.grid_keyspace }}"
+          description: "The entries stay in memory and are retried each minute. Run 'grid store set-aside'."
+          runbook_url: deploy/README.md#gridstoreentriessetaside
+
+      - alert: GridStoreMisconfigured
+        expr: max by (job, grid_keyspace) (grid_store_misconfigured) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A silo cannot use the backing store of keyspace {{ $labels.grid_keyspace }}"
+          description: "Its shards refuse misses and writes. Run 'grid doctor'."
+          runbook_url: deploy/README.md#gridstoremisconfigured
+
       - alert: GridOperationsFailing
         expr: job:grid_operations_failed:ratio_rate5m > 0.01
         for: 5m

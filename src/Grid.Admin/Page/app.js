@@ -61,6 +61,8 @@ function health(overview) {
   if (overview.lost.length) return ["bad", `${plural(overview.lost.length, "silo")} lost`];
   const thin = overview.shards.filter(one => one.inSync <= overview.replicas).length;
   if (thin) return ["warn", `${plural(thin, "shard")} with too few copies`];
+  const failing = overview.backingStores.filter(one => one.isFailing || one.problem).length;
+  if (failing) return ["warn", `${plural(failing, "backing store")} failing`];
   return ["good", "All shards served, all copies in sync"];
 }
 

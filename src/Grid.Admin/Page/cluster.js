@@ -1,4 +1,4 @@
-// The cluster view: summary tiles, charts, the shard map, syncs, links, transactions, queues, keyspaces and events.
+// The cluster view: summary tiles, charts, the shard map, syncs, links, transactions, backing stores, queues, keyspaces and events.
 import { askDrain } from "./actions.js";
 import { chart, highest, sum } from "./charts.js";
 import { state } from "./data.js";
@@ -7,6 +7,7 @@ import { events } from "./events.js";
 import { address, bytes, clock, count, micros, seconds, short } from "./text.js";
 import { links } from "./links.js";
 import { queues } from "./queues.js";
+import { stores } from "./stores.js";
 import { transactions } from "./transactions.js";
 
 const roleWords = { primary: "primary", online: "replica, in sync", loading: "replica, loading", waiting: "replica, waiting for a snapshot", behind: "replica, not in sync" };
@@ -22,6 +23,7 @@ export function cluster(overview, redraw) {
     syncs(overview),
     links(overview, redraw),
     transactions(overview, redraw),
+    stores(overview, null),
     queues(null, redraw),
     h("div", { key: "columns", class: "columns" }, keyspaces(overview), events({ id: "events", title: "Recent events", list: state.events, silos: overview.silos, redraw })),
   ];

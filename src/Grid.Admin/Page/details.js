@@ -6,7 +6,8 @@ import { state } from "./data.js";
 import { h } from "./dom.js";
 import { events } from "./events.js";
 import { queues } from "./queues.js";
-import { address, bytes, count, seconds, short } from "./text.js";
+import { stores } from "./stores.js";
+import { address, bytes, count, seconds, short, span } from "./text.js";
 
 export function shard(number, redraw) {
   const overview = state.overview, one = state.shard, view = overview.shards[number];
@@ -58,7 +59,7 @@ export function keyspace(name, browser, redraw) {
   const overview = state.overview;
   if (!state.keyspace) return h("p", { class: "note", role: "status" }, "Loading …");
   const one = state.keyspace.keyspaces[0];
-  if (!one || one.name !== name) return [h("p", { class: "note" }, `Keyspace '${name}' does not exist or is empty.`), browser];
+  if (!one || one.name !== name) return [h("p", { class: "note" }, `Keyspace '${name}' does not exist or is empty.`), stores(overview, name), browser];
   const known = state.keyspaceRates.get(name) ?? { rates: [0, 0], points: [] };
   const most = Math.max(1, ...one.shares.map(share => share.entries));
   const nameOf = silo => overview.silos.find(known => known.address === silo)?.name ?? address(silo);
@@ -72,6 +73,7 @@ export function keyspace(name, browser, redraw) {
       tile("Expired", count(one.expired), "since the silos started"),
       limited ? tile("Limits", limits(limited), `${limited.eviction === "None" ? "no eviction" : `evicts ${limited.eviction}`}, set by ${limited.settingsVersion ? "the cluster" : "configuration"}`) : null,
       limited?.timeToLive || limited?.idleTime ? tile("Expiry", times(limited), limited.timeToLive ? "for entries written without a time to live" : "") : null),
+    stores(overview, name),
     queues(name, redraw),
     browser,
     h("section", { key: "curves", class: "charts", "aria-label": "Since this page was opened" },
@@ -86,12 +88,6 @@ export function keyspace(name, browser, redraw) {
 const limits = one => [one.entriesMax ? `${count(one.entriesMax)} entries` : "", one.bytesMax ? bytes(one.bytesMax) : ""].filter(Boolean).join(", ") || "no limit";
 
 const times = one => [one.timeToLive ? `after ${seconds(span(one.timeToLive))}` : "", one.idleTime ? `idle for ${seconds(span(one.idleTime))}` : ""].filter(Boolean).join(", ");
-
-/** Converts a .NET TimeSpan string, [days.]hours:minutes:seconds, to seconds. */
-function span(text) {
-  const [, days, hours, minutes, rest] = /^(?:(\d+)\.)?(\d+):(\d+):(.+)$/.exec(text);
-  return 86400 * Number(days ?? 0) + 3600 * Number(hours) + 60 * Number(minutes) + Number(rest);
-}
 
 const tile = (name, value, note) => h("div", { key: name, class: "tile" }, h("dt", null, name), h("dd", null, h("b", null, value), note ? h("span", { class: "note" }, note) : null));
 

@@ -70,5 +70,5 @@ function deadLetters(keyspace, redraw) {
     letters?.items?.length ? table("dead-letters", ["ID", "Failed", "Job or stream", "Error", "Payload", "Actions"], letters.items.map(row)) : null];
 }
 
-const table = (id, headings, rows) => h("div", { key: id, id, class: "scroll" }, h("table", null,
+export const table = (id, headings, rows) => h("div", { key: id, id, class: "scroll" }, h("table", null,
   h("thead", null, h("tr", null, headings.map(heading => h("th", { key: heading, scope: "col" }, heading)))), h("tbody", null, rows)));

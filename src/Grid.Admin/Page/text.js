@@ -34,3 +34,9 @@ export const clock = time => new Date(time).toLocaleTimeString([], { hour12: fal
 export const address = silo => silo.split("@")[0].replace(/^([^[]*:.*):(\d+)$/, "[$1]:$2");
 
 export const plural = (number, what) => `${count(number)} ${what}${number === 1 ? "" : what.endsWith("y") && !what.endsWith("ey") ? "" : "s"}`;
+
+/** Converts a .NET TimeSpan string, [days.]hours:minutes:seconds, to seconds. */
+export function span(text) {
+  const [, days, hours, minutes, rest] = /^(?:(\d+)\.)?(\d+):(\d+):(.+)$/.exec(text);
+  return 86400 * Number(days ?? 0) + 3600 * Number(hours) + 60 * Number(minutes) + Number(rest);
+}

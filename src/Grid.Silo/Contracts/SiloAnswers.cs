@@ -1,3 +1,4 @@
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
@@ -98,6 +99,9 @@ internal sealed record SiloCopies
 
     /// <summary>The usage of limited keyspaces in the silo's primaries. Null from versions without limits.</summary>
     [Id(8)] public IReadOnlyList<LimitedKeyspace>? Limited { get; init; }
+
+    /// <summary>The state of the backing stores on the silo's primaries, or null if there are none.</summary>
+    [Id(9)] public IReadOnlyList<BackingStoreStatus>? BackingStores { get; init; }
 }
 
 /// <summary>A primary's view of its shard, for the cluster status.</summary>

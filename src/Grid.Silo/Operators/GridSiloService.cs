@@ -28,6 +28,7 @@ using Grid.Silo.Requests;
 using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Shards;
+using Grid.Silo.Stores;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
@@ -69,6 +70,7 @@ internal sealed class GridSiloService(
     ClusterUsers users,
     SiloFormat format,
     UsageExchange exchange,
+    StoreReports stores,
     ClusterKeyspaces keyspaces) : GrainService(id, silo, loggers), IGridSiloService
 {
     private const int DigestSliceEntries = 2048;
@@ -143,6 +145,7 @@ internal sealed class GridSiloService(
             MemoryBytes = pages.Memory.UsedBytes,
             MemoryBytesMax = pages.Memory.LimitBytes,
             Limited = LimitCensus.Of(host, operations, settings.Current),
+            BackingStores = stores.Read() is { Length: > 0 } backing ? backing : null,
         };
     });
 

@@ -66,6 +66,7 @@ internal sealed partial class OperatorGrain(
             Records = kept,
             FormatLevel = bootstrap.Store.Format.Level,
             Limited = LimitCensus.Merge(answers.SelectMany(static answer => answer.Copies?.Limited ?? [])),
+            BackingStores = BackingStoreReport.Merge(answers),
             Warnings = StatusReport.Warnings(settings.Current, [.. StatusReport.Suspensions(view), .. RegisterWarnings.Of(kept), .. StatusReport.Losses(bootstrap.Known, time.GetUtcNow()), .. await promise.WarningsAsync()], answers, shards),
         };
     }

@@ -66,6 +66,7 @@ internal static class StatusReport
             warnings.Add($"Silo {failing.Silo} cannot write to its disk: {failing.Copies!.Disk!.Trouble!.TrimEnd('.')}. Its copies continue in memory, and writes that require persistence are rejected. It recovers automatically when the disk works again.");
         foreach (SiloAnswer full in answers.Where(static answer => answer.Copies is { MemoryBytesMax: > 0 } copies && MemoryBudget.IsFull(copies.MemoryBytes, copies.MemoryBytesMax)).Take(NamedMax))
             warnings.Add($"The data of silo {full.Silo} uses {full.Copies!.MemoryBytes >> 20} MiB of the {full.Copies.MemoryBytesMax >> 20} MiB that are allowed (Grid:MemoryMax) or available. If there is nothing to evict, writes that need memory are rejected. Add silos, give them more memory, or delete entries.");
+        warnings.AddRange((BackingStoreReport.Merge(answers) ?? []).SelectMany(BackingStoreReport.Warnings).Take(NamedMax));
         Name(warnings, shards.Where(shard => shard.Copies.Any(copy => copy.Faulted)), "a replica that received three corrupt payloads in a row and now requests uncompressed ones; check that silo's log, memory and network");
         Name(warnings, shards.Where(shard => shard.Laggards.Count > 0), "a replica that cannot keep up with the writes and exceeded Grid:SyncPinBytesMax; raise that setting, or give its silo more bandwidth and CPU");
         int wanted = options.Replicas + 1;
@@ -130,6 +131,7 @@ internal static class StatusReport
         Disk = copies?.Disk,
         MemoryBytes = copies?.MemoryBytes ?? 0,
         MemoryBytesMax = copies?.MemoryBytesMax ?? 0,
+        UnsavedEntries = copies?.BackingStores?.Sum(static store => store.UnsavedEntries),
     };
 
     private static void Name(List<string> warnings, IEnumerable<ShardStatus> shards, string what)

@@ -9,6 +9,9 @@ namespace Grid.Cluster.Tests.Observability;
 [Collection(FewProcesses.Name)]
 public sealed partial class ObservedClusterTests(ObservedCluster cluster) : IClassFixture<ObservedCluster>
 {
+    /// <summary>This cluster has no backing store. <c>StoreOperationsTests</c> checks those metrics.</summary>
+    private const string StorePrefix = "grid_store_";
+
     /// <summary>The panels that may show only zeros, because the event did not occur or was too brief for a scrape.</summary>
     private static readonly string[] MayBeZero =
     [
@@ -23,7 +26,11 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
         {
             TheoryData<string, string, string> queries = [];
             foreach ((string panel, string legend, string expression) in Dashboard.Queries())
-                queries.Add(panel, legend, expression);
+            {
+                if (!expression.Contains(StorePrefix, StringComparison.Ordinal))
+                    queries.Add(panel, legend, expression);
+            }
+
             return queries;
         }
     }
@@ -34,6 +41,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
             .SelectMany(static line => Metric().Matches(line))
             .Select(static match => match.Value)
             .Where(static metric => !metric.StartsWith("grid_follow_", StringComparison.Ordinal)) // This cluster has no link.
+            .Where(static metric => !metric.StartsWith(StorePrefix, StringComparison.Ordinal))
             .Distinct()
             .Order(StringComparer.Ordinal)];
 

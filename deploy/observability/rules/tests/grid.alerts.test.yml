@@ -1012,3 +1012,149 @@ tests:
       - eval_time: 20m
         alertname: GridQueueDeadLetters
         exp_alerts: []
+
+  - name: GridStoreFailing fires
+    interval: 1m
+    input_series:
+      - series: 'grid_store_calls_total{job="grid", instance="a:8080", grid_keyspace="orders", grid_store_operation="store", grid_store_outcome="timeout"}'
+        values: '0+60x30'
+      - series: 'grid_store_calls_total{job="grid", instance="a:8080", grid_keyspace="orders", grid_store_operation="store", grid_store_outcome="ok"}'
+        values: '0+60x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreFailing
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid"
+              grid_keyspace: "orders"
+            exp_annotations:
+              summary: "The database behind keyspace orders is failing"
+              description: "For 5 minutes, more than 10% of its calls have failed or timed out. Misses and writes through fail, and writes behind accumulate. Run 'grid store list'."
+              runbook_url: "deploy/README.md#gridstorefailing"
+
+  - name: GridStoreFailing is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_store_calls_total{job="grid", instance="a:8080", grid_keyspace="orders", grid_store_operation="store", grid_store_outcome="timeout"}'
+        values: '0+1x30'
+      - series: 'grid_store_calls_total{job="grid", instance="a:8080", grid_keyspace="orders", grid_store_operation="store", grid_store_outcome="rejected"}'
+        values: '0+60x30'
+      - series: 'grid_store_calls_total{job="grid", instance="a:8080", grid_keyspace="orders", grid_store_operation="store", grid_store_outcome="ok"}'
+        values: '0+60x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreFailing
+        exp_alerts: []
+
+  - name: GridStoreBehind fires
+    interval: 1m
+    input_series:
+      - series: 'grid_store_unsaved_age_seconds{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '0+60x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreBehind
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_keyspace: "orders"
+            exp_annotations:
+              summary: "Writes to keyspace orders are not reaching the database"
+              description: "The oldest unsaved write is more than 5 minutes old. Run 'grid store list'."
+              runbook_url: "deploy/README.md#gridstorebehind"
+
+  - name: GridStoreBehind is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_store_unsaved_age_seconds{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '2x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreBehind
+        exp_alerts: []
+
+  - name: GridStoreFull fires
+    interval: 1m
+    input_series:
+      - series: 'grid_store_full_shards{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '3x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreFull
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid"
+              grid_keyspace: "orders"
+            exp_annotations:
+              summary: "Keyspace orders has too many unsaved entries"
+              description: "Shards have reached MaxUnsavedEntriesPerShard, and delay or reject writes."
+              runbook_url: "deploy/README.md#gridstorefull"
+
+  - name: GridStoreFull is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_store_full_shards{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '3x10 0x20'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreFull
+        exp_alerts: []
+
+  - name: GridStoreEntriesSetAside fires
+    interval: 1m
+    input_series:
+      - series: 'grid_store_set_aside{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreEntriesSetAside
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_keyspace: "orders"
+            exp_annotations:
+              summary: "The database rejects entries of keyspace orders"
+              description: "The entries stay in memory and are retried each minute. Run 'grid store set-aside'."
+              runbook_url: "deploy/README.md#gridstoreentriessetaside"
+
+  - name: GridStoreEntriesSetAside is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_store_set_aside{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '0x17 1x13'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreEntriesSetAside
+        exp_alerts: []
+
+  - name: GridStoreMisconfigured fires
+    interval: 1m
+    input_series:
+      - series: 'grid_store_misconfigured{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreMisconfigured
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid"
+              grid_keyspace: "orders"
+            exp_annotations:
+              summary: "A silo cannot use the backing store of keyspace orders"
+              description: "Its shards refuse misses and writes. Run 'grid doctor'."
+              runbook_url: "deploy/README.md#gridstoremisconfigured"
+
+  - name: GridStoreMisconfigured is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_store_misconfigured{job="grid", instance="a:8080", grid_keyspace="orders"}'
+        values: '0x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStoreMisconfigured
+        exp_alerts: []

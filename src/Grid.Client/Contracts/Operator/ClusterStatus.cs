@@ -30,6 +30,9 @@ public sealed record ClusterStatus
 
     /// <summary>The cluster's format level, or 0 if the responding silo predates format levels.</summary>
     [Id(7)] public int FormatLevel { get; init; }
+
+    /// <summary>The state of the keyspaces that have a backing store, ordered by name, or null if there are none.</summary>
+    [Id(8)] public IReadOnlyList<BackingStoreStatus>? BackingStores { get; init; }
 }
 
 /// <summary>The progress of rebalancing.</summary>

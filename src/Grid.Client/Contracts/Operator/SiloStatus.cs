@@ -42,6 +42,9 @@ public sealed record SiloStatus
 
     /// <summary>The memory limit in bytes, or 0 for no limit.</summary>
     [Id(11)] public long MemoryBytesMax { get; init; }
+
+    /// <summary>The number of entries that the silo's primaries have yet to write to backing stores, or null if it has no store.</summary>
+    [Id(12)] public long? UnsavedEntries { get; init; }
 }
 
 /// <summary>The status of a silo's data directory.</summary>

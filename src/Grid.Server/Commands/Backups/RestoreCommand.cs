@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Node.Disks;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Transfer;
@@ -75,6 +76,8 @@ internal static class RestoreCommand
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, ExitCode.Failed, cancellation);
             ReportMissingKeyspaces(run, report, settings, parsed.GetValue(overwrite));
+            if (!parsed.GetValue(overwrite))
+                RefuseBackingStores(await cluster.Operator.AskStatusAsync(cancellation), entries.Keys);
             await EnsureKeyspacesEmptyAsync(cluster.Grid, entries, parsed.GetValue(overwrite), cancellation);
             DefinitionRestorer definitions = new(cluster.Grid);
             foreach (KeyspaceDefinition definition in SelectDefinitions(report.Backup, settings, entries.Keys, writing.IsEntriesOnly(parsed)))
@@ -185,6 +188,15 @@ internal static class RestoreCommand
                     $"{missing} Nothing was written: if the name in --map is mistyped, --overwrite would replace live data.");
             Terminal.Note($"warning: {missing}");
         }
+    }
+
+    /// <summary>A keyspace with a backing store can look empty, but the restored entries would replace its rows.</summary>
+    private static void RefuseBackingStores(ClusterStatus status, IEnumerable<string> keyspaces)
+    {
+        if (status.BackingStores?.FirstOrDefault(store => keyspaces.Contains(store.Keyspace)) is { } backed)
+            throw new CommandException(ExitCode.No,
+                $"keyspace '{backed.Keyspace}' has a backing store; nothing was written. Use --overwrite to replace its rows with the " +
+                "backup's entries, --keyspace to select other keyspaces, or --map NAME=NAME to restore into another keyspace.");
     }
 
     /// <summary>Guards against accidentally restoring into the wrong cluster or over newer data.</summary>

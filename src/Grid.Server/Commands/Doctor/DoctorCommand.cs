@@ -113,6 +113,7 @@ internal static class DoctorCommand
             ClusterChecks.Check(status, findings);
             RecordChecks.Check(status, findings);
             DiskChecks.Check(status, findings);
+            BackingStoreChecks.Check(status, DateTimeOffset.UtcNow, findings);
             TransactionReport transactions =
                 await TransactionsCommand.AskAsync(cluster.Operator, status, TransactionChecks.MinAge, cancellation);
             TransactionChecks.Check(transactions, findings);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.BackingStores;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Operations;
@@ -65,6 +66,8 @@ internal static class DrainCommand
             throw new CommandException(ExitCode.Failed,
                 $"{name} left the cluster before the drain was confirmed complete. If it was stopped gracefully, it handed over what it " +
                 $"could. Check 'grid status' for missing copies.");
+        if (BackingStoreView.DescribeUnsaved(last, address) is { } unsaved)
+            Terminal.Note(unsaved);
         ShardStatus[] left = Held(last, address);
         if (left.Length == 0)
         {

@@ -3,6 +3,7 @@ using System.Globalization;
 using Grid.Admin;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.BackingStores;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;
 using Grid.Storage;
@@ -42,6 +43,8 @@ internal sealed class StatusView(bool all)
             parts.Add(Shards(shown, status.Replicas, names));
         if (status.Limited is { Count: > 0 } limited)
             parts.Add(Limited(limited, "Keyspace with settings"));
+        if (status.BackingStores is { Count: > 0 } stores)
+            parts.Add(BackingStoreView.Render(stores));
         parts.Add(new Markup(Markup.Escape(Summary(status))));
         if (LastWindows(status, names) is { Length: > 0 } decided)
             parts.Add(new Markup(Markup.Escape($"Last full syncs: {decided}.")));

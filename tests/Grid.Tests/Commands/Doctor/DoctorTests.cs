@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server;
 using Grid.Server.Commands.Doctor;
@@ -80,6 +81,13 @@ public sealed partial class DoctorTests
         ("insync.faulted", Severity.Error, all => ClusterChecks.Check(Status(Shard(0) with { Copies = [new CopyStatus { Shard = 0, Silo = "b", CopyId = "", State = "", Phase = "", Faulted = true, Fault = "a block's checksum differs." }] }), all)),
         ("transactions.indoubt", Severity.Error, all => TransactionChecks.Check(new() { InDoubt = [new("1:1:1", 1, false, [2], 40_000, [])] }, all)),
         ("transactions.conflicts", Severity.Note, all => TransactionChecks.Check(new() { Conflicts = [new(new("bank", null, null), 1, 10_000)] }, all)),
+        ("backing.configuration", Severity.Error, all => Backing(Backed() with { Problem = "It is not registered." }, all)),
+        ("backing.failing", Severity.Error, all => Backing(Backed() with { IsFailing = true, FullShards = 1, LastError = "refused" }, all)),
+        ("backing.behind", Severity.Warning, all => Backing(Backed() with { OldestUnsavedAge = TimeSpan.FromMinutes(6) }, all)),
+        ("backing.behind", Severity.Warning, all => Backing(Backed() with { FullShards = 1 }, all)),
+        ("backing.errors", Severity.Warning, all => Backing(Backed() with { LastErrorAt = DateTimeOffset.UnixEpoch }, all)),
+        ("backing.setaside", Severity.Error, all => Backing(Backed() with { SetAsideEntries = 1 }, all)),
+        ("backing.memory", Severity.Warning, all => Backing(Backed(), all, hasDisk: false)),
         ("routing.moving", Severity.Warning, all => RoutingChecks.Check(new ConversionStatus(1, "jobs", IsActive: true, null, null), all)),
         ("routing.prefix", Severity.Note, all =>
             RoutingChecks.Check(new TransactionReport { SharedPrefixes = [new(new("jobs", "bull:", null), 1000)] }, all)),
@@ -216,6 +224,16 @@ public sealed partial class DoctorTests
         DescriptorsMax = 65_536,
         Settings = SiloExaminer.Texts(settings ?? new GridOptions()),
     };
+
+    /// <summary>A working store, whose last error was long before the time of <see cref="Backing"/>.</summary>
+    private static BackingStoreStatus Backed() =>
+        new() { Keyspace = "orders", UnsavedEntries = 5, LastError = "refused", LastErrorAt = DateTimeOffset.UnixEpoch.AddHours(-1) };
+
+    private static void Backing(BackingStoreStatus store, Findings all, bool hasDisk = true)
+    {
+        SiloStatus silo = Member("a", "x") with { UnsavedEntries = store.UnsavedEntries, Disk = hasDisk ? OnDisk() : null };
+        BackingStoreChecks.Check(Status(Shard(0)) with { Silos = [silo], BackingStores = [store] }, DateTimeOffset.UnixEpoch, all);
+    }
 
     private static SiloStatus Member(string name, string zone) => new() { Address = name, Name = name, State = "Active", Zone = zone };
 
