@@ -28,13 +28,13 @@ internal static class BackingStoreChecks
     {
         string name = $"The backing store of keyspace '{store.Keyspace}'";
         string unsaved = $"{Amounts.Count(store.UnsavedEntries)} entries are unsaved, for up to {Amounts.Seconds(store.OldestUnsavedAge)}";
-        string error = BackingStoreView.Line(store.LastError ?? "");
-        if (store.Problem is { } problem)
-            findings.Error("backing.configuration", $"{name} is not usable: {problem}", "Register the same store in every silo.");
+        string error = BackingStoreView.Line(store.LastError ?? "").TrimEnd('.');
+        if (store.Problem?.TrimEnd('.') is { } problem)
+            findings.Error("backing.configuration", $"{name} is not usable: {problem}.", "Register the same store in every silo.");
         if (store.IsFailing)
         {
             string limit = store.FullShards > 0 ? $", and {store.FullShards} shard(s) reject writes" : "";
-            findings.Error("backing.failing", $"{name} is failing. {unsaved}{limit}. The last error: {error}",
+            findings.Error("backing.failing", $"{name} is failing. {unsaved}{limit}. The last error: {error}.",
                 "Repair the database or the connection to it. Grid keeps the entries and retries.");
         }
         else if (store.FullShards > 0 || store.OldestUnsavedAge > Window)
@@ -44,7 +44,7 @@ internal static class BackingStoreChecks
         }
         else if (now - store.LastErrorAt < Window && store.SetAsideEntries == 0)
         {
-            findings.Warn("backing.errors", $"{name} failed in the last {Window.TotalMinutes} minutes: {error}",
+            findings.Warn("backing.errors", $"{name} failed in the last {Window.TotalMinutes} minutes: {error}.",
                 "Check the database. While it fails, so do misses and writes through.");
         }
 

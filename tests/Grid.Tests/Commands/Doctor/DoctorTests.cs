@@ -131,6 +131,7 @@ public sealed partial class DoctorTests
         SecurityChecks.Check(Embedded(), all);
         DiskChecks.Check(Disks(OnDisk(), OnDisk()), all);
         DiskChecks.Check(Disks(null, null), all);
+        Backing(Backed(), all);
         ClusterStatus kept = Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Votes);
         RecordChecks.Check(kept with { Records = kept.Records! with { Keepers = [.. kept.Records.Keepers.Select(static voter => voter with { Durable = true })] } }, all);
         Assert.Empty(all.All);
