@@ -25,7 +25,9 @@ public static class GridSeparateClientExtensions
         return builder;
     }
 
-    /// <inheritdoc cref="AddSeparateGridClient(IHostApplicationBuilder, Action{GridClientOptions}?)"/>
+    /// <summary>
+    /// Registers the same client as <see cref="AddSeparateGridClient(IHostApplicationBuilder, Action{GridClientOptions}?)"/>.
+    /// </summary>
     /// <param name="services">The service collection.</param>
     /// <param name="configure">Configures the options, which are validated when the host starts.</param>
     public static IServiceCollection AddSeparateGridClient(this IServiceCollection services, Action<GridClientOptions>? configure = null)
