@@ -11,6 +11,7 @@ namespace Grid.Cluster.Tests.Replication;
 internal sealed class Counters : IMeterFactory
 {
     private readonly ConcurrentDictionary<string, long> _values = new();
+    private readonly ConcurrentQueue<Meter> _meters = new();
     private readonly MeterListener _listener = new();
     private ConcurrentDictionary<string, long> _observed = new();
 
@@ -65,10 +66,21 @@ internal sealed class Counters : IMeterFactory
     Meter IMeterFactory.Create(MeterOptions options)
     {
         options.Scope = this;
-        return new Meter(options);
+        Meter meter = new(options);
+        _meters.Enqueue(meter);
+        return meter;
     }
 
-    public void Dispose() => _listener.Dispose();
+    /// <summary>
+    /// Disposes of the meters, as every meter factory must. The runtime references a meter until then, and its gauges reference the whole
+    /// silo. Orleans forces full collections whenever a silo starts, so each leaked silo would slow down and stall all later tests.
+    /// </summary>
+    public void Dispose()
+    {
+        _listener.Dispose();
+        while (_meters.TryDequeue(out Meter? meter))
+            meter.Dispose();
+    }
 
     private static string Key(string name, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {

@@ -88,6 +88,7 @@ internal sealed class GridCluster : IAsyncDisposable
         {
             silo.Services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, records);
             silo.Services.AddSingleton<IMeterFactory>(counters);
+            silo.Services.UseSmallDirectoryCache();
             services?.Invoke(silo.Services);
             if (faults is not null)
                 silo.Services.AddKeyedSingleton(GridConstants.StreamProvider, faults);

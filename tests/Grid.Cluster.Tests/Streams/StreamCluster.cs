@@ -42,6 +42,7 @@ internal sealed class StreamCluster : IAsyncDisposable
         builder.ConfigureSilo((_, silo) =>
         {
             silo.AddGridStreams(Provider, configure);
+            silo.Services.UseSmallDirectoryCache();
             silo.Configure<GrainDirectoryOptions>(o => o.RangeLeaseDuration = TimeSpan.Zero);
             silo.Configure<ClusterMembershipOptions>(o =>
             {
