@@ -2,8 +2,10 @@
 
 # run_tests NAME PROJECT [ARGUMENT...]
 # tests/Directory.Build.props stops a test that hangs. The timeout here stops a test runner that hangs.
+# The duration of each test goes to PROJECT/TestResults/NAME.trx.
 run_tests() {
-    { timeout --kill-after=30s 60m dotnet test "${@:2}" -c Release --no-build 2>&1 || touch "$logs/failed"; } | tee "$logs/$1.log"
+    local options=(-c Release --no-build --logger "trx;LogFileName=$1.trx")
+    { timeout --kill-after=30s 60m dotnet test "${@:2}" "${options[@]}" 2>&1 || touch "$logs/failed"; } | tee "$logs/$1.log"
 }
 
 # The namespaces of Grid.Tests whose tests use no sockets or timeouts.

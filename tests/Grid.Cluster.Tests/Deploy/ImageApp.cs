@@ -10,6 +10,17 @@ namespace Grid.Cluster.Tests.Deploy;
 public sealed class ImageApp : IDisposable
 {
     private static readonly TimeSpan PublishTime = TimeSpan.FromMinutes(15);
+
+    /// <summary>
+    /// Libraries that few tests call. Compiling them as ReadyToRun takes longer than their JIT compilation in those tests, so only a full
+    /// run does it.
+    /// </summary>
+    private static readonly string[] RarelyUsed =
+    [
+        "Npgsql", "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Orleans.Clustering.AdoNet", "Orleans.Persistence.AdoNet",
+        "Orleans.Transactions", "Polly", "RESPite", "StackExchange.Redis",
+    ];
+
     private static readonly TemporaryDirectory Home = new();
     private static readonly Lazy<Task<string>> Made = new(MakeAsync);
 
@@ -49,13 +60,25 @@ public sealed class ImageApp : IDisposable
             else if (instruction.Name == "RUN")
             {
                 string command = instruction.Text.Replace("$TARGETARCH", "amd64", StringComparison.Ordinal).Replace(" /app", $" {app}", StringComparison.Ordinal);
-                bool reuses = command.StartsWith("dotnet publish ", StringComparison.Ordinal) && TryReuseLibraries(source);
+                bool publishes = command.StartsWith("dotnet publish ", StringComparison.Ordinal);
+                if (publishes && !Suite.IsFullRun)
+                    ExcludeRarelyUsed(source);
+                bool reuses = publishes && TryReuseLibraries(source);
                 await RunAsync(reuses ? $"{command} -p:BuildProjectReferences=false -p:ProduceReferenceAssembly=false" : command, source);
             }
         }
 
         await RunAsync($"chmod -R go+rX-w {Home.Sub(".")} && chmod -R a-w {app}", source);
         return app;
+    }
+
+    /// <summary>Writes the exclusions into the server project's user file, which MSBuild imports.</summary>
+    private static void ExcludeRarelyUsed(string source)
+    {
+        string files = string.Join(';', RarelyUsed.Select(static name => $"{name}.dll"));
+        File.WriteAllText(
+            Path.Combine(source, "src", "Grid.Server", "Grid.Server.csproj.user"),
+            $"""<Project><ItemGroup><PublishReadyToRunExclude Include="{files}" /></ItemGroup></Project>""");
     }
 
     /// <summary>

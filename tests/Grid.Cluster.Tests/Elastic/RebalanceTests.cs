@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Replication;
+using Grid.Cluster.Tests.Server;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Replication.Copies;
@@ -23,6 +24,12 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
     /// <summary>Shorter than a silo's shutdown timeout.</summary>
     private const int DrainMs = 100_000;
 
+    /// <summary>
+    /// The interval between the writes of each key. These tests mostly wait for the rebalancer's timers, and the pace of a full run takes a
+    /// whole CPU meanwhile.
+    /// </summary>
+    private static readonly int PaceMs = Suite.IsFullRun ? 20 : 60;
+
     [Fact]
     public async Task Primaries_and_copies_that_piled_up_spread_over_the_silos_that_join_while_clients_write()
     {
@@ -32,7 +39,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             options.MinInSync = 0;
         });
         await cluster.UntilHealthyAsync(copies: 1);
-        await using NumberWriters writers = new(cluster, Keys, padding: 500);
+        await using NumberWriters writers = new(cluster, Keys, padding: 500, PaceMs);
         await cluster.StartSiloAsync();
         await cluster.StartSiloAsync();
 
@@ -47,7 +54,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
     {
         GridCluster cluster = even.Cluster;
         await cluster.UntilHealthyAsync(copies: 2);
-        await using NumberWriters writers = new(cluster, Keys, padding: 500);
+        await using NumberWriters writers = new(cluster, Keys, padding: 500, PaceMs);
         await UntilEvenAsync(cluster, cluster.Silos, copies: 8, primaries: 4);
         InProcessSiloHandle drained = cluster.Silos[1];
         IGridOperatorGrain grid = OperatorOf(cluster);
@@ -84,7 +91,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
         });
         await cluster.UntilHealthyAsync(copies: 2);
         await UntilEvenAsync(cluster, cluster.Silos, copies: 8, primaries: 4);
-        await using NumberWriters writers = new(cluster, Keys, padding: 500);
+        await using NumberWriters writers = new(cluster, Keys, padding: 500, PaceMs);
         InProcessSiloHandle leaver = cluster.Silos[2];
         await cluster.StopAsync(leaver);
         long syncs = cluster.Counters.Syncs("full", "completed");
@@ -132,7 +139,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
             options.ReplicaTimeoutMs = 5000;
         });
         await cluster.UntilHealthyAsync(copies: 2);
-        await using NumberWriters writers = new(cluster, Keys);
+        await using NumberWriters writers = new(cluster, Keys, paceMs: PaceMs);
         IGridOperatorGrain grid = OperatorOf(cluster);
         string before = "", target = "";
         bool sawHandOver = false;
@@ -173,7 +180,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
         GridCluster cluster = even.Cluster;
         await cluster.UntilHealthyAsync(copies: 2);
         await UntilEvenAsync(cluster, cluster.Silos, copies: 8, primaries: 4);
-        await using NumberWriters writers = new(cluster, Keys);
+        await using NumberWriters writers = new(cluster, Keys, paceMs: PaceMs);
         IGridOperatorGrain grid = OperatorOf(cluster);
         InProcessSiloHandle target = cluster.Silos[1];
         string address = target.SiloAddress.ToParsableString();

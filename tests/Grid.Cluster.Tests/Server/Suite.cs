@@ -8,4 +8,7 @@ internal static class Suite
 
     /// <summary>The tests of the benchmark tools, and the longest multi-process scenarios.</summary>
     public const string Extended = "Extended";
+
+    /// <summary>Whether <c>tests/run --all</c> started the tests. Some of the other tests then do work that doesn't fit into CI.</summary>
+    public static bool IsFullRun { get; } = Environment.GetEnvironmentVariable("GRID_FULL_RUN") == "1";
 }
