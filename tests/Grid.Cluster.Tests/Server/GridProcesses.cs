@@ -53,9 +53,10 @@ internal sealed class GridProcesses : IAsyncDisposable
     public static Task<GridProcesses> StartAsync(string directory, int silos, params string[] overrides) => StartAsync(directory, silos, overrides, static _ => Task.CompletedTask);
 
     /// <summary>Starts silos and runs further setup. If the setup fails, all processes are stopped.</summary>
-    public static async Task<GridProcesses> StartAsync(string directory, int silos, string[] overrides, Func<GridProcesses, Task> then)
+    public static async Task<GridProcesses> StartAsync(
+        string directory, int silos, string[] overrides, Func<GridProcesses, Task> then, string? binary = null)
     {
-        GridProcesses cluster = new(directory, Math.Max(silos + 1, MinCapacity), overrides);
+        GridProcesses cluster = new(directory, Math.Max(silos + 1, MinCapacity), overrides) { Binary = binary ?? GridBinary.Path };
         try
         {
             for (int i = 0; i < silos; i++)
@@ -93,6 +94,9 @@ internal sealed class GridProcesses : IAsyncDisposable
     /// <summary>A wrapper command for silos that are started from now on.</summary>
     public string[] Within { get; set; } = [];
 
+    /// <summary>The binary of silos that are started from now on.</summary>
+    public required string Binary { get; set; }
+
     public ChildProcess Silo(int index) => _silos[index];
 
     /// <summary>Returns a silo's port for other silos.</summary>
@@ -111,11 +115,12 @@ internal sealed class GridProcesses : IAsyncDisposable
     public int StartSilo(int? sameAs = null, params string[] more)
     {
         int i = sameAs ?? _silos.Count;
-        string[] command = [.. Within, GridBinary.Path];
+        string[] command = [.. Within, Binary];
         _silos.Add(ChildProcess.Start(
             command[0],
             [.. command[1..], "serve", "--silo-port", Text(_ports[3 * i]), "--gateway-port", Text(_ports[(3 * i) + 1]), "--http-port", Text(HttpPort(i)), "--name", $"silo-{i}", .. more.Contains("--join") ? [] : new[] { "--first", $"127.0.0.1:{_ports[0]}" }, "--Logging:LogLevel:Grid.Silo.Grains=Debug", .. _overrides, .. more],
-            _directory));
+            _directory,
+            GridBinary.Runtime));
         return _silos.Count - 1;
     }
 

@@ -1,0 +1,147 @@
+using System.IO.Compression;
+using System.Security.Cryptography;
+using System.Text;
+using Grid.Cluster.Tests.Server;
+using Grid.Testing;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Upgrades;
+
+/// <summary>
+/// The server of the previous release, and a program that runs <see cref="UpgradeLoad"/> with that release's client. Both are built from
+/// the repository's history, and kept in <c>artifacts/releases</c>.
+/// </summary>
+internal sealed class PreviousRelease
+{
+    public const string Version = "0.3.0";
+
+    private const string Commit = "c2afe0ceed1cb475540ebd3a155af6ecbfd584ee";
+
+    /// <summary>The reference to the server only makes one build produce both programs.</summary>
+    private const string ClientProject = """
+        <Project Sdk="Microsoft.NET.Sdk">
+          <PropertyGroup>
+            <OutputType>Exe</OutputType>
+            <IsPackable>false</IsPackable>
+            <ServerGarbageCollection>false</ServerGarbageCollection>
+          </PropertyGroup>
+          <ItemGroup>
+            <FrameworkReference Include="Microsoft.AspNetCore.App" />
+            <ProjectReference Include="../Grid.Client/Grid.Client.csproj" />
+            <ProjectReference Include="../Grid.Server/Grid.Server.csproj" ReferenceOutputAssembly="false" Private="false" />
+          </ItemGroup>
+        </Project>
+        """;
+
+    private const string ClientProgram = """
+        using System.Collections.Concurrent;
+        using Grid.Client;
+        using Grid.Cluster.Tests.Upgrades;
+        using Microsoft.Extensions.DependencyInjection;
+        using Microsoft.Extensions.Hosting;
+
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.AddGridClient(client =>
+        {
+            client.ConnectionString = args[0];
+            client.Timeout = client.ConnectTimeout = TimeSpan.FromMinutes(2);
+        });
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        ConcurrentQueue<long> acknowledged = new();
+        UpgradeLoad load = new(host.Services.GetRequiredService<IGrid>(), args[1]);
+        CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        await load.RunAsync(Report, Console.Error.WriteLine, stopping);
+        await load.VerifyAsync(acknowledged);
+
+        void Report(long number)
+        {
+            acknowledged.Enqueue(number);
+            Console.WriteLine(number);
+        }
+        """;
+
+    private static readonly TimeSpan BuildTime = TimeSpan.FromMinutes(8);
+    private static readonly Lazy<Task<PreviousRelease>> Instance = new(FindOrBuildAsync);
+
+    private readonly string _folder;
+
+    private PreviousRelease(string folder) => _folder = folder;
+
+    /// <summary>The path of the <c>grid</c> command.</summary>
+    public string Server => Path.Combine(_folder, "server", "grid");
+
+    /// <summary>
+    /// The path of the client program. Its arguments are a connection string and the name of the load. It prints the number of each
+    /// acknowledged write. On SIGTERM, it verifies them all, and exits with 0 if they are present.
+    /// </summary>
+    public string Client => Path.Combine(_folder, "client", "load");
+
+    /// <summary>Returns the release, or skips the calling test if the repository's history doesn't have it.</summary>
+    public static Task<PreviousRelease> GetAsync() => Instance.Value;
+
+    private static async Task<PreviousRelease> FindOrBuildAsync()
+    {
+        string root = ConfigurationPagesTests.Root();
+        string load = File.ReadAllText(Path.Combine(root, "tests", "Grid.Cluster.Tests", "Upgrades", $"{nameof(UpgradeLoad)}.cs"));
+        byte[] inputs = SHA256.HashData(Encoding.UTF8.GetBytes(Commit + ClientProject + ClientProgram + load));
+        string folder = Path.Combine(root, "artifacts", "releases", $"{Version}-{Convert.ToHexStringLower(inputs, 0, 4)}");
+        if (Directory.Exists(folder))
+            return new PreviousRelease(folder);
+
+        using TemporaryDirectory home = new();
+        string source = await ExportAsync(root, home);
+        string project = Directory.CreateDirectory(Path.Combine(source, "src", "Load")).FullName;
+        File.WriteAllText(Path.Combine(project, "load.csproj"), ClientProject);
+        File.WriteAllText(Path.Combine(project, "Program.cs"), ClientProgram);
+        File.WriteAllText(Path.Combine(project, "UpgradeLoad.cs"), load);
+
+        // Lower the priority, because the silos of other tests need the CPUs.
+        string[] build = ["dotnet", "build", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none"];
+        (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
+
+        // The folder appears in one step, so that an interrupted run leaves no incomplete release.
+        string incomplete = $"{folder}.{Environment.ProcessId}.tmp";
+        CopyOutput(Path.Combine(source, "src", "Grid.Server"), Path.Combine(incomplete, "server"));
+        CopyOutput(project, Path.Combine(incomplete, "client"));
+        Directory.Move(incomplete, folder);
+        return new PreviousRelease(folder);
+    }
+
+    /// <summary>Extracts the release's sources, and returns their folder.</summary>
+    private static async Task<string> ExportAsync(string root, TemporaryDirectory home)
+    {
+        string need = $"This test builds Grid {Version} from commit {Commit[..7]} of the repository's history";
+        string? git = Tool.Find("git");
+        Assert.SkipWhen(git is null, $"{need}, but git is not installed.");
+        CommandOutcome lookup = await RunAsync(root, git, ["cat-file", "-e", $"{Commit}^{{commit}}"]);
+        Assert.SkipWhen(
+            lookup.ExitCode != 0,
+            $"{need}, which is missing here. Use a full clone, or run 'git fetch --unshallow'. Git reported: {lookup.Errors.Trim()}");
+
+        string archive = Path.Combine(home.Sub("archive"), "release.zip");
+        (await RunAsync(root, git, ["archive", "-0", "--output", archive, Commit, "src", "silo.json", ".editorconfig"])).Expect(0);
+        string source = home.Sub("source");
+        await ZipFile.ExtractToDirectoryAsync(archive, source, TestContext.Current.CancellationToken);
+        return source;
+    }
+
+    private static void CopyOutput(string project, string target)
+    {
+        string output = Path.Combine(project, "bin", "Release", "net10.0");
+        foreach (string file in Directory.EnumerateFiles(output, "*", SearchOption.AllDirectories))
+        {
+            string copy = Path.Combine(target, Path.GetRelativePath(output, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy, overwrite: true);
+        }
+    }
+
+    private static async Task<CommandOutcome> RunAsync(string directory, string program, string[] arguments)
+    {
+        await using ChildProcess process = ChildProcess.Start(program, arguments, directory);
+        int exitCode = await process.ExitAsync(BuildTime);
+        return new CommandOutcome(exitCode, process.Output, process.Errors);
+    }
+}
