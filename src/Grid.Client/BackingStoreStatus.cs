@@ -18,7 +18,7 @@ public sealed record BackingStoreStatus
     [Id(2)]
     public TimeSpan OldestUnsavedAge { get; init; }
 
-    /// <summary>The number of keys that failed while the store accepted others. Each is retried once a minute.</summary>
+    /// <summary>The number of keys that failed while the store accepted others. They are retried in the background.</summary>
     [Id(3)]
     public long SetAsideEntries { get; init; }
 

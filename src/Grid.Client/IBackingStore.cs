@@ -14,6 +14,7 @@ public interface IBackingStore<TKey, TValue>
     /// <param name="keys">Distinct keys, at most <see cref="BackingStoreOptions.MaxBatchSize"/>.</param>
     /// <param name="cancellationToken">Canceled when the call times out or the silo stops.</param>
     /// <returns>The values of the rows that exist.</returns>
+    /// <exception cref="BackingStoreRejectedException">A row cannot be read. Grid splits the keys, so that only that one fails.</exception>
     Task<IReadOnlyDictionary<TKey, TValue>> LoadAsync(IReadOnlyList<TKey> keys, CancellationToken cancellationToken);
 
     /// <summary>Advances the fence, writes rows and deletes rows, all in one transaction. A store that only loads need not implement it.</summary>

@@ -104,8 +104,16 @@ public sealed record KeyspaceSettings
     [Id(7)]
     internal string? PrefixRuleText { get; init; }
 
+    /// <summary>
+    /// False to remove the keyspace's <see cref="IBackingStore{TKey, TValue}"/>, which needs an empty keyspace and lasts only if no silo
+    /// registers it. Any other value leaves this unchanged. Settings that are read from the cluster have true or null.
+    /// </summary>
+    [Id(8)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? HasBackingStore { get; init; }
+
     /// <summary>Returns these settings without the routing, which is stored and changed separately.</summary>
-    internal KeyspaceSettings WithoutRouting() => this with { SingleShard = null, PrefixRuleText = null };
+    internal KeyspaceSettings WithoutRouting() => this with { SingleShard = null, PrefixRuleText = null, HasBackingStore = null };
 
     /// <summary>Returns whether two settings are equal, ignoring their versions.</summary>
     internal bool IsLike(KeyspaceSettings? other) => other is not null && (this with { Version = null }) == (other with { Version = null });

@@ -59,6 +59,9 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <summary>Whether the last call ended only to free its thread. Its reply means nothing, and it must run again.</summary>
     public bool HasYielded { get; private set; }
 
+    /// <summary>Whether the current command is neither nested nor one of a sequence.</summary>
+    public bool IsWholeCall => _depth == 1 && !_call.IsSequence;
+
     /// <inheritdoc cref="Transaction.NowMs"/>
     public long NowMs => transaction.NowMs;
 
@@ -236,7 +239,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <exception cref="CommandException">The call must run again after a fetch.</exception>
     public void EndIfVoid()
     {
-        if (transaction.Remote is { IsComplete: false })
+        if (transaction.Remote is { IsComplete: false } || transaction.Misses is not null)
             throw CommandException.NotFetched();
     }
 
@@ -251,6 +254,8 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             throw new CommandException($"NOPERM This user lacks the permission '{missing}' on keyspace '{keyspace}'");
         }
 
+        if ((access & KeyAccess.Scan) != 0 && transaction.FindBacked(keyspace) is { AllowsScans: false })
+            throw new CommandException(BackedKeyspace.ScanError(keyspace));
         if (transaction.HasFollowedKeyspaces)
             transaction.DemandAccess(keyspace, (access & (KeyAccess.Read | KeyAccess.Scan)) != 0, (access & (KeyAccess.Write | KeyAccess.Delete)) != 0);
     }
@@ -331,7 +336,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
     {
         transaction.NoteWork(StepsPerCommand);
-        transaction.Remote?.CountGuess();
+        transaction.CountGuess();
         if (_depth == MaxDepth)
             throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
         if (++_commands > transaction.Limits.MaxCommands)

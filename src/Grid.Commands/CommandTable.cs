@@ -10,6 +10,7 @@ using Grid.Commands.Queries;
 using Grid.Commands.Scans;
 using Grid.Commands.Sets;
 using Grid.Commands.SortedSets;
+using Grid.Commands.Stores;
 using Grid.Commands.Streams;
 using Grid.Commands.Strings;
 using Grid.Commands.Transfer;
@@ -51,6 +52,7 @@ internal sealed class CommandTable
         .. UniqueCommands.All,
         .. DumpCommands.All,
         .. PieceCommands.All,
+        .. StoreCommands.All,
     ]);
 
     public IReadOnlyList<CommandSpec> All => _names.All;

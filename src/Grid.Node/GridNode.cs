@@ -57,7 +57,9 @@ internal sealed class GridNode
     public ShardHost CreatePrimary(
         ShardCopy copy, long token, ShardRecord record, IShardOwner owner, CommandHost commands, IWorkQueue turns, IWorkQueue workers)
     {
-        return new ShardHost(copy, Create, owner, commands, new ShardScheduling(_environment.Now, turns, workers));
+        ShardHost host = new(copy, Create, owner, commands, new ShardScheduling(_environment.Now, turns, workers));
+        host.Primary.ConnectStores(_environment.Stores.GatewayFor(host));
+        return host;
 
         ShardPrimary Create(IPrimaryOutput output)
         {

@@ -1,5 +1,6 @@
 using Grid.Node.Disks;
 using Grid.Node.Primaries;
+using Grid.Node.Stores;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo.Telemetry;
@@ -17,6 +18,9 @@ internal sealed record NodeEnvironment
 
     /// <summary>Returns the shard of a key under its keyspace's routing.</summary>
     public required ReadExecutor.ShardOfKey Route { get; init; }
+
+    /// <summary>The backing stores of the keyspaces for which the routing has settings.</summary>
+    public NodeStores Stores { get; init; } = new();
 
     /// <summary>Counts the direct reads.</summary>
     public OperationMeter Meter { get; init; } = OperationMeter.Unpublished;

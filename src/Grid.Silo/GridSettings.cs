@@ -3,6 +3,7 @@ using Grid.Node.Settings;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Silo.Hosting;
+using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo;
@@ -17,6 +18,10 @@ public sealed class GridSettings : INodeSettings
     private static readonly GridOptionsValidator Validator = new();
 
     private readonly Lock _lock = new();
+    private readonly Dictionary<string, BackedKeyspace> _stores = new(StringComparer.Ordinal);
+
+    /// <summary>The routing without this silo's <see cref="_stores"/>.</summary>
+    private KeyspaceRouting _clusterRouting;
     private GridOptions _current;
     private EngineOptions? _engine;
 
@@ -25,6 +30,7 @@ public sealed class GridSettings : INodeSettings
     {
         ArgumentNullException.ThrowIfNull(options);
         _current = options.Value;
+        _clusterRouting = _current.Routing;
     }
 
     /// <summary>Raised for every change, on the thread that made it. A failing handler does not prevent the others from running.</summary>
@@ -92,7 +98,7 @@ public sealed class GridSettings : INodeSettings
                 faults.AddRange(invalid.Failures!);
             if (faults.Count > 0)
                 return faults;
-            Take(next.With(_current.KeptKeyspaces, _current.Routing));
+            Take(next.With(_current.KeptKeyspaces, _clusterRouting));
             return [];
         }
     }
@@ -101,11 +107,22 @@ public sealed class GridSettings : INodeSettings
     internal void Keep(IReadOnlyDictionary<string, KeyspaceLimits> kept, KeyspaceRouting? routing = null)
     {
         lock (_lock)
-            Take(_current.With(kept, routing ?? KeyspaceRouting.Initial));
+            Take(_current.With(kept, _clusterRouting = routing ?? KeyspaceRouting.Initial));
+    }
+
+    /// <summary>Adds or updates a backing store that is registered on this silo.</summary>
+    internal void Register(string keyspace, BackedKeyspace store)
+    {
+        lock (_lock)
+        {
+            _stores[keyspace] = store;
+            Take(_current.With(_current.KeptKeyspaces, _clusterRouting));
+        }
     }
 
     private void Take(GridOptions next)
     {
+        next = next.With(next.KeptKeyspaces, StoreRules.Combine(next.Routing, _stores, next.LimitsInForce));
         Volatile.Write(ref _current, next);
         Announce(next);
     }

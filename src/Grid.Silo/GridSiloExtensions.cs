@@ -185,7 +185,7 @@ public static class GridSiloExtensions
         RegionSource.AddTo(services);
         services.AddSingleton<SiloCommands>();
         services.AddLoop<IndexBuilder>();
-        services.AddSingleton<StoreReports>();
+        StoreServices.AddTo(services);
         EncryptedListeners.AddTo(services);
         services.AddLoop<RecordsMover>();
         MovingTable.AddTo(services);

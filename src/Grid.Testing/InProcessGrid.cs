@@ -38,7 +38,9 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     private readonly GridClient _client;
     private readonly IGridSerializer _serializer;
     private readonly ProcedureCommands _procedures;
-    private readonly List<StoreRegistration> _stores = [];
+    private readonly RegisteredStores _stores;
+    private readonly InProcessKeyspaceSettings _keyspaces;
+    private readonly CancellationTokenSource _disposing = new();
 
     /// <summary>Creates an empty grid, which is ready immediately.</summary>
     /// <param name="timeProvider">The clock for expiry, such as a <c>FakeTimeProvider</c>, or null for the system clock.</param>
@@ -67,19 +69,22 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         Lazy<CommandTable> commands =
             new(() => CommandTable.Standard.With([.. _procedures.Commands, .. new NumberCommands(orleans).Commands]));
         CommandHost host = new() { Commands = () => commands.Value, Limits = () => settings.Current.ToCallLimits() };
-        InProcessTransport transport = new(settings, time, host);
-        InProcessKeyspaceSettings keyspaces = new(settings, transport);
-        keyspaces.ApplyConfiguredRouting();
+        _stores = new RegisteredStores(settings, services ?? NoServices, () => this, TimeProvider.System, report: static _ => { });
+        InProcessTransport transport = new(settings, time, host, _stores.Node);
+        _keyspaces = new InProcessKeyspaceSettings(settings, transport);
+        _keyspaces.ApplyConfiguredRouting();
         OperationDispatcher dispatcher = new(
             options, new ShardRouter(transport), transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random())
         {
             WaitTime = time == TimeProvider.System ? time : new WaitClock(time),
         };
-        _client = new GridClient(dispatcher, _serializer, transport, keyspaces)
+        _client = new GridClient(dispatcher, _serializer, transport, _keyspaces)
         {
             Topics = new TopicHub(network: null, TimeProvider.System),
         };
         LockTable.Register(this, time);
+        foreach (StoreRegistration store in services?.GetServices<StoreRegistration>() ?? [])
+            AddBackingStore(store);
     }
 
     /// <inheritdoc/>
@@ -123,6 +128,7 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     }
 
     /// <summary>Puts a database behind a keyspace, as <c>AddGridBackingStore</c> does in a silo.</summary>
+    /// <remarks>The write delay follows the grid's <see cref="TimeProvider"/>, and the timeout of the store's calls the system clock.</remarks>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
     /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
     /// <param name="keyspace">The keyspace, which must be empty unless the store is read-only.</param>
@@ -133,11 +139,16 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(store);
-        _stores.Add(new StoreRegistration<TKey, TValue>(keyspace, _ => store, configure));
+        AddBackingStore(new StoreRegistration<TKey, TValue>(keyspace, _ => store, configure));
     }
 
-    /// <summary>Fails pending calls and watches, and frees the data.</summary>
-    public ValueTask DisposeAsync() => _client.DisposeAsync();
+    /// <summary>Fails pending calls and watches, and frees the data. Writes that a backing store has yet to get are lost.</summary>
+    public ValueTask DisposeAsync()
+    {
+        _ = _disposing.CancelAsync();
+        _stores.Dispose();
+        return _client.DisposeAsync();
+    }
 
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
@@ -145,6 +156,15 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     private static T Build<T>(Action<T>? configure, IValidateOptions<T> validator)
         where T : class =>
         new OptionsFactory<T>([new ConfigureOptions<T>(configure)], [], [validator]).Create(Options.DefaultName);
+
+    private void AddBackingStore(StoreRegistration store)
+    {
+        if (_keyspaces.Attach(store.Keyspace, store.Setting) is { } problem)
+            throw new ArgumentException($"Keyspace '{store.Keyspace}' cannot get a backing store, because {problem}.");
+        _stores.Add(store);
+        if (store.Options.Preload)
+            _ = Task.Run(() => _stores.PreloadAsync(store, onFailure: static _ => { }, _disposing.Token), _disposing.Token);
+    }
 
     /// <summary>
     /// The application's time of day with the system's timers. A stopped clock must not stall retries, and advancing it must not time out

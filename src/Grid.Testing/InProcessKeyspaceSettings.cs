@@ -22,6 +22,13 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
             Route(keyspace, new SingleShardSetting(true));
     }
 
+    /// <summary>Records a keyspace's backing store. Returns null on success, and otherwise the reason.</summary>
+    public string? Attach(string keyspace, BackingStoreSetting setting)
+    {
+        lock (_lock)
+            return _state.Routing?.HasStore(keyspace) is true ? "it has one already" : Route(keyspace, setting);
+    }
+
     public ValueTask<KeyspaceSettings> GetAsync(string keyspace, CancellationToken cancellation)
     {
         lock (_lock)
@@ -89,11 +96,11 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
         RoutingState routing = _state.Routing ?? new RoutingState();
         if (setting.IsSetIn(routing, keyspace))
             return null;
-        if (setting.FindProblem(routing, [keyspace]) is { } problem)
+        if ((setting.FindConflict(_state, keyspace) ?? setting.FindProblem(routing, [keyspace])) is { } problem)
             return problem;
         RoutingState frozen = routing.Freeze([keyspace], changeId: keyspace);
         Apply(_state.With(frozen));
-        long entries = shards.CountEntries(keyspace);
+        long entries = setting.NeedsEmptyKeyspace ? shards.CountEntries(keyspace) : 0;
         Apply(_state.With(setting.Apply(frozen, entries == 0 ? [keyspace] : [], TimeProvider.System.GetUtcNow())));
         return entries == 0 ? null : setting.HasEntries(keyspace, entries);
     }

@@ -40,7 +40,9 @@ internal sealed class InProcessShard : IShardOwner, IFlushable
 
     IFlushable IShardOwner.Links => this;
 
-    public long CountEntries(string keyspace) => Host.Copy.Store.Find(keyspace)?.Entries ?? 0;
+    /// <summary>Counts a keyspace's entries, which include its unsaved deletes.</summary>
+    public long CountEntries(string keyspace) => Math.Max(
+        Host.Copy.Store.Find(keyspace)?.Entries ?? 0, Array.Find(Host.Primary.StoreStatuses, status => status.Keyspace == keyspace).UnsavedEntries);
 
     /// <summary>Rethrows the exception that has ended the shard's only term, if there is one.</summary>
     public void ThrowIfFailed()

@@ -9,6 +9,7 @@ using Grid.Node;
 using Grid.Node.Copies;
 using Grid.Node.Primaries;
 using Grid.Node.Settings;
+using Grid.Node.Stores;
 using Grid.Replication.Capacity;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
@@ -21,7 +22,8 @@ namespace Grid.Testing;
 
 /// <summary>Executes the client's requests on a <see cref="GridNode"/> in this process, whose shards start on first use. Thread-safe.</summary>
 /// <remarks>
-/// A shard catches up with the clock before each request, so results never depend on a timer. A timer runs only while a shard holds a
+/// A shard catches up with the clock before each request, so results never depend on a timer. A timer runs only while a shard has unsaved
+/// entries or holds a
 /// request, such as the long poll of a watch. The calling thread runs all turns and long calls that its request has caused.
 /// </remarks>
 internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, IShardMessenger, INodeSettings, IWorkQueue, IDisposable
@@ -51,14 +53,14 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
     private bool _isTicking;
     private bool _isDisposed;
 
-    public InProcessTransport(GridSettings settings, TimeProvider time, CommandHost commands)
+    public InProcessTransport(GridSettings settings, TimeProvider time, CommandHost commands, NodeStores stores)
     {
         _settings = settings;
         _commands = commands;
         _ledger = new CapacityLedger(Silo, _pages.Memory);
         _clock = new EngineClock(time);
         _shards = new InProcessShard?[settings.Current.ShardCount];
-        NodeEnvironment environment = new() { Now = () => _now, Hash = ShardHash.Shard, Route = RoutingExtensions.ShardOf };
+        NodeEnvironment environment = new() { Now = () => _now, Hash = ShardHash.Shard, Route = RoutingExtensions.ShardOf, Stores = stores };
         _node = new GridNode(new CopyHost(Silo, _pages) { KeepsOnDisk = true }, this, environment);
         _pages.Memory.BytesMax = settings.Current.MemoryBytesMax;
         _timer = TimeProvider.System.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -126,7 +128,7 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
             // A keyspace's idle time starts with its first tick, which must precede the next jump of the clock.
             target.Tick();
             RunPending();
-            if (!held.Reply.IsCompleted && !_isTicking)
+            if (!_isTicking && (!held.Reply.IsCompleted || HasStoreWork()))
                 SetTicking(true);
             return new ValueTask<PooledBuffer>(held.Reply);
         }
@@ -138,7 +140,27 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
         Queue(() => Deliver(shard, bytes));
     }
 
-    void IWorkQueue.Queue(IThreadPoolWorkItem work) => _pending.Enqueue(work);
+    /// <summary>Only the outcomes of backing stores arrive without the lock.</summary>
+    void IWorkQueue.Queue(IThreadPoolWorkItem work)
+    {
+        if (_lock.IsHeldByCurrentThread)
+        {
+            _pending.Enqueue(work);
+            return;
+        }
+
+        lock (_lock)
+        {
+            if (_isDisposed)
+                return;
+            _now = _clock.Read();
+            TickAll();
+            _pending.Enqueue(work);
+            RunPending();
+            if (!_isTicking && HasStoreWork())
+                SetTicking(true);
+        }
+    }
 
     public void Dispose()
     {
@@ -181,9 +203,12 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
                 return;
             _now = _clock.Read();
             TickAll();
-            SetTicking(_heldRequests > 0);
+            SetTicking(_heldRequests > 0 || HasStoreWork());
         }
     }
+
+    private bool HasStoreWork() =>
+        _settings.Current.Routing.Backed is not null && Array.Exists(_shards, static shard => shard?.Host.Primary.HasStoreWork is true);
 
     private InProcessShard StartShard(int shard)
     {

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Commands;
@@ -26,7 +27,7 @@ internal static class CommandErrors
             "CROSSSLOT" => new GridCrossShardException($"{failed}: {reason}. Keys of different shards need version 0.3.0 on all silos.")
             { Keyspace = keyspace },
             "OOM" => new GridOverloadedException($"{failed}: {reason}. Retry later, or give the silos more memory.") { Keyspace = keyspace },
-            "TRYAGAIN" => new GridUnavailableException($"{failed}: {reason}.") { Keyspace = keyspace },
+            "TRYAGAIN" or StoreErrorCodes.Unavailable => new GridUnavailableException($"{failed}: {reason}.") { Keyspace = keyspace },
             UniqueIndexes.ErrorCode =>
                 new GridDuplicateException(UniqueIndexes.IndexIn(reason), $"{failed}: {reason}.") { Keyspace = keyspace },
             "PROCEDURE" => new GridProcedureException($"{reason}. Nothing was changed.") { Keyspace = keyspace },

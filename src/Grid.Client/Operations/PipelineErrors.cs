@@ -120,6 +120,21 @@ internal static class PipelineErrors
         };
     }
 
+    /// <summary>Creates the exception for an operation that the shard has deferred, or that has waited behind such a one.</summary>
+    /// <param name="operation">The call.</param>
+    /// <param name="shard">The shard.</param>
+    /// <param name="reason">The shard's reason.</param>
+    /// <param name="hasTimedOut">False if it cannot be sent again in order.</param>
+    public static GridException Deferred(PendingOperation operation, int shard, string reason, bool hasTimedOut) => hasTimedOut
+        ? new GridTimeoutException(
+            $"{What(operation, shard)} timed out after {operation.Settings.TimeoutMs} ms{Unchanged(operation)}. It was waiting because "
+            + $"{reason}. Run `grid status` to see the backing store's state.")
+        { Shard = shard, Keyspace = operation.Keyspace }
+        : new GridUnavailableException(
+            $"{What(operation, shard)} had to wait because {reason}, and a later operation of this client that may use the same key "
+            + $"went ahead of it{Unchanged(operation)}. Retry the operation.")
+        { Shard = shard, Keyspace = operation.Keyspace };
+
     /// <summary>Creates the exception for a read that timed out behind a write of the same client that lacks replicas.</summary>
     public static GridTimeoutException WaitedForWrite(PendingOperation operation, int shard) => new(
         $"{What(operation, shard)} timed out after {operation.Settings.TimeoutMs} ms, because an earlier write of this client that may use " +

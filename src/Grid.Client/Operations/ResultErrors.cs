@@ -44,6 +44,8 @@ internal static class ResultErrors
             OperationStatus.Overflow => new GridCounterException(
                 $"The counter in {where} would overflow 64 bits; nothing was changed.")
             { Shard = shard, Keyspace = operation.Keyspace },
+            OperationStatus.NotEnoughReplicas when result.HasValue =>
+                PipelineErrors.Deferred(operation, shard, Encoding.UTF8.GetString(result.Value), hasTimedOut: false),
             OperationStatus.NotEnoughReplicas => PipelineErrors.TooFewReplicas(operation, shard, isOvertaken: null),
             OperationStatus.NotOnDisk => new GridNotPersistedException(
                 $"{operation.Kind} on {where} cannot be persisted, and nothing was changed: {Encoding.UTF8.GetString(result.Value)}. " +
@@ -87,6 +89,9 @@ internal static class ResultErrors
             OperationStatus.Invalid when Encoding.UTF8.GetString(result.Value).Split(' ', 2) is [UniqueIndexes.ErrorCode, var violation] =>
                 new GridDuplicateException(
                     UniqueIndexes.IndexIn(violation), $"{operation.Kind} on {where} was rejected{unchanged}: {violation}.")
+                { Shard = shard, Keyspace = operation.Keyspace },
+            OperationStatus.Invalid when Encoding.UTF8.GetString(result.Value).Split(' ', 2) is [StoreErrorCodes.Unavailable, var cause] =>
+                new GridUnavailableException($"{operation.Kind} on {where} failed{unchanged}: {cause}.")
                 { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Invalid when !result.Value.IsEmpty && Encoding.UTF8.GetString(result.Value).Split(' ', 2) is [var code, var reason] =>
                 new GridCommandException(code, $"{operation.Kind} on {where} was rejected{unchanged}: {reason}.")

@@ -20,6 +20,8 @@ internal sealed class ParkedOperations
 
     public bool IsEmpty => _operations.Count == 0;
 
+    public int Count => _operations.Count;
+
     /// <summary>No parked operation times out before this time.</summary>
     public long EarliestDeadlineMs { get; private set; } = long.MaxValue;
 
@@ -27,7 +29,7 @@ internal sealed class ParkedOperations
     public long LastOvertaker => _overtakers.Keys.DefaultIfEmpty().Max();
 
     /// <summary>Returns whether an operation must not take effect before a parked one.</summary>
-    public bool Blocks(in Footprint operation) => _conflicts.HasEarlier(operation);
+    public bool Blocks(in Footprint operation) => _conflicts.HasEarlier(operation) || _conflicts.HasEarlierRead(operation);
 
     public void Add(PendingOperation operation, int index, in Operation data, in Footprint footprint)
     {

@@ -53,7 +53,7 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
         _state = new PipelineState(dispatcher, address);
         _unresolved = new UnresolvedCommands(this, _state);
         _sender = new BatchSender(this, _state, _unresolved);
-        _parking = new WriteParking(_state, _unresolved);
+        _parking = new WriteParking(_state, _unresolved, RetryDeferred);
         _replies = new ReplyHandler(_state, _parking, _unresolved);
         _timeouts = new BatchTimeouts(_state, _unresolved);
         _earlier = new EarlierOperations(_state, _parking);
@@ -368,6 +368,18 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
             hasMore = EndStep();
             return attempt;
         }
+    }
+
+    private void RetryDeferred()
+    {
+        bool pump;
+        lock (_lock)
+        {
+            _parking.OnTimer();
+            pump = EndStep();
+        }
+
+        QueuePumpIf(pump);
     }
 
     private void QueuePumpIf(bool pump)

@@ -1,3 +1,4 @@
+using System.Text;
 using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
@@ -5,19 +6,35 @@ using Grid.Formats.Operations;
 namespace Grid.Client.Pipelines;
 
 /// <summary>
-/// Parks writes that were rejected because too few copies are in sync, and retries them until their deadline. They are known not to have
-/// been applied.
+/// Parks writes that were rejected because too few copies are in sync, and operations that the shard has deferred, for example while it
+/// loads their keys. It retries them until their deadline. They are known not to have been applied.
 /// </summary>
 /// <remarks>
 /// A later operation that conflicts with a parked one is parked too, and all others continue. Two kinds of write cannot be held back: one
 /// that has been sent, and one that needs no replicas. Unless the shard rejects it as well, the parked operations before it fail.
 /// The pipeline's lock guards all state.
 /// </remarks>
-internal sealed class WriteParking(PipelineState state, UnresolvedCommands unresolved)
+/// <param name="state">The pipeline's state.</param>
+/// <param name="unresolved">The pipeline's unresolved commands.</param>
+/// <param name="onTimer">Calls <see cref="OnTimer"/> under the lock.</param>
+internal sealed class WriteParking(PipelineState state, UnresolvedCommands unresolved, Action onTimer)
 {
+    private const int MaxDeferralMs = 30;
+
+    /// <summary>Sending this many operations again is worth another millisecond of delay.</summary>
+    private const int OperationsPerMs = 32;
+
     private readonly ParkedOperations _parked = new();
     private long _retryAtMs;
     private int _retries;
+
+    /// <summary>The shard's reason for the first deferral since the last retry, or null if there was none or a write lacks replicas.</summary>
+    private string? _deferral;
+    private bool _lacksReplicas;
+
+    /// <summary>Retries deferred operations sooner than a tick would. It is null while none waits.</summary>
+    private ITimer? _timer;
+    private long _timerMs;
 
     public bool IsEmpty => _parked.IsEmpty;
 
@@ -30,6 +47,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     /// <summary>Parks the rejected writes of an answered batch, and the operations that they block. The batch is still in the window.</summary>
     public void ParkRejected(Batch batch, ReadOnlySpan<byte> reply)
     {
+        long retryMs = NoteReasons(batch.Count, reply);
         KeyOrderTracker effects = FindLaterEffects(batch);
         SpanReader results = new(reply[ReplyHeader.Length..]);
         OperationReader operations = new(batch.Request.Span, batch.Count);
@@ -44,7 +62,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
             _parked.RemoveOvertaker(data.Number);
             if (batch.Entries[i] is ({ IsOver: false } operation, int index) && effects.HasLater(Footprint.Of(data)))
             {
-                state.Fail(operation, index, PipelineErrors.TooFewReplicas(operation, state.Shard, isOvertaken: true));
+                state.Fail(operation, index, Overtaken(operation, Footprint.Of(data)));
                 batch.Withdraw(i);
             }
             else
@@ -58,7 +76,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         for (Batch? queued = state.Queue.Head; queued is not null; queued = queued.Next)
             ParkBlocked(queued, isSent: queued.MayBeApplied);
 
-        if (!_parked.IsEmpty && _retryAtMs == 0)
+        if (!_parked.IsEmpty && _deferral is not null)
+            StartTimer(Math.Clamp(Math.Max(retryMs, _parked.Count / OperationsPerMs), 1, MaxDeferralMs));
+        else if (!_parked.IsEmpty && _retryAtMs == 0)
             _retryAtMs = state.Dispatcher.Clock.NowMs + Math.Max(state.Settings.RetryDelayMs(_retries++), 1);
     }
 
@@ -68,7 +88,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         Footprint footprint = Footprint.Of(data, operation.Keyspace, state.Queue.NextOperation);
         if (!_parked.Blocks(footprint))
             return false;
-        if (footprint.IsWrite && operation.Settings.Durability == Durability.Primary)
+        if (footprint.IsWrite && MustNotWait(operation.Settings))
         {
             MakeWayFor(footprint);
             return false;
@@ -86,15 +106,23 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         {
             foreach (ParkedOperation late in _parked.Take(parked => parked.Operation.DeadlineMs <= now))
             {
-                GridException error = late.Footprint.IsWrite
-                    ? PipelineErrors.TooFewReplicas(late.Operation, state.Shard, isOvertaken: false)
+                GridException error = _deferral is not null ? PipelineErrors.Deferred(late.Operation, state.Shard, _deferral, hasTimedOut: true)
+                    : late.Footprint.IsWrite ? PipelineErrors.TooFewReplicas(late.Operation, state.Shard, isOvertaken: false)
                     : PipelineErrors.WaitedForWrite(late.Operation, state.Shard);
                 FailParked(late, error);
             }
         }
 
         // An overtaker that is still in flight is likely to be rejected too.
-        if (now >= _retryAtMs && _parked.LastOvertaker < unresolved.SettledBelow())
+        if (now >= _retryAtMs && _timer is null && _parked.LastOvertaker < unresolved.SettledBelow())
+            RetryAll();
+    }
+
+    /// <summary>Retries the deferred operations. If they must wait for an overtaker, its reply or a tick does that.</summary>
+    public void OnTimer()
+    {
+        StopTimer();
+        if (_deferral is not null && !IsEmpty && _parked.LastOvertaker < unresolved.SettledBelow())
             RetryAll();
     }
 
@@ -102,9 +130,58 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     public void RetryAll()
     {
         _retryAtMs = 0;
+        StopTimer();
         KeyOrderTracker overtakers = _parked.Overtakers();
         foreach (ParkedOperation parked in _parked.Take(static _ => true))
             Unpark(parked, !overtakers.HasLater(parked.Footprint));
+    }
+
+    /// <summary>Records why a reply's operations were rejected, and returns the shortest delay that its deferrals suggest.</summary>
+    private long NoteReasons(int count, ReadOnlySpan<byte> reply)
+    {
+        if (IsEmpty)
+        {
+            _deferral = null;
+            _lacksReplicas = false;
+        }
+
+        long retryMs = MaxDeferralMs;
+        for (SpanReader results = new(reply[ReplyHeader.Length..]); count > 0; count--)
+        {
+            if (OperationResult.Read(ref results) is not { Status: OperationStatus.NotEnoughReplicas } rejection)
+                continue;
+            _lacksReplicas |= !rejection.HasValue;
+            _deferral = _lacksReplicas ? null : _deferral ?? Encoding.UTF8.GetString(rejection.Value);
+            retryMs = Math.Min(retryMs, rejection.Number);
+        }
+
+        return retryMs;
+    }
+
+    /// <summary>Returns whether a write must go ahead of the parked operations, because it needs none of the replicas that they wait for.</summary>
+    private bool MustNotWait(in CallSettings write) => write.Durability == Durability.Primary && _deferral is null;
+
+    private GridException Overtaken(PendingOperation operation, in Footprint footprint) =>
+        _deferral is not null ? PipelineErrors.Deferred(operation, state.Shard, _deferral, hasTimedOut: false)
+        : footprint.IsWrite ? PipelineErrors.TooFewReplicas(operation, state.Shard, isOvertaken: true)
+        : PipelineErrors.OvertakenWhileWaiting(operation, state.Shard);
+
+    /// <summary>A running timer is replaced only by a much shorter one, so that a slow key does not delay the others.</summary>
+    private void StartTimer(long delayMs)
+    {
+        if (_timer is not null && 4 * delayMs > _timerMs)
+            return;
+        StopTimer();
+        _timerMs = delayMs;
+        using AsyncFlowControl flow = ExecutionContext.SuppressFlow();
+        _timer = state.Dispatcher.Clock.Time.CreateTimer(
+            static elapsed => ((Action)elapsed!)(), onTimer, TimeSpan.FromMilliseconds(delayMs), Timeout.InfiniteTimeSpan);
+    }
+
+    private void StopTimer()
+    {
+        _timer?.Dispose();
+        _timer = null;
     }
 
     /// <summary>Finds the operations after a batch that were answered already, or that do not wait for replicas.</summary>
@@ -124,9 +201,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         return effects;
     }
 
-    private static void AddUnreplicatedWrites(KeyOrderTracker effects, Batch batch)
+    private void AddUnreplicatedWrites(KeyOrderTracker effects, Batch batch)
     {
-        if (batch.Count == 0 || batch.Settings.Durability != Durability.Primary)
+        if (batch.Count == 0 || !MustNotWait(batch.Settings))
             return;
         for (OperationReader operations = new(batch.Request.Span, batch.Count); operations.TryRead(out Operation data);)
         {
@@ -150,7 +227,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         Footprint footprint = Footprint.Of(data);
         if (batch.Entries[position].IsWithdrawn || !_parked.Blocks(footprint))
             return;
-        if (footprint.IsWrite && (isSent || batch.Settings.Durability == Durability.Primary || data.Flags.HasFlag(OperationFlags.OnlyLookUp)))
+        if (footprint.IsWrite && (isSent || MustNotWait(batch.Settings) || data.Flags.HasFlag(OperationFlags.OnlyLookUp)))
             _parked.AddOvertaker(footprint);
         else if (!batch.IsDone)
             Park(batch, position, data);
@@ -186,10 +263,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
             return;
         }
 
-        GridException error = parked.Footprint.IsWrite
-            ? PipelineErrors.TooFewReplicas(parked.Operation, state.Shard, isOvertaken: true)
-            : PipelineErrors.OvertakenWhileWaiting(parked.Operation, state.Shard);
-        FailParked(parked, error);
+        FailParked(parked, Overtaken(parked.Operation, parked.Footprint));
     }
 
     private void FailParked(in ParkedOperation parked, GridException error)

@@ -82,6 +82,7 @@ internal static class DatabaseCommands
     private static void Flush(CommandContext context, string[] keyspaces)
     {
         Array.ForEach(keyspaces, keyspace => context.Demand(keyspace, KeyAccess.Delete));
+        Array.ForEach(keyspaces, keyspace => context.Transaction.DemandNoStore(keyspace, "A flush within a script or transaction"));
         (KeyListing listing, int max) = (context.Transaction.Listing, context.Transaction.Limits.MaxKeys);
         if (keyspaces.Sum(listing.Count) > max)
             throw CommandException.Limit($"a flush within a script or transaction can remove at most {max} keys; send it on its own");
@@ -93,6 +94,7 @@ internal static class DatabaseCommands
     private static void Swap(CommandContext context, CommandArguments arguments)
     {
         string[] keyspaces = Keyspaces(arguments);
+        Array.ForEach(keyspaces, keyspace => context.Transaction.DemandNoStore(keyspace, "SWAPDB"));
         Array.ForEach(keyspaces, keyspace => context.Demand(keyspace, KeyAccess.All));
         Transaction transaction = context.Transaction;
         try

@@ -14,8 +14,11 @@ internal sealed partial class Entry
     /// <summary>The state of a key of another shard, or null for a key of this shard.</summary>
     private RemoteEntry? _remote;
 
-    /// <summary>Whether the key is on another shard, and has been neither read nor replaced.</summary>
+    /// <summary>Whether the key is on another shard or not in memory, and has been neither read nor replaced.</summary>
     private bool _isUntouched;
+
+    /// <summary>Whether the key is on this shard but not in memory, and has not been read.</summary>
+    private bool _needsFetch;
     private bool _isRead;
     private bool _isWatched;
 
@@ -65,6 +68,9 @@ internal sealed partial class Entry
         return !Exists && version != 0 && version == (_remote?.AbsenceVersion ?? transaction.AbsentKeys.VersionOf(Keyspace, Key, Hash));
     }
 
+    /// <summary>Makes the call depend on the stored entry, even if it has only replaced it.</summary>
+    internal void DemandStored() => ReadStored();
+
     internal void Open(RemoteEntry remote)
     {
         (Keyspace, Hash, _remote, _isUntouched, remote.Opened) = (remote.Keyspace, remote.Hash, remote, true, this);
@@ -90,6 +96,7 @@ internal sealed partial class Entry
     internal void ImportChange(in PartChange change)
     {
         (_change, _type, _isMoved, _expiry, _origin) = (change.Kind, change.Type, change.IsMoved, change.Expiry, this);
+        _isUntouched = false;
         _body.Buffer.Write(change.Body);
         if (change.Events is { } events)
             (_events = new()).Write(events.AsSpan());
@@ -102,6 +109,12 @@ internal sealed partial class Entry
     /// <summary>Makes the result of the call depend on the stored entry, even if the call has replaced it.</summary>
     private void ReadStored(bool mayNeedContents = false)
     {
+        if (_needsFetch)
+        {
+            _needsFetch = _isUntouched = false;
+            transaction.AddMiss(this);
+        }
+
         if (_remote is null || _isRead)
             return;
         (_isRead, _isUntouched) = (true, false);

@@ -128,7 +128,12 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>Sets the expiry of an existing entry in wall-clock Unix milliseconds, or removes it with 0. A past time deletes the entry.</summary>
     public void SetExpiry(long expiresAtMs)
     {
-        if (expiresAtMs != 0 && expiresAtMs <= transaction.NowMs && !transaction.IsReplay)
+        bool isPast = expiresAtMs != 0 && expiresAtMs <= transaction.NowMs && !transaction.IsReplay;
+
+        // An expiry never deletes the row of a backing store.
+        if (isPast && transaction.FindBacked(Keyspace) is not null)
+            expiresAtMs = transaction.NowMs + 1;
+        else if (isPast)
             Delete();
         if (!Exists)
             return;
@@ -175,7 +180,11 @@ internal sealed partial class Entry(Transaction transaction)
         EntryView view = default;
         StoredState = _stored?.Lookup(key, hash, clockMs, out view) ?? EntryState.Missing;
         if (StoredState != EntryState.Live)
+        {
+            _isUntouched = _needsFetch = transaction.NeedsFetch(this);
             return;
+        }
+
         (_type, _version, _expiry, _origin) = (view.Type, view.Version, view.ExpiryUnixMs, this);
         _storedBytes = Storage.Keyspace.BytesOf(key.Length, view.Stored.Length, _expiry != 0) + view.ValueBytes - view.Stored.Length;
     }
@@ -212,6 +221,7 @@ internal sealed partial class Entry(Transaction transaction)
         (_version, NextWithSameHash, _origin, _isMoved, StagedKey, _events) = (0, null, null, false, null, null);
         _collection?.Close();
         _remote?.Opened = null;
+        _needsFetch = false;
         (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth, MayExpireBeforeValidation) = (null, false, false, false, null, false);
     }
 

@@ -88,7 +88,7 @@ internal sealed class EventRecorder
         "MSETEX" => HasExpiryOption(arguments, first: 2 + (2 * (int)arguments.Integer(1))) ? "$set " + Expires : "$set ",
         "SETEX" or "PSETEX" => "$set " + Expires,
         "GETEX" or "PERSIST" or "EXPIRE" or "PEXPIRE" or "EXPIREAT" or "PEXPIREAT" => entry.ExpiresAtMs == 0 ? "gpersist " : Expires,
-        "INCR" or "DECR" or "INCRBY" or "DECRBY" => "$incrby ",
+        "INCR" or "DECR" or "INCRBY" or "DECRBY" or "GRID.INCREMENT" => "$incrby ",
         "APPEND" or "SETRANGE" or "INCRBYFLOAT" => Named(command, '$'),
         "SETBIT" or "BITFIELD" => "$setbit ",
         "PFADD" or "PFMERGE" => "$pfadd ",

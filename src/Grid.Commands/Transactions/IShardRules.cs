@@ -25,6 +25,9 @@ internal interface IShardRules
     /// <summary>Returns whether a change to a string must be logged with the whole value, because a watcher needs that.</summary>
     bool NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => false;
 
+    /// <summary>Returns whether an entry that is missing or expired in memory may exist elsewhere, so that reading it is a miss.</summary>
+    bool NeedsFetch(Entry entry) => false;
+
     /// <summary>Whether calls must record their keyspace events, because a watcher asks for them.</summary>
     bool RecordsEvents => false;
 

@@ -47,7 +47,11 @@ internal static class PartLoader
             Entry? entry = check == PartCheck.None || (transaction.Owns(key.Keyspace, key.Key) && !isUnchecked)
                 ? transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry)
                 : null;
-            if (entry is null || !IsAsRead(transaction, entry, part.Read, part.Version, check))
+            if (part.Read != KeyRead.None)
+                entry?.DemandStored();
+
+            // A key that must be loaded again may no longer be as the call read it.
+            if (entry is null || transaction.Misses is not null || !IsAsRead(transaction, entry, part.Read, part.Version, check))
             {
                 conflict = new PartConflict(entry, IsEarly: part.Read == KeyRead.Expired && entry?.Version == part.Version);
                 transaction.Rollback();

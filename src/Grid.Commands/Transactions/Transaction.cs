@@ -253,6 +253,8 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         DropFilled();
         _moves.Clear();
         (Reservation, PriorityMs, _listing) = (null, null, null);
+        Misses = null;
+        StoreRequest = null;
         _moves.Capacity = Math.Min(_moves.Capacity, MaxPooledEntries);
         (_index, WrittenBytes, _createdBytes, HasScanned, _hasImported) = (null, 0, 0, false, false);
     }

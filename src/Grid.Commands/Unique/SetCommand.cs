@@ -30,7 +30,7 @@ internal static class SetCommand
             buffer.WriteText(number.ToString(CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Replaces the command's result at the end of a reply with that of the set.</summary>
+    /// <summary>Replaces the command's result at the end of a reply with that of the set, or of another plain write.</summary>
     /// <param name="reply">The reply.</param>
     /// <param name="start">The position of the result.</param>
     public static void ConvertResult(PooledBuffer reply, int start)
@@ -40,9 +40,10 @@ internal static class SetCommand
         if (result.Status != OperationStatus.Ok)
             return;
         reply.Truncate(start);
-        ReadOnlySpan<byte> text = new RespReader(result.Value).Read().Text;
-        if (result.Value.StartsWith("+"u8))
-            new OperationResult { Version = result.Version }.Write(reply);
+        RespValue value = new RespReader(result.Value).Read();
+        ReadOnlySpan<byte> text = value.Text;
+        if (value.Type is RespType.Status or RespType.Integer)
+            new OperationResult { Version = result.Version, Number = value.Number }.Write(reply);
         else if (result.Value.StartsWith("$"u8))
             reply.Write(text);
         else if (text.StartsWith("TRYAGAIN "u8) || text.StartsWith("CROSSSLOT "u8) || text.StartsWith("OOM "u8))

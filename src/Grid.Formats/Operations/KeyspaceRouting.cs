@@ -81,6 +81,9 @@ internal sealed class KeyspaceRouting
     /// <summary>The unique indexes, or null if there are none. Only silos know them, and no version covers them.</summary>
     public UniqueIndexes? Unique { get; init; }
 
+    /// <summary>The keyspaces with backing stores, or null if there are none. Each silo has its own view of them.</summary>
+    public FrozenDictionary<string, BackedKeyspace>? Backed { get; init; }
+
     /// <summary>The keyspaces that are kept in one shard.</summary>
     public IEnumerable<string> SingleShardKeyspaces =>
         _routes.Where(static route => route.Value.Shard != KeyspaceRoute.ByKey).Select(static route => route.Key);
@@ -122,6 +125,9 @@ internal sealed class KeyspaceRouting
 
     public FollowedKeyspace? FindFollowed(string keyspace) => Followed?.GetValueOrDefault(keyspace);
 
+    /// <summary>Returns how the silo serves a keyspace with a backing store, or null if it has none.</summary>
+    public BackedKeyspace? FindBacked(string keyspace) => Backed?.GetValueOrDefault(keyspace);
+
     /// <summary>Returns whether a link with an ID follows any keyspace.</summary>
     public bool HasLink(string token) => Followed is { } followed && followed.Values.Any(keyspace => keyspace.Token == token);
 
@@ -133,16 +139,21 @@ internal sealed class KeyspaceRouting
 
     public bool IsRelocating(string keyspace) => Relocation?.Keyspace == keyspace;
 
-    public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) => With(followed, Unique);
+    public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) => With(followed, Unique, Backed);
 
-    public KeyspaceRouting With(UniqueIndexes unique) => With(Followed, unique);
+    public KeyspaceRouting With(UniqueIndexes unique) => With(Followed, unique, Backed);
+
+    public KeyspaceRouting With(FrozenDictionary<string, BackedKeyspace> backed) => With(Followed, Unique, backed);
 
     /// <summary>Returns whether a keyspace's routing may have changed after a client's version.</summary>
     public bool HasChangedSince(long clientVersion, string keyspace) => _routes.TryGetValue(keyspace, out KeyspaceRoute route)
         ? clientVersion < route.Since
         : clientVersion != InitialVersion && clientVersion < Floor;
 
-    private KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace>? followed, UniqueIndexes? unique) => new(BaseVersion, _routes)
+    private KeyspaceRouting With(
+        FrozenDictionary<string, FollowedKeyspace>? followed,
+        UniqueIndexes? unique,
+        FrozenDictionary<string, BackedKeyspace>? backed) => new(BaseVersion, _routes)
     {
         Floor = Floor,
         Frozen = Frozen,
@@ -150,6 +161,7 @@ internal sealed class KeyspaceRouting
         Conversions = Conversions,
         Followed = followed,
         Unique = unique,
+        Backed = backed,
     };
 
     [MethodImpl(MethodImplOptions.NoInlining)]

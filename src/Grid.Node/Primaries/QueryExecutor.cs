@@ -42,7 +42,8 @@ internal sealed class QueryExecutor(
     {
         (int shardCount, KeyspaceRouting routing) = layout();
         if (query.ShardCount != shardCount || query.Shards.Count > shardCount
-            || !ReadExecutor.IsCurrent(routing, query.RoutingVersion, query.Keyspace))
+            || !ReadExecutor.IsCurrent(routing, query.RoutingVersion, query.Keyspace)
+            || routing.FindBacked(query.Keyspace) is { AllowsScans: false })
         {
             return query.Decline();
         }

@@ -60,12 +60,18 @@ internal sealed class ReadExecutor(
         Instant now = clock();
         BatchTally tally = new(arrivedAt);
         string? keyspace = null;
+        BackedKeyspace? backed = null;
         for (int count = WindowReads; count == WindowReads;)
         {
             for (count = 0; count < WindowReads && reader.MoveNext(); count++)
             {
                 if (reader.StartsKeyspace)
+                {
                     keyspace = Admit(scratch.NameOf(reader.Keyspace), reader, routing, mayRead);
+                    backed = keyspace is null ? null : routing.FindBacked(keyspace);
+                }
+
+                scratch.Window[count].Backed = backed;
                 Locate(ref scratch.Window[count], reader, keyspace, routing, shardCount, now);
             }
 
@@ -84,10 +90,11 @@ internal sealed class ReadExecutor(
             return false;
         BatchTally tally = new(Stopwatch.GetTimestamp());
         Instant now = clock();
-        if (!IsCurrent(layout().Routing, routingVersion, name) || !host.TryBeginRead(name, now, out Keyspace? keyspace))
+        KeyspaceRouting routing = layout().Routing;
+        if (!IsCurrent(routing, routingVersion, name) || !host.TryBeginRead(name, now, out Keyspace? keyspace))
             return false;
         ulong hash = KeyHash.Compute(key);
-        OperationStatus status = host.Read(keyspace, kind, key, hash, now, result);
+        OperationStatus status = host.Read(keyspace, routing.FindBacked(name), kind, key, hash, now, result);
         if (status == DirectReadReader.Declined)
             return false;
         keyspace?.CountSharedRead(hash, status == OperationStatus.Ok);
@@ -120,7 +127,7 @@ internal sealed class ReadExecutor(
         {
             OperationStatus status = read.Host is null || reply.Length >= MaxReplyBytes
                 ? DirectReadReader.Declined
-                : read.Host.Read(read.Keyspace, read.Kind, request.Slice(read.KeyStart, read.KeyLength), read.Hash, now, reply);
+                : read.Host.Read(read.Keyspace, read.Backed, read.Kind, request.Slice(read.KeyStart, read.KeyLength), read.Hash, now, reply);
             if (status == DirectReadReader.Declined)
             {
                 new OperationResult { Status = status }.Write(reply);
@@ -160,6 +167,7 @@ internal sealed class ReadExecutor(
         /// <summary>The host of the key's shard, or null if the read is declined.</summary>
         public ShardHost? Host;
         public Keyspace? Keyspace;
+        public BackedKeyspace? Backed;
         public ulong Hash;
         public int KeyStart;
         public int KeyLength;

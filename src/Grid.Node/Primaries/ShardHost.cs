@@ -96,8 +96,9 @@ internal sealed partial class ShardHost
     public bool TryBeginRead(string name, Instant now, out Keyspace? keyspace) => LeasedRead.TryBegin(Copy, name, now, out keyspace);
 
     /// <summary>Reads a key without the lock, or declines if the read would have to wait. See <see cref="LeasedRead.Execute"/>.</summary>
-    public OperationStatus Read(Keyspace? keyspace, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now, PooledBuffer reply) =>
-        LeasedRead.Execute(Copy, keyspace, kind, key, hash, now, reply);
+    public OperationStatus Read(
+        Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now, PooledBuffer reply) =>
+        LeasedRead.Execute(Copy, keyspace, backed, kind, key, hash, now, reply);
 
     /// <summary>Delivers a replica's acknowledgement.</summary>
     public void Acknowledge(in Acknowledgement acknowledgement)

@@ -49,6 +49,7 @@ internal static class LeasedRead
     /// <summary>Reads a key and appends the result. Callable from any thread.</summary>
     /// <param name="copy">The copy of the key's shard.</param>
     /// <param name="keyspace">The keyspace from <see cref="TryBegin"/>.</param>
+    /// <param name="backed">The keyspace's backing store, or null. Only the state machine can load or refresh a key.</param>
     /// <param name="kind">A get or a peek.</param>
     /// <param name="key">The key.</param>
     /// <param name="hash">Its hash.</param>
@@ -56,7 +57,8 @@ internal static class LeasedRead
     /// <param name="reply">Receives the result, unless the read is declined.</param>
     /// <returns>The status of the result, or <see cref="DirectReadReader.Declined"/>.</returns>
     public static OperationStatus Execute(
-        ShardCopy copy, Keyspace? keyspace, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now, PooledBuffer reply)
+        ShardCopy copy, Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now,
+        PooledBuffer reply)
     {
         if (copy.Store.WriteLocks.MayContain(hash))
             return DirectReadReader.Declined;
@@ -64,6 +66,9 @@ internal static class LeasedRead
         SharedLookup lookup = keyspace is null ? SharedLookup.NotFound : keyspace.LookupShared(key, hash, out entry);
         bool isFound = lookup == SharedLookup.Found;
         if (isFound ? entry.IsExpiredAt(now.UnixMs) || entry.Value.Length > MaxValueBytes : lookup != SharedLookup.NotFound)
+            return DirectReadReader.Declined;
+
+        if (backed is not null && (!isFound || backed.IsRefreshDue(entry.ExpiryUnixMs, now.UnixMs)))
             return DirectReadReader.Declined;
 
         // A term ends its lease before its copy changes hands, so checking the lease again covers everything read in between.

@@ -1,6 +1,7 @@
 using Grid.Formats.Operations;
 using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
+using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 
@@ -26,6 +27,9 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     public ValueWatches ValueWatches { get; } = new();
 
     public LockTable Locks { get; } = new(copy.Shard, inSync.Record.Epoch);
+
+    /// <summary>The backing stores, or null if no keyspace has one.</summary>
+    public ShardStores? Stores { get; set; }
 
     public required PrimaryOptions Options { get; set; }
 

@@ -163,7 +163,7 @@ public sealed partial class ShardPrimary
     private void ExecuteBatch(object token, PooledBuffer request, in RequestHeader header, int operations, Instant now)
     {
         _executor.ExecuteBatch(token, request, header, operations, now);
-        if (_term.Locks.IsInUse)
+        if (_term.Locks.IsInUse || Stores.IsDue)
             Transactions.Continue(now);
         AdvanceCommitted(now);
     }

@@ -22,6 +22,7 @@ public sealed partial class ShardPrimary
         && _executor.Waiting.IsEmpty
         && _handOver is null
         && !_clients.HasHoles
+        && !Stores.IsBusy
         && _term.Options.LeaseMs >= 4 * Ticks.RestMs
         && Ticks.LeavesRest(_term.Options.ReplicaTimeoutMs);
 

@@ -121,6 +121,7 @@ public sealed partial class ShardPrimary
         _inSync.Promised = _term.EpochStart;
         _copy.History.Begin(_epoch, _term.EpochStart);
         Transactions.Restore(now);
+        Stores.Restore(now);
         _output.Report(PrimaryEvent.ReignBegan, _copy.Name.Silo, $"epoch {_epoch} from offset {_term.EpochStart}, {Record}");
         _tickedAtMs = now.MonotonicMs;
         _inSync.Begin(now.MonotonicMs);
@@ -161,6 +162,7 @@ public sealed partial class ShardPrimary
             ExpireSlice(now);
             EvictSlice(now);
             ContinueWaiting(now);
+            TickStores(now);
             TickTransactions(now);
         }
 

@@ -1,5 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 
@@ -131,6 +132,8 @@ internal sealed class WaitingReplies(PrimaryTerm term)
         {
             if (pending.Token is Outbox.Recipient shard)
                 shard.Send(pending.Reply);
+            else if (pending.Token is StoreSaver saver)
+                saver.OnDurable(pending.Reply);
             else
                 term.Output.Reply(pending.Token, pending.Reply);
             return;
@@ -154,7 +157,8 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     /// <summary>Sends a rejection to a client. Another shard gets nothing in place of its message.</summary>
     private void Fail(in PendingReply pending, PooledBuffer refusal)
     {
-        if (pending.Token is Outbox.Recipient)
+        (pending.Token as StoreSaver)?.OnEnded();
+        if (pending.Token is Outbox.Recipient or StoreSaver)
             refusal.Release();
         else
             term.Output.Reply(pending.Token, refusal);

@@ -4,6 +4,7 @@ using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Formats.Transactions;
+using Grid.Replication.Fetching;
 using Grid.Replication.Primary;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Sessions;
@@ -41,7 +42,7 @@ internal sealed class Coordinator(
             PooledBuffer.Rent(OperationResult.OverheadMax), batch.Header with { Durability = durability }, term.Copy.Name.Silo, batch.Now);
         (TransactionId id, long startedMs) = Locks.NextOwner(batch.Now);
         startedMs = evaluation.Transaction.PriorityMs ?? startedMs;
-        run.RunsSetAsCommand = batch.RunsSetAsCommand;
+        run.PlainWrite = batch.PlainWrite;
         CrossShardCall call = new(id, startedMs, run, operation, keyspace)
         {
             Batch = batch.Open ??= new OpenBatch(),
@@ -136,6 +137,20 @@ internal sealed class Coordinator(
             Advance(call, now);
     }
 
+    /// <summary>Decides a call whose changes its backing store has committed, or ends it with a failure.</summary>
+    public void OnStored(CrossShardCall call, Obstacle? failure, Instant now)
+    {
+        call.Run.Now = now;
+        failure?.Write(call.Run.Reply);
+
+        // If a restart lost the decision but not the marks, the old rows would return after the write was acknowledged.
+        call.Run.NeedsDisks = failure is null && executor.Stores.CanPersist;
+        if (failure is null)
+            Conclude(call, now);
+        else
+            Abort(call);
+    }
+
     /// <summary>Ends overdue calls, repeats requests and continues delayed calls.</summary>
     public void Tick(Instant now)
     {
@@ -180,6 +195,7 @@ internal sealed class Coordinator(
         (run.Now, run.MustWait, run.HasYielded, call.Phase) = (now, false, false, CallPhase.Fetching);
         run.IsOverdue = run.Round != 0 && now.MonotonicMs - call.SinceMs >= WaitingWrites.MaxWaitMs;
         run.NeedsRoutingCheck = Commands.KeyCheck!.BeginBatch(run.Header);
+        executor.Stores.Follow(Commands.KeyCheck.Routing, now);
         Operation operation = call.Operation;
         Commands.Execute(ref run, executor.Keyspaces.Find(operation.Keyspace), operation, call);
         if (!TryEndOrDelay(call) && call.Peers.Pending == 0)
@@ -254,7 +270,9 @@ internal sealed class Coordinator(
         if (hasChanges)
             Commands.Pin(call);
         call.Batch.ReplyBytes += evaluation.Reply.Length - (call.Outcome.Reply?.Length ?? 0);
-        long result = CommandExecutor.ResultOf(transaction, call.Keyspace, KeyHash.Compute(call.Key), evaluation.Reply);
+        long result = run.PlainWrite == OperationKind.Increment
+            ? new RespReader(evaluation.Reply).Read().Number
+            : CommandExecutor.ResultOf(transaction, call.Keyspace, KeyHash.Compute(call.Key), evaluation.Reply);
         ulong version = transaction.Entries is [var first, ..] ? first.Version : 0;
         long before = call.Outcome.Bytes;
         call.Outcome = new CallOutcome(parts, changes.ToArray(), evaluation.Reply.ToArray(), result, version);
@@ -306,6 +324,10 @@ internal sealed class Coordinator(
         else if (call.IsOverdue(now.MonotonicMs))
         {
             TimeOut(call);
+        }
+        else if (call.StoreWrite is null && term.Stores?.TryStoreFirst(call) is true)
+        {
+            call.Phase = CallPhase.Storing;
         }
         else if (TryDecide(call, now))
         {
@@ -382,7 +404,10 @@ internal sealed class Coordinator(
     /// <summary>Ends a call whose rejection has been written.</summary>
     private void Abort(CrossShardCall call)
     {
-        Counts.Aborted++;
+        if (Obstacle.IsDeferralAt(call.Run.Reply.Span))
+            term.Stores?.Gate.Deferred.Add(call.Run.Header, call.Operation, isOnlyForOrder: false, call.Run.Now.MonotonicMs);
+        else
+            Counts.Aborted++;
         call.Run.LacksReplicas = (OperationStatus)call.Run.Reply.Span[0] == OperationStatus.NotEnoughReplicas;
         End(call, isCommitted: false);
     }
@@ -390,6 +415,7 @@ internal sealed class Coordinator(
     private void End(CrossShardCall call, bool isCommitted)
     {
         call.Peers.Dismiss(call.Id, outbox, isCommitted);
+        call.StoreWrite?.Owner.OnCallEnded(call.StoreWrite, isCommitted);
         Locks.Release(call);
         calls.Remove(call);
         call.Batch.OnCallEnded();

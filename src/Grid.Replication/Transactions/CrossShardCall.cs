@@ -2,6 +2,7 @@ using Grid.Commands.Transactions;
 using Grid.Formats.Operations;
 using Grid.Formats.Transactions;
 using Grid.Replication.Primary.Execution;
+using Grid.Replication.Stores;
 
 namespace Grid.Replication.Transactions;
 
@@ -23,11 +24,14 @@ internal enum CallPhase
     /// <summary>The call waits for the shards that it only reads.</summary>
     Validating,
 
+    /// <summary>The call waits for the backing store of a write-through keyspace.</summary>
+    Storing,
+
     /// <summary>The decision may be in the log.</summary>
     Deciding,
 }
 
-/// <summary>A command that uses keys of other shards, at its home.</summary>
+/// <summary>A command that uses keys of other shards or of a write-through keyspace, at its home.</summary>
 internal sealed class CrossShardCall : LockOwner
 {
     /// <summary>The state of the call's execution. Its reply is the call's result alone.</summary>
@@ -98,6 +102,9 @@ internal sealed class CrossShardCall : LockOwner
     public CallOutcome Outcome { get; set; }
 
     public CallPeers Peers { get; } = new();
+
+    /// <summary>The changes that are stored before the decision, or null.</summary>
+    public ThroughWrite? StoreWrite { get; set; }
 
     /// <summary>Whether the call changes other shards and has yet to be decided.</summary>
     public bool IsInFlight => Phase >= CallPhase.Preparing && Outcome.Parts.Exists(static part => part.HasChanges);

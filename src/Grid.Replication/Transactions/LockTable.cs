@@ -42,6 +42,18 @@ internal sealed class LockTable(int shard, long epoch)
 
     public bool IsClaimed(string keyspace, ulong hash) => IsInUse && _queues.ContainsKey(new LockKey(keyspace, hash));
 
+    /// <summary>Returns whether a transaction relies on a key staying as it is.</summary>
+    public bool IsPinned(string keyspace, ulong hash) => HasClaim(keyspace, hash, 0, static (owner, _) => owner.IsPinned);
+
+    /// <summary>Returns whether an owner that matches holds a key or waits for it.</summary>
+    public bool HasClaim<T>(string keyspace, ulong hash, T state, Func<LockOwner, T, bool> matches)
+    {
+        KeyClaim? claim = IsInUse ? _queues.GetValueOrDefault(new LockKey(keyspace, hash)) : null;
+        while (claim is not null && !matches(claim.Owner, state))
+            claim = claim.NextOfKey;
+        return claim is not null;
+    }
+
     /// <summary>Returns whether a write of a key must <see cref="ClaimBehindListings"/>.</summary>
     public bool IsListed(string keyspace, ReadOnlySpan<byte> key) => !_listed.IsEmpty && _listed.Match(keyspace, key) is not null;
 

@@ -1,6 +1,7 @@
 using Grid.Commands.Unique;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Fetching;
 using Grid.Replication.Primary;
 using Grid.Replication.Primary.Execution;
 
@@ -66,16 +67,18 @@ internal sealed class OpenBatch
         foreach ((int position, CrossShardCall call) in _calls)
         {
             ref BatchRun result = ref call.Run;
-            if (result.RunsSetAsCommand)
+            if (result.PlainWrite is not null)
                 SetCommand.ConvertResult(result.Reply, start: 0);
-            OperationKind kind = result.RunsSetAsCommand ? OperationKind.Set : call.Kind;
+            OperationKind kind = result.PlainWrite ?? call.Kind;
             reply.Write(Run.Reply.Span[copied..position]);
             reply.Write(result.Reply.Span);
             copied = position;
-            term.Output.CountOperations(Token!, term.Copy.Store.Find(call.Keyspace), kind, (OperationStatus)result.Reply.Span[0], 1);
+            if (!Obstacle.IsDeferralAt(result.Reply.Span))
+                term.Output.CountOperations(Token!, term.Copy.Store.Find(call.Keyspace), kind, (OperationStatus)result.Reply.Span[0], 1);
             result.Reply.Release();
             Run.Observe(result.Observed);
             Run.Writes |= result.Writes;
+            Run.NeedsDisks |= result.NeedsDisks;
             Run.LacksReplicas |= result.LacksReplicas;
         }
 

@@ -29,7 +29,13 @@ internal sealed class PartExecutor(
             transaction.PageVersion = term.Locks.IssuePageVersion(owner);
             if (!request.IsEmpty)
                 Serve(transaction, request);
-            Answer(owner, TransactionMessageKind.Fetched, _answer.Buffer.Span);
+            if (transaction.Misses is not null)
+                _answer.Clear();
+            BatchRun run = BeginRun(owner, now);
+            if (term.Stores?.Gate.TryPassPart(ref run, transaction) is false)
+                Reject(owner, run);
+            else
+                Answer(owner, TransactionMessageKind.Fetched, _answer.Buffer.Span);
         }
         catch (OutOfMemoryException)
         {
@@ -93,6 +99,8 @@ internal sealed class PartExecutor(
             if (!TryLoad(owner, run, transaction, part, PartCheck.Locking))
                 return false;
             transaction.DemandWritable();
+            if (term.Stores?.Gate.TryPassPart(ref run, transaction) is false)
+                return Reject(owner, run);
             NoteUses(owner, transaction);
             term.Locks.Claim(owner, transaction, isExclusive: false, now);
             if (!owner.IsGranted)

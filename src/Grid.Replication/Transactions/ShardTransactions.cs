@@ -55,7 +55,7 @@ internal sealed class ShardTransactions
         Calls.IsEmpty && _participant.IsEmpty && _decisions.IsEmpty && _executor.Commands.Reserved.IsEmpty && _executor.SilentShards.IsEmpty;
 
     /// <summary>Whether <see cref="Continue"/> has work.</summary>
-    public bool CanContinue => _term.Locks.HasGranted || Calls.WakesBatches;
+    public bool CanContinue => _term.Locks.HasGranted || Calls.WakesBatches || _executor.Stores.IsDue;
 
     /// <summary>Lets commands use the keys of other shards.</summary>
     public void Connect(IShardMessenger messenger) => (_outbox.Messenger, _executor.Commands.Coordinator) = (messenger, Coordinator);
@@ -111,7 +111,7 @@ internal sealed class ShardTransactions
         _executor.Commands.Reserved.Tick(now);
     }
 
-    /// <summary>Continues the transactions and the batches that have obtained their keys.</summary>
+    /// <summary>Continues the transactions and the batches that have obtained their keys, and the backing stores.</summary>
     public void Continue(Instant now)
     {
         while (CanContinue)
@@ -130,6 +130,8 @@ internal sealed class ShardTransactions
             Calls.WakesBatches = false;
             if (wakes)
                 _executor.ContinueWaiting(now);
+            if (_executor.Stores.IsDue)
+                _executor.Stores.Advance(now);
         }
     }
 }

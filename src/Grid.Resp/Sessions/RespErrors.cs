@@ -21,6 +21,7 @@ internal static class RespErrors
         GridNotEnoughReplicasException => $"NOREPLICAS {failure.Message}",
         GridNotPersistedException => $"MISCONF {failure.Message}",
         GridCommandException { Code: FollowedKeyspace.ReadOnlyCode or FollowedKeyspace.LoadingCode } barred => $"{barred.Code} {failure.Message}",
+        GridCommandException { Code: StoreErrorCodes.Rejected or StoreErrorCodes.Unsupported } store => $"{store.Code} {failure.Message}",
         GridDuplicateException => $"{UniqueIndexes.ErrorCode} {failure.Message}",
         GridWrongTypeException => CommandException.WrongType().Message,
 

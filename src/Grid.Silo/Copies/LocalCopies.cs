@@ -2,6 +2,7 @@ using System.Buffers;
 using Grid.Client.Local;
 using Grid.Client.Routing;
 using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
@@ -28,6 +29,10 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
         LocalReadOutcome outcome = options.Routing.AllowsDirectReads(keyspace) && host.Find(shard) is { IsFreed: false } hosted
             ? Read(hosted, keyspace, key, maxStalenessMs, value, out entry)
             : None(out entry);
+
+        // Only the primary can load or refresh a key.
+        if (outcome == LocalReadOutcome.Answered && options.Routing.FindBacked(keyspace) is { } backed && NeedsPrimary(backed, entry))
+            outcome = None(out entry);
         counters.Count(outcome);
         return outcome == LocalReadOutcome.Answered;
     }
@@ -66,6 +71,9 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
 
         bool IsFresh() => copy.FreshAtMs >= freshFromMs || now.MonotonicMs < copy.FreshUntilMs;
     }
+
+    private bool NeedsPrimary(BackedKeyspace backed, in LocalEntry entry) =>
+        !entry.Found || (backed.RefreshAheadMs > 0 && time.Now is var now && backed.IsRefreshDue(entry.ExpiryUnixMs, now.ToWall(now.UnixMs)));
 
     private static LocalReadOutcome None(out LocalEntry entry)
     {

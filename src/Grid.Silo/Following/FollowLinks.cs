@@ -177,6 +177,8 @@ internal sealed class FollowLinks(
                 return $"Keyspace '{keyspace}' already follows link '{other.Name}'.";
             if (state.Routing?.Frozen.Contains(keyspace) is true)
                 return $"Keyspace '{keyspace}' is changing its routing. Try again.";
+            if (state.Routing?.HasStore(keyspace) is true)
+                return $"Keyspace '{keyspace}' has a backing store, so it cannot follow another system.";
         }
 
         return null;

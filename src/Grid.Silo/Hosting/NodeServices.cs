@@ -12,6 +12,7 @@ using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
 using Grid.Silo.Snapshots;
+using Grid.Silo.Stores;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Transport;
@@ -68,6 +69,7 @@ internal static class NodeServices
             Now = () => clock.Now,
             Hash = ShardHash.Shard,
             Route = static (routing, keyspace, key, shardCount) => routing.ShardOf(keyspace, key, shardCount),
+            Stores = services.GetRequiredService<RegisteredStores>().Node,
             Meter = services.GetRequiredService<OperationMeter>(),
             Background = services.GetRequiredService<BackgroundThreads>(),
             Journal = services.GetRequiredService<CopyWriter>(),

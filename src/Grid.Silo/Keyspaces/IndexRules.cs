@@ -25,6 +25,10 @@ internal static class IndexRules
             _ when existing?.Unique is not null && !existing.Equals(definition) =>
                 $"the unique index '{name}' reads its members by other rules, such as another type or default. " +
                 "To replace it, drop it first",
+            { Unique: not null } when state.Routing?.HasStore(keyspace) is true =>
+                "the keyspace has a backing store, and a unique index cannot cover the rows that are not in memory. Use a constraint there",
+            { Unique: not null } when state.Routing?.Frozen.Contains(keyspace) is true && existing?.Unique is null =>
+                "the keyspace is changing its routing. Try again",
             _ when others.Length >= IndexDefinition.MaxPerKeyspace => $"a keyspace can have at most {IndexDefinition.MaxPerKeyspace} indexes",
             _ when current.Length == 0 && all.Count >= MaxIndexedKeyspaces => $"at most {MaxIndexedKeyspaces} keyspaces can have indexes",
             _ => null,

@@ -38,6 +38,7 @@ internal static class KeyspaceRules
         {
             SingleShard = state.Routing?.SingleShard.ContainsKey(keyspace) is true ? true : null,
             PrefixRuleText = state.Routing?.Rules?.GetValueOrDefault(keyspace),
+            HasBackingStore = state.Routing?.HasStore(keyspace) is true ? true : null,
         };
     }
 

@@ -51,9 +51,7 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
             string[] differing = [.. names.Distinct().Where(name => !setting.IsSetIn(routing, name))];
             if (differing.Length == 0)
                 return null;
-            if (differing.Select(keyspaces.State.LinkOf).FirstOrDefault(static link => link is not null) is { } link)
-                return new($"link '{link.Name}' follows another system into the keyspace; stop the link first", IsTransient: false);
-            if (setting.FindProblem(routing, differing) is { } problem)
+            if ((FindConflict(keyspaces.State, differing, setting) ?? setting.FindProblem(routing, differing)) is { } problem)
                 return new(problem, IsTransient: false);
             if (routing.ChangeId.Length == 0 && await TrySwitchAsync(routing.Version, differing, setting) is (true, var refusal))
                 return refusal;
@@ -70,6 +68,12 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
     /// <summary>Cancels a change unless it has ended.</summary>
     public Task CancelAsync(string changeId) => EndAsync(changeId, routing => routing.Thaw([], time.GetUtcNow()));
 
+    private static string? FindConflict(KeyspacesState state, string[] names, RoutingSetting setting) => names
+        .Select(name => state.LinkOf(name) is { } link
+            ? $"link '{link.Name}' follows another system into the keyspace; stop the link first"
+            : setting.FindConflict(state, name))
+        .FirstOrDefault(static conflict => conflict is not null);
+
     /// <returns>Whether there is an outcome. There is none if another change interfered.</returns>
     private async Task<(bool IsDecided, RoutingRefusal? Refusal)> TrySwitchAsync(long version, string[] names, RoutingSetting setting)
     {
@@ -81,8 +85,10 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
             return (true, new($"{setting.Feature} need format level {setting.FormatLevel}, but {level.Reason}", level.IsTransient));
 
         string changeId = Guid.NewGuid().ToString("N");
-        if (!await keyspaces.ChangeRoutingAsync(
-            routing => routing.Version == version && routing.ChangeId.Length == 0 ? routing.Freeze(empty, changeId) : null))
+        if (!await keyspaces.ChangeRoutingAsync((state, routing) =>
+            routing.Version == version && routing.ChangeId.Length == 0 && FindConflict(state, empty, setting) is null
+                ? routing.Freeze(empty, changeId)
+                : null))
         {
             return (false, null);
         }
@@ -98,6 +104,8 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
 
     private async Task<(string[] Empty, RoutingRefusal? Refusal)> FindEmptyAsync(string[] names, RoutingSetting setting)
     {
+        if (!setting.NeedsEmptyKeyspace)
+            return (names, null);
         try
         {
             long[] counts = await Task.WhenAll(names.Select(cluster.CountAsync));

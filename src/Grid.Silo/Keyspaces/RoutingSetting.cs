@@ -8,6 +8,9 @@ namespace Grid.Silo.Keyspaces;
 /// <param name="FormatLevel">The format level that it needs.</param>
 internal abstract record RoutingSetting(string Feature, int FormatLevel)
 {
+    /// <summary>Whether only a keyspace without entries can get the value.</summary>
+    public virtual bool NeedsEmptyKeyspace => true;
+
     /// <summary>Returns the parts of the routing that settings specify.</summary>
     public static IEnumerable<RoutingSetting> AllIn(KeyspaceSettings? settings)
     {
@@ -15,12 +18,17 @@ internal abstract record RoutingSetting(string Feature, int FormatLevel)
             yield return new SingleShardSetting(isSingleShard);
         if (settings?.PrefixRuleText is { } rules)
             yield return new PrefixRulesSetting(PrefixRules.Join(PrefixRules.Split(rules)));
+        if (settings?.HasBackingStore is false)
+            yield return new BackingStoreSetting(StoresWrites: null);
     }
 
     public abstract bool IsSetIn(RoutingState routing, string keyspace);
 
     /// <summary>Returns the reason why some keyspaces that lack the value cannot get it, or null.</summary>
     public abstract string? FindProblem(RoutingState routing, string[] keyspaces);
+
+    /// <summary>Returns the reason why the other settings of a keyspace exclude the value, or null.</summary>
+    public virtual string? FindConflict(KeyspacesState state, string keyspace) => null;
 
     /// <summary>Returns the reason why a keyspace with entries cannot get the value.</summary>
     public abstract string HasEntries(string keyspace, long entries);

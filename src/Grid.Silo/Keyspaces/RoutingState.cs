@@ -1,3 +1,5 @@
+using System.Collections.Frozen;
+using System.Text.Json.Serialization;
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
 
@@ -35,6 +37,11 @@ internal sealed record RoutingState
     /// <summary>The latest conversion, or null. While it is active, it is the change in progress, and only a run can end it.</summary>
     [Id(7)] public RuleConversion? Conversion { get; set; }
 
+    /// <summary>For each keyspace with a backing store, whether that receives the writes, or null. It needs format level 4.</summary>
+    [Id(8)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Dictionary<string, bool>? Stores { get; set; }
+
     internal bool IsConverting => Conversion is { IsActive: true };
 
     /// <inheritdoc cref="KeyspaceRouting.Conversions"/>
@@ -62,6 +69,23 @@ internal sealed record RoutingState
         }
 
         return this with { Rules = next.Count == 0 ? null : next };
+    }
+
+    public bool HasStore(string keyspace) => Stores?.ContainsKey(keyspace) is true;
+
+    /// <summary>Gives frozen keyspaces backing stores, or removes them with null. <see cref="Thaw"/> must follow.</summary>
+    public RoutingState WithStores(IEnumerable<string> keyspaces, bool? storesWrites)
+    {
+        Dictionary<string, bool> next = new(Stores ?? []);
+        foreach (string keyspace in keyspaces)
+        {
+            if (storesWrites is null)
+                next.Remove(keyspace);
+            else
+                next[keyspace] = storesWrites.Value;
+        }
+
+        return this with { Stores = next.Count == 0 ? null : next };
     }
 
     /// <summary>Records a step of the conversion of the frozen keyspace. Each step has its own version, so that silos save it.</summary>
@@ -112,6 +136,7 @@ internal sealed record RoutingState
             Frozen = Frozen,
             Relocation = ToRelocation(),
             Conversions = Conversions,
+            Backed = Stores?.ToFrozenDictionary(static pair => pair.Key, static pair => StoreRules.Unregistered(pair.Key, pair.Value)),
         };
     }
 

@@ -4,6 +4,7 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
+using Grid.Silo.Stores;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Rebalancing;
@@ -23,7 +24,8 @@ internal sealed partial class Drainer(
     DiskRecording recording,
     EventRing events,
     TimeProvider time,
-    ILogger<Drainer> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    ILogger<Drainer> logger,
+    StoreDrain? stores = null) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Runs before the rest of the silo stops.</summary>
     private const int Stage = ServiceLifecycleStage.Active + 1;
@@ -57,6 +59,9 @@ internal sealed partial class Drainer(
         await siloFacts.AnnounceAsync();
         rebalancer.Wake();
 
+        if (draining && stores is not null)
+            _ = stores.FlushAsync(isFinal: false, _enough.Token);
+
         // Once the silo is leaving, the time-limited shutdown drain takes over.
         if (draining)
             _ = Task.Run(() => EmptyAsync(() => role is { DrainsByHand: true, Leaves: false }, _enough.Token), CancellationToken.None);
@@ -72,7 +77,12 @@ internal sealed partial class Drainer(
         // for this silo to take their copies.
         if (!cancellation.IsCancellationRequested)
             await siloFacts.AnnounceAsync();
+
+        // If all silos stop at once, the shards soon lose the replicas that must confirm a batch.
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _enough.Token);
+        await (stores?.FlushAsync(isFinal: false, limit.Token) ?? Task.CompletedTask);
         await DrainAsync(cancellation);
+        await (stores?.FlushAsync(isFinal: true, limit.Token) ?? Task.CompletedTask);
         role.End();
     }
 

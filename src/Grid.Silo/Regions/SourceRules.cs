@@ -53,6 +53,8 @@ internal sealed class SourceRules(GridSettings settings, FollowLinks links, Clus
                     "setting on the follower with 'grid keyspace set'.";
             }
 
+            if (routing.FindBacked(name) is not null)
+                return $"Keyspace '{name}' has a backing store on the source, so a follower would get only the entries that are in memory.";
             if (routing.IsRelocating(name))
                 return $"The source is changing the prefix rules of keyspace '{name}'.";
             if (FindRuleProblem(keyspace, routing.RulesOf(name)?.Text) is { } problem)

@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Keyspaces;
+using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
 
 namespace Grid.Silo.Stores;
@@ -23,7 +24,23 @@ internal abstract class StoreRegistration
 
     public BackingStoreOptions Options { get; } = new();
 
+    /// <summary>What the cluster must record.</summary>
+    public BackingStoreSetting Setting => new(StoresWrites: Options.Mode != BackingStoreMode.ReadOnly);
+
     public static ArgumentException Duplicate(string keyspace) => new($"Keyspace '{keyspace}' has a backing store already.", nameof(keyspace));
+
+    /// <summary>Returns the options that the primaries apply.</summary>
+    public BackedKeyspace ToSettings() => new((StoreMode)Options.Mode)
+    {
+        WriteDelayMs = (int)Options.WriteDelay.TotalMilliseconds,
+        MaxBatchSize = Options.MaxBatchSize,
+        MaxUnsavedEntries = Options.MaxUnsavedEntriesPerShard,
+        AbsenceMs = (int)Options.AbsenceTimeToLive.TotalMilliseconds,
+        RefreshAheadMs = (int)Options.RefreshAhead.TotalMilliseconds,
+        AllowsScans = Options.AllowPartialScans,
+    };
+
+    public abstract IPreloadedStore Connect(IServiceProvider services, Func<IGridSerializer> serializer);
 }
 
 /// <inheritdoc/>
@@ -32,5 +49,6 @@ internal sealed class StoreRegistration<TKey, TValue>(
     : StoreRegistration(keyspace, configure)
     where TKey : notnull
 {
-    public Func<IServiceProvider, IBackingStore<TKey, TValue>> Factory => factory;
+    public override IPreloadedStore Connect(IServiceProvider services, Func<IGridSerializer> serializer) =>
+        new TypedRowStore<TKey, TValue>(factory, services, serializer);
 }

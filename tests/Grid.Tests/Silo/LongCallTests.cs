@@ -248,7 +248,7 @@ public sealed class LongCallTests : IDisposable
         Instant now = _rig.Now;
         PooledBuffer reply = PooledBuffer.Rent(64);
         if (!_rig.Host.TryBeginRead("ks", now, out Keyspace? keyspace)
-            || _rig.Host.Read(keyspace, OperationKind.Get, bytes, KeyHash.Compute(bytes), now, reply) != OperationStatus.Ok)
+            || _rig.Host.Read(keyspace, backed: null, OperationKind.Get, bytes, KeyHash.Compute(bytes), now, reply) != OperationStatus.Ok)
         {
             return null;
         }

@@ -59,6 +59,9 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
 
     private void Add(Keyspace keyspace, ReadOnlySpan<byte> key, bool isWhole)
     {
+        if (term.Stores?.Find(keyspace.Name)?.Unsaved.Contains(KeyHash.Compute(key)) is true)
+            return;
+
         // A transaction may have read the entry before it expired, and its edits depend on the ranks of the fields.
         if (!term.Locks.IsInUse || !term.Locks.IsClaimed(keyspace.Name, KeyHash.Compute(key)))
             _found.Add((keyspace, key.ToArray(), isWhole));

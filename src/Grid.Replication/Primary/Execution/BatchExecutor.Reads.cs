@@ -2,6 +2,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Storage;
 
@@ -13,14 +14,15 @@ internal sealed partial class BatchExecutor
     private const int ScanEntriesMax = 10_000;
     private const int ScanBytesMax = 1 << 20;
 
-    private void ExecuteRead(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
+    private void ExecuteRead(ref BatchRun run, PrimaryKeyspace? keyspace, BackedShard? backing, in Operation operation)
     {
         ulong hash = KeyHash.Compute(operation.Key);
         bool found = TryFind(ref run, keyspace, operation.Key, hash, out EntryView entry);
         keyspace?.Data.CountRead(found);
         if (!found)
         {
-            run.Answer(OperationStatus.NotFound);
+            // No change tells a near cache when a row appears in the database.
+            run.Answer(OperationStatus.NotFound, expiryUnixMs: backing is null ? 0 : run.Now.UnixMs + backing.Settings.AbsenceMs);
             return;
         }
 
@@ -89,10 +91,14 @@ internal sealed partial class BatchExecutor
         page.Release();
     }
 
-    private void ExecuteStatistics(ref BatchRun run, PrimaryKeyspace? keyspace)
+    private void ExecuteStatistics(ref BatchRun run, PrimaryKeyspace? keyspace, BackedShard? backing)
     {
         run.Observe(_term.LogEnd);
         KeyspaceStatistics statistics = keyspace?.Data.Statistics ?? default;
+
+        // A change of the routing needs an empty keyspace, and one with unsaved deletes is not.
+        if (backing is not null && _term.Routing().IsFrozen(backing.Name))
+            statistics = statistics with { Entries = Math.Max(statistics.Entries, backing.Unsaved.Count) };
         PooledBuffer packed = PooledBuffer.Rent(KeyspaceCounts.Length);
         new KeyspaceCounts(
             statistics.Entries,

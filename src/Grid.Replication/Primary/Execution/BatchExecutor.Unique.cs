@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Commands.Stores;
 using Grid.Commands.Unique;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -18,7 +19,7 @@ internal sealed partial class BatchExecutor
             return false;
         if (operation.Kind == OperationKind.Set)
         {
-            ExecuteSetAsCommand(ref run, keyspace, operation);
+            ExecuteAsCommand(ref run, keyspace, operation);
             return true;
         }
 
@@ -29,22 +30,22 @@ internal sealed partial class BatchExecutor
         return true;
     }
 
-    private void ExecuteSetAsCommand(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation set)
+    private void ExecuteAsCommand(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation write)
     {
         _setCommand.Clear();
-        SetCommand.Encode(set, _setCommand.Buffer);
+        PlainWrites.Encode(write, _setCommand.Buffer);
         Operation command = new()
         {
-            Number = set.Number,
+            Number = write.Number,
             Kind = OperationKind.WriteCommand,
-            Keyspace = set.Keyspace,
-            Key = set.Key,
+            Keyspace = write.Keyspace,
+            Key = write.Key,
             Value = _setCommand.Buffer.Span,
         };
         int start = run.Reply.Length;
-        run.RunsSetAsCommand = true;
+        run.PlainWrite = write.Kind;
         Commands.Execute(ref run, keyspace, command);
-        run.RunsSetAsCommand = false;
+        run.PlainWrite = null;
         _setCommand.Clear();
 
         // A call that has left the batch gets its result later.

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text.Unicode;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Storage;
 
@@ -15,7 +16,7 @@ internal sealed partial class BatchExecutor
     /// <summary>A thousand years.</summary>
     public const long TimeToLiveMsMax = 1000L * 366 * 24 * 3600 * 1000;
 
-    private void ExecuteWrite(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
+    private void ExecuteWrite(ref BatchRun run, PrimaryKeyspace? keyspace, BackedShard? backing, in Operation operation)
     {
         run.MeansToWrite = true;
         OperationStatus problem = CheckWritable(ref run, keyspace, operation);
@@ -42,6 +43,12 @@ internal sealed partial class BatchExecutor
         if (operation.Kind == OperationKind.WriteCommand)
         {
             Commands.Execute(ref run, keyspace, operation);
+            return;
+        }
+
+        if (StoreGate.RunsAsCommand(backing, operation.Kind))
+        {
+            ExecuteAsCommand(ref run, keyspace, operation);
             return;
         }
 
@@ -156,7 +163,6 @@ internal sealed partial class BatchExecutor
         if (run.IsRefused(offset))
             return;
 
-        _sessions.Remember(origin, keyspace, hash, offset);
         run.Wrote(offset);
         run.Answer(OperationStatus.Ok);
     }

@@ -2,6 +2,8 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Fetching;
+using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Storage;
@@ -50,7 +52,8 @@ internal sealed partial class BatchExecutor
         _plainSets = new PlainSetWriter(term, Limits, admission);
         SilentShards = new SilentShards(term.Locks);
         _gate = new LockGate(term.Locks, SilentShards);
-        Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits, _gate);
+        Stores = new ShardStores(term, this, replies, admission);
+        Commands = new CommandExecutor(term, Keyspaces, Entries, _sessions, Limits, _gate, Stores);
         Transactions = new ShardTransactions(term, this, replies, admission);
         Expiry = new ActiveExpiry(term, Keyspaces, Entries);
         Prefetcher = new RequestPrefetcher(Keyspaces);
@@ -71,6 +74,8 @@ internal sealed partial class BatchExecutor
     public Deduplicator Sessions => _sessions;
 
     public ShardTransactions Transactions { get; }
+
+    public ShardStores Stores { get; }
 
     public SilentShards SilentShards { get; }
 
@@ -183,6 +188,7 @@ internal sealed partial class BatchExecutor
         run.NeedsRoutingCheck = Commands.KeyCheck?.BeginBatch(run.Header) ?? false;
         run.Following = Commands.KeyCheck?.Routing is { Followed: not null } routing ? routing : null;
         run.Unique = Commands.KeyCheck?.Routing.Unique;
+        Stores.Follow(Commands.KeyCheck?.Routing ?? KeyspaceRouting.Initial, run.Now);
     }
 
     private void Reply(object token, PooledBuffer reply, in BatchRun run, Instant now)
@@ -202,7 +208,8 @@ internal sealed partial class BatchExecutor
 
     private bool TryExecutePlainSets(ref BatchRun run, ref OperationReader reader, out OperationRun executed)
     {
-        executed = reader.IsAtSet(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> operations) && Keyspaces.Find(name) is { } keyspace
+        executed = reader.IsAtSet(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> operations)
+            && Keyspaces.Find(name) is { Backing: null } keyspace && _term.Stores?.Gate.Deferred.Concern(run.Header) is not true
             ? new OperationRun(keyspace.Data, OperationKind.Set, OperationStatus.Ok, _plainSets.Execute(ref run, ref reader, keyspace, operations))
             : default;
         return executed.Count > 0;
@@ -221,8 +228,8 @@ internal sealed partial class BatchExecutor
         if (run.Waiter is not null)
             _gate.Leave(ref run);
 
-        // A call that crosses shards has left the batch without a result.
-        if (run.Reply.Length == at)
+        // A call that crosses shards has left the batch without a result. A deferred operation is counted when it runs.
+        if (run.Reply.Length == at || (run.LacksReplicas && Obstacle.IsDeferralAt(run.Reply.Span[at..])))
             return true;
         if (run.HidesExpired)
             run.RefuseToHide(at);
@@ -274,18 +281,21 @@ internal sealed partial class BatchExecutor
             return keyspace;
         if (run.Following is not null && run.IsBarredByLink(keyspace, operation))
             return keyspace;
-        if (_term.Locks.IsInUse && !_gate.TryPass(ref run, keyspace, operation))
+        BackedShard? backing = _term.Stores?.Find(keyspace, operation);
+        if (_term.Locks.IsInUse && !Stores.Gate.SkipsLocks(run, backing, operation) && !_gate.TryPass(ref run, keyspace, operation))
+            return keyspace;
+        if (_term.Stores is not null && !Stores.Gate.TryPass(ref run, backing, operation))
             return keyspace;
         switch (operation.Kind)
         {
             case OperationKind.Get or OperationKind.Peek:
-                ExecuteRead(ref run, keyspace, operation);
+                ExecuteRead(ref run, keyspace, backing, operation);
                 break;
             case OperationKind.Scan:
                 ExecuteScan(ref run, keyspace, operation);
                 break;
             case OperationKind.Statistics:
-                ExecuteStatistics(ref run, keyspace);
+                ExecuteStatistics(ref run, keyspace, backing);
                 break;
             case OperationKind.ReadCommand:
                 Commands.Execute(ref run, keyspace, operation);
@@ -294,7 +304,7 @@ internal sealed partial class BatchExecutor
                 run.Answer(OperationStatus.Invalid);
                 break;
             default:
-                ExecuteWrite(ref run, keyspace, operation);
+                ExecuteWrite(ref run, keyspace, backing, operation);
                 keyspace ??= Keyspaces.Find(operation.Keyspace);
                 Limits.NoteChanged(keyspace, run.Now);
                 break;

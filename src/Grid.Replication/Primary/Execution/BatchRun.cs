@@ -49,7 +49,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// </summary>
     public bool MeansToWrite;
 
-    /// <summary>Whether a write was rejected because too few copies are in sync.</summary>
+    /// <summary>Whether a write was rejected because too few copies are in sync, or an operation was deferred.</summary>
     public bool LacksReplicas;
 
     /// <summary>Whether enough copies are in sync, or null before the first write. The set changes only while a batch waits.</summary>
@@ -82,8 +82,8 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>The unique indexes, or null if the cluster has none.</summary>
     public UniqueIndexes? Unique;
 
-    /// <summary>Whether the current command stands for a set, whose result the client expects.</summary>
-    public bool RunsSetAsCommand;
+    /// <summary>The kind of the plain write for which the current command stands, and whose result the client expects, or null.</summary>
+    public OperationKind? PlainWrite;
 
     /// <summary>Whether the batch has reached a command that the format level does not allow.</summary>
     public bool IsAboveFormatLevel;

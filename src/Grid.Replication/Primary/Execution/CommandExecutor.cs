@@ -1,11 +1,13 @@
 using System.Text;
 using Grid.Commands;
+using Grid.Commands.Stores;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Sessions;
+using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Storage;
@@ -17,7 +19,8 @@ namespace Grid.Replication.Primary.Execution;
 /// mutation, and that mutation is applied.
 /// </summary>
 internal sealed class CommandExecutor(
-    PrimaryTerm term, KeyspaceTable keyspaces, EntryWriter entries, Deduplicator sessions, MemoryLimits limits, LockGate gate) : IShardRules
+    PrimaryTerm term, KeyspaceTable keyspaces, EntryWriter entries, Deduplicator sessions, MemoryLimits limits, LockGate gate,
+    ShardStores stores) : IShardRules
 {
     private const int MaxKeyspaceNameBytes = 256;
 
@@ -77,6 +80,7 @@ internal sealed class CommandExecutor(
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
             if (transaction.IsAborted)
                 throw new OperationCanceledException("The call was aborted.");
+            bool isWrittenThrough = false;
             if (context.HasYielded)
                 run.MustWait = run.HasYielded = true;
             else if (context.AwaitedFormatLevel != 0 && !run.IsOverdue)
@@ -87,7 +91,13 @@ internal sealed class CommandExecutor(
                 run.MustWait = true;
             else if (_usesOutdatedRemoteKey)
                 run.Answer(OperationStatus.RoutingChanged);
-            else if (detached is not null || transaction.Remote is not null)
+            else if (term.Stores is not null && !stores.Gate.TryPass(ref run, operation, transaction, out isWrittenThrough))
+                return;
+            else if (run.IsDirect && isWrittenThrough)
+                run.MustWait = true;
+            else if (transaction.StoreRequest is { } request)
+                Serve(ref run, call.Keyspace, operation, request);
+            else if (detached is not null || transaction.Remote is not null || isWrittenThrough)
                 Coordinate(ref run, call.Keyspace, operation, detached);
             else if (transaction is { Reservation: { } reservation, Entries: [], HasScanned: false })
                 Reserve(ref run, reservation);
@@ -115,6 +125,7 @@ internal sealed class CommandExecutor(
     {
         _now = now;
         KeyCheck?.BeginPart();
+        stores.Follow(KeyCheck?.Routing ?? KeyspaceRouting.Initial, now);
         Context.Transaction.Limits = Host.Limits();
         Context.Transaction.Begin(now.UnixMs, now.WallAheadMs, isReadOnly: false);
         return Context.Transaction;
@@ -179,7 +190,10 @@ internal sealed class CommandExecutor(
 
     bool IShardRules.RecordsEvents => term.ValueWatches.CoversEvents(_now);
 
-    bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => term.ValueWatches.Covers(keyspace, key, _now);
+    bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) =>
+        term.ValueWatches.Covers(keyspace, key, _now) || term.Stores?.Find(keyspace) is not null;
+
+    bool IShardRules.NeedsFetch(Entry entry) => stores.NeedsFetch(entry, _now);
 
     /// <summary>Returns the filter of the keys that a command opened besides its routing key, or null if there are none.</summary>
     private static long? OtherKeysOf(Transaction transaction, string keyspace, ulong routingHash)
@@ -209,6 +223,15 @@ internal sealed class CommandExecutor(
     private void Reserve(ref BatchRun run, KeyReservation reservation)
     {
         Reserved.Apply(reservation, run.Now);
+        run.AnswerCommand(_reply.Buffer.Span, version: 0);
+    }
+
+    private void Serve(ref BatchRun run, string keyspace, in Operation operation, StoreRequest request)
+    {
+        if (term.Locks.IsInUse && !gate.TryPass(ref run, keyspace, operation, Context.Transaction))
+            return;
+        stores.Requests.Execute(keyspace, request, new RespWriter(_reply.Buffer, isResp3: !operation.Flags.HasFlag(OperationFlags.Resp2)), run.Now);
+        run.Observe(term.LogEnd);
         run.AnswerCommand(_reply.Buffer.Span, version: 0);
     }
 

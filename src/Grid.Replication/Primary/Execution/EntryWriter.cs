@@ -20,11 +20,28 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
     /// <summary>The events of a hash whose last field has expired.</summary>
     public static ReadOnlySpan<byte> LastFieldEvents => "hhexpired gdel "u8;
 
-    /// <summary>Appends a set to the log and applies it.</summary>
+    /// <summary>Appends a set to the log and applies it. If the key has yet to be marked for a backing store, the mutation marks it.</summary>
     /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
     public long AppendSet(
-        PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryUnixMs,
-        in MutationOrigin origin, long? result = null)
+        PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryUnixMs, in MutationOrigin origin,
+        long? result = null)
+    {
+        if (keyspace.Backing is not { } backing || !term.Stores!.Marks.NoteWrite(backing, key, hash))
+            return AppendPlainSet(keyspace, key, hash, value, expiryUnixMs, origin, result);
+        KeyChange set = new() { Kind = KeyChangeKind.Set, Keyspace = keyspace.Data.Id, Key = key, ExpiryUnixMs = expiryUnixMs, Body = value };
+        long offset = term.Stores.Marks.AppendMarked(keyspace, hash, set, origin, result ?? 0);
+        keyspace.Data.TouchWritten(hash);
+        return offset;
+    }
+
+    /// <summary>Appends a value that a backing store already has.</summary>
+    /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
+    public long AppendLoaded(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryUnixMs) =>
+        AppendPlainSet(keyspace, key, hash, value, expiryUnixMs, origin: default, result: null);
+
+    private long AppendPlainSet(
+        PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryUnixMs, in MutationOrigin origin,
+        long? result)
     {
         if (!term.TryReserve(Mutation.LengthMax(key.Length, value.Length), out Span<byte> log))
             return PrimaryTerm.NoMemory;
@@ -66,6 +83,12 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         bool expired = why == EntryRemoval.Expired;
         if (expired && term.IsFollowed(keyspace.Data.Name))
             return term.LogEnd;
+
+        // Removing an unsaved entry would turn its write into a delete.
+        if (why != EntryRemoval.Deleted && keyspace.Backing?.Unsaved.Find(key, hash) is not null)
+            return term.LogEnd;
+        if (why == EntryRemoval.Deleted && keyspace.Backing is { } backing && term.Stores!.Marks.NoteWrite(backing, key, hash))
+            return AppendMarkedDelete(keyspace, key, hash, origin);
         if (!term.TryReserve(Mutation.LengthMax(key.Length, 0), out Span<byte> log))
             return PrimaryTerm.NoMemory;
         long offset = term.Append(why == EntryRemoval.Deleted
@@ -84,6 +107,16 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         if (expired && keyspace.Data.Name != StagingKeyspace.Name)
             term.Output.CountExpired(keyspace.Data);
         NoteDeleted(keyspace, hash, offset);
+        sessions.Remember(origin, keyspace, hash, offset);
+        return offset;
+    }
+
+    private long AppendMarkedDelete(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, in MutationOrigin origin)
+    {
+        KeyChange deletion = new() { Kind = KeyChangeKind.Delete, Keyspace = keyspace.Data.Id, Key = key };
+        long offset = term.Stores!.Marks.AppendMarked(keyspace, hash, deletion, origin, result: 0);
+        if (offset != PrimaryTerm.NoMemory)
+            NoteDeleted(keyspace, hash, offset);
         return offset;
     }
 
@@ -124,10 +157,15 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         return keyspace.ClearedAt = keyspace.EmptiedAt = offset;
     }
 
+    /// <summary>Like <see cref="AppendUnmarked"/>, but the mutation also marks the keys that it changes for their backing stores.</summary>
+    public long AppendCompound(
+        PrimaryKeyspace keyspace, ulong hash, ReadOnlySpan<byte> changes, in MutationOrigin origin, long result, ReadOnlySpan<byte> reply) =>
+        term.Stores?.Marks.AppendMarked(keyspace, hash, changes, origin, result, reply) ?? AppendUnmarked(keyspace, hash, changes, origin, result, reply);
+
     /// <summary>Appends a compound mutation to the log and applies it as a replica would.</summary>
     /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
     /// <exception cref="OutOfMemoryException">The mutation is partly applied. The term must end; the next user of the copy finishes it.</exception>
-    public long AppendCompound(
+    public long AppendUnmarked(
         PrimaryKeyspace keyspace, ulong hash, ReadOnlySpan<byte> changes, in MutationOrigin origin, long result, ReadOnlySpan<byte> reply)
     {
         if (!term.TryReserve(Mutation.LengthMax(reply.Length, changes.Length), out Span<byte> log))

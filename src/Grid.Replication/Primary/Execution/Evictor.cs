@@ -110,6 +110,7 @@ internal sealed class Evictor(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
             return default;
         Amount before = Amount.Of(data);
         Predicate<ulong>? isSpared = SparedBy(data, spared.Transaction);
+        isSpared = keyspace.Backing?.Spare(isSpared) ?? isSpared;
         for (; attempts > 0 && (wanted - before + Amount.Of(data)).IsPositive; attempts--)
         {
             bool isFound = data.TryFindVictim(

@@ -130,7 +130,7 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
         foreach (PrimaryKeyspace keyspace in All)
         {
             bool isEmpty = keyspace.Data.Entries == 0 && keyspace.EmptiedAt <= term.Committed && keyspace.Tombstones.Count == 0
-                && !term.Locks.Needs(keyspace.Data.Name);
+                && !term.Locks.Needs(keyspace.Data.Name) && (term.Stores is null || keyspace.Data.Name != StagingKeyspace.Name);
             if (isEmpty && (found is null || (keyspace.EmptiedAt, keyspace.Data.Id).CompareTo((found.EmptiedAt, found.Data.Id)) < 0))
                 found = keyspace;
         }
@@ -156,7 +156,7 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
 
     private PrimaryKeyspace Add(Keyspace data)
     {
-        PrimaryKeyspace keyspace = new(data, Encoding.UTF8.GetBytes(data.Name));
+        PrimaryKeyspace keyspace = new(data, Encoding.UTF8.GetBytes(data.Name)) { Backing = term.Stores?.Find(data.Name) };
         if (!_byHash.TryAdd(XxHash3.HashToUInt64(keyspace.Name), keyspace))
             throw new InvalidOperationException($"The name of keyspace '{data.Name}' has the same hash as another keyspace's name.");
         return keyspace;

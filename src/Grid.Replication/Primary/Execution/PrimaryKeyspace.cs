@@ -1,4 +1,5 @@
 using Grid.Replication.Capacity;
+using Grid.Replication.Stores;
 using Grid.Storage;
 using Grid.Storage.Eviction;
 
@@ -22,6 +23,9 @@ internal sealed class PrimaryKeyspace(Keyspace data, byte[] name)
             IsLimited = Limit != Amount.Unlimited;
         }
     }
+
+    /// <summary>The state of the keyspace's backing store, or null if it has none.</summary>
+    public BackedShard? Backing { get; set; }
 
     /// <summary>The limit for all shards together.</summary>
     public Amount Limit { get; private set; }
@@ -62,8 +66,8 @@ internal sealed class PrimaryKeyspace(Keyspace data, byte[] name)
     public KeyspaceUsage UsageWith(VictimRank? nominee) => new(Data.Name, Bounds!.Eviction, Used, nominee, Data.Uses?.Writes ?? 0);
 
     /// <summary>Returns the rank of the entry that this shard would evict next, or null if it finds none.</summary>
-    public VictimRank? FindNominee(long nowMs) => Bounds!.Eviction != EvictionPolicy.None
-        && Data.TryFindVictim(Bounds.Eviction, except: 0, null, nowMs, out _, out _, out VictimRank rank) ? rank : null;
+    public VictimRank? FindNominee(long nowMs) =>         Bounds!.Eviction != EvictionPolicy.None
+        && Data.TryFindVictim(Bounds.Eviction, except: 0, Backing?.Spare(null), nowMs, out _, out _, out VictimRank rank) ? rank : null;
 
     /// <summary>Records that the ledger has counted a write in advance.</summary>
     public void NoteReserved(Amount growth) => Published = Published!.Value with { Used = Published.Value.Used + growth };

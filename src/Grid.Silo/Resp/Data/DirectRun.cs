@@ -22,6 +22,7 @@ internal sealed class DirectRun
     private readonly Target[] _targets = new Target[DirectWindow.MaxCount];
     private readonly ReusableBuffer _result = new();
     private DirectWindow _window = null!;
+    private BackedKeyspace? _backed;
     private RespWriter _replies;
 
     /// <summary>The number of commands that have a reply.</summary>
@@ -36,8 +37,9 @@ internal sealed class DirectRun
     private bool HasMore => _answered < _window.Commands.Length && _replies.Buffer.Length < MaxReplyBytes;
 
     /// <inheritdoc cref="ILocalPrimaries.Execute"/>
-    public int Execute(LocalShards shards, DirectWindow window, RespWriter replies, Instant now)
+    public int Execute(LocalShards shards, DirectWindow window, BackedKeyspace? backed, RespWriter replies, Instant now)
     {
+        _backed = backed;
         _window = window;
         _replies = replies;
         Locate(shards, now);
@@ -115,7 +117,7 @@ internal sealed class DirectRun
             return false;
         PooledBuffer result = EmptyResult();
         ReadOnlySpan<byte> key = _window.KeyOf(_window.Commands[_answered]);
-        OperationStatus status = host.Read(target.Keyspace, OperationKind.Get, key, target.Hash, now, result);
+        OperationStatus status = host.Read(target.Keyspace, _backed, OperationKind.Get, key, target.Hash, now, result);
         if (status == DirectReadReader.Declined)
             return false;
         target.Keyspace?.CountSharedRead(target.Hash, status == OperationStatus.Ok);

@@ -44,13 +44,14 @@ internal sealed class PortPrimaries(
 
     public int Execute(DirectWindow window, RespWriter replies)
     {
-        if (!ReadExecutor.IsCurrent(layout().Routing, window.RoutingVersion, window.Keyspace))
+        KeyspaceRouting routing = layout().Routing;
+        if (!ReadExecutor.IsCurrent(routing, window.RoutingVersion, window.Keyspace))
             return 0;
         BatchTally tally = new(Stopwatch.GetTimestamp());
         DirectRun run = _run ??= new DirectRun();
         try
         {
-            int answered = run.Execute(shards, window, replies, clock());
+            int answered = run.Execute(shards, window, routing.FindBacked(window.Keyspace), replies, clock());
             run.AddTo(ref tally, meter);
             if (answered > 0)
                 meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);

@@ -1,0 +1,93 @@
+using System.Text;
+using Grid.Formats.Operations;
+using Grid.Replication.Fetching;
+using Grid.Replication.Time;
+using Grid.Storage;
+
+namespace Grid.Replication.Stores;
+
+/// <summary>One primary's part of a keyspace that has a backing store. It exists even while the shard has no entry of the keyspace.</summary>
+internal sealed class BackedShard
+{
+    private const int MaxErrorLength = 500;
+
+    private readonly ShardStores _stores;
+    private string? _lastError;
+    private long _lastErrorAtMs;
+
+    public BackedShard(ShardStores stores, string name, BackedKeyspace settings)
+    {
+        _stores = stores;
+        Name = name;
+        NameBytes = Encoding.UTF8.GetBytes(name);
+        Settings = settings;
+        Fetches = new FetchTable(name, fetch => stores.Gateway!.Load(fetch));
+        Behind = new WriteBehind(stores, this);
+        Through = new WriteThrough(stores, this);
+        Saver = new StoreSaver(stores, this);
+    }
+
+    public string Name { get; }
+
+    public byte[] NameBytes { get; }
+
+    public BackedKeyspace Settings { get; set; }
+
+    public FetchTable Fetches { get; }
+
+    public UnsavedEntries Unsaved { get; } = new();
+
+    public WriteBehind Behind { get; }
+
+    public WriteThrough Through { get; }
+
+    public StoreSaver Saver { get; }
+
+    /// <summary>The entries, or null if the shard lacks the keyspace.</summary>
+    public Keyspace? Data => _stores.Keyspaces.Find(Name)?.Data;
+
+    public bool IsFull => Settings.CanStore && Unsaved.Count >= Settings.MaxUnsavedEntries;
+
+    public string? LastError => _lastError;
+
+    public ShardStoreStatus StatusAt(Instant now) => new(Name, Settings)
+    {
+        UnsavedEntries = Unsaved.Count,
+        OldestUnsavedAtMs = now.ToWall(Behind.OldestAtMs),
+        SetAsideEntries = Unsaved.SetAsideCount,
+        IsFailing = Saver.IsFailing,
+        IsFull = IsFull,
+        LastError = _lastError,
+        LastErrorAtMs = _lastErrorAtMs,
+    };
+
+    /// <summary>Returns the state of a key in memory.</summary>
+    public EntryState Lookup(ReadOnlySpan<byte> key, ulong hash, long nowMs, out EntryView entry)
+    {
+        entry = default;
+        return Data?.Lookup(key, hash, nowMs, out entry) ?? EntryState.Missing;
+    }
+
+    /// <summary>Returns whether a key that is not live in memory cannot be treated as missing.</summary>
+    /// <remarks>A marked key is never loaded: if it is missing, its delete is unsaved, and if it has expired, it still has the only value.</remarks>
+    public bool NeedsFetch(ReadOnlySpan<byte> key, ulong hash, EntryState state, Instant now) =>
+        Unsaved.Find(key, hash) is not null ? state == EntryState.Expired : !Fetches.IsAbsent(key, hash, now.MonotonicMs);
+
+    /// <summary>Extends a test for the keys that must not be evicted to the unsaved ones.</summary>
+    public Predicate<ulong>? Spare(Predicate<ulong>? others) =>
+        Unsaved.Count == 0 ? others : hash => Unsaved.Contains(hash) || others?.Invoke(hash) is true;
+
+    public void AddUnsaved(UnsavedEntry entry, bool hasWriter)
+    {
+        Unsaved.Add(entry, hasWriter);
+        _stores.Wake(isUrgent: Behind.IsBatchReady && Saver.IsIdle);
+    }
+
+    /// <summary>Records an error of the store, and returns its text, which is shortened if needed.</summary>
+    public string NoteError(string error, Instant now)
+    {
+        _lastError = (error.Length > MaxErrorLength ? error[..MaxErrorLength] : error).ReplaceLineEndings(" ").TrimEnd('.', ' ');
+        _lastErrorAtMs = now.ToWall(now.UnixMs);
+        return _lastError;
+    }
+}

@@ -1,0 +1,125 @@
+using Grid.Commands.Stores;
+using Grid.Formats.Commands;
+using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
+using Grid.Replication.Time;
+using Grid.Storage;
+
+namespace Grid.Replication.Stores;
+
+/// <summary>Executes the commands that control a backing store. Each can be repeated, also on a later primary.</summary>
+internal sealed class StoreRequests(ShardStores stores)
+{
+    private const int MaxListed = 100;
+
+    /// <summary>Executes a request and writes its reply. The caller must wait for the commit of the whole log.</summary>
+    public void Execute(string keyspace, StoreRequest request, RespWriter reply, Instant now)
+    {
+        BackedShard? backing = stores.Find(keyspace);
+        if (backing is null && request.Kind == StoreRequestKind.Status)
+            reply.Null();
+        else if (backing is null)
+            reply.Error($"{StoreErrorCodes.Missing} keyspace '{keyspace}' has no backing store");
+        else if (request.Kind == StoreRequestKind.Status)
+            WriteStatus(backing.StatusAt(now), reply, now);
+        else if (request.Kind == StoreRequestKind.List)
+            List(backing, reply, now);
+        else if (request.Kind == StoreRequestKind.Evict)
+            Evict(backing, request.Key, reply, now);
+        else if (!backing.Settings.CanStore && backing.Unsaved.Count > 0)
+            reply.Error($"{StoreErrorCodes.Unavailable} {backing.Settings.Problem}");
+        else if (request.Kind == StoreRequestKind.Flush)
+            Flush(backing, request.Version != 0 ? request.Version : EntryVersion.Pack(stores.Term.Epoch, stores.Term.LogEnd), reply);
+        else if (request.Kind == StoreRequestKind.Retry)
+            reply.Integer(Retry(backing));
+        else
+            reply.Integer((long)Discard(backing, request.Key, request.Version));
+    }
+
+    private static void WriteText(RespWriter reply, string? text)
+    {
+        if (text is null)
+            reply.Null();
+        else
+            reply.Bulk(text);
+    }
+
+    private static void List(BackedShard backing, RespWriter reply, Instant now)
+    {
+        UnsavedEntries unsaved = backing.Unsaved;
+        UnsavedEntry[] listed = [.. unsaved.SetAside.Concat(unsaved.Suspects).Concat(unsaved.Discarded)
+            .Where(static entry => entry.Error is not null)
+            .OrderBy(static entry => entry.Oldest.AtMs)
+            .Take(MaxListed)];
+        reply.Array(listed.Length);
+        foreach (UnsavedEntry entry in listed)
+        {
+            reply.Array(4);
+            reply.Bulk(entry.Key);
+            reply.Integer(backing.Lookup(entry.Key, entry.Hash, nowMs: 0, out _) == EntryState.Missing);
+            reply.Integer(now.ToWall(entry.Oldest.AtMs));
+            reply.Bulk(entry.Error!);
+        }
+    }
+
+    private static void Flush(BackedShard backing, ulong version, RespWriter reply)
+    {
+        bool isPending = backing.Behind.HasPending(version) || backing.Through.HasPending(version);
+        if (isPending)
+            backing.Behind.Hurry();
+        reply.Array(3);
+        reply.Integer((long)version);
+        reply.Integer(isPending);
+        WriteText(reply, backing.Unsaved.SetAside.FirstOrDefault(entry => entry.Oldest.Version <= version)?.Error);
+    }
+
+    private static int Retry(BackedShard backing)
+    {
+        int count = backing.Unsaved.SetAside.Count;
+        while (backing.Unsaved.SetAside.First?.Value is { } entry)
+            UnsavedEntries.MoveTo(backing.Unsaved.Suspects, entry);
+        backing.Behind.Hurry();
+        return count;
+    }
+
+    /// <summary>A new primary does not know that the entry was set aside, so a repeated request waits until it has failed again.</summary>
+    private static ulong Discard(BackedShard backing, byte[] key, ulong version)
+    {
+        if (backing.Unsaved.Find(key, KeyHash.Compute(key)) is not { } entry || (version == 0 ? entry.Error is null : entry.Oldest.Version > version))
+            return 0;
+        if (entry is { Error: not null, Node.List: not null })
+            UnsavedEntries.MoveTo(backing.Unsaved.Discarded, entry);
+        backing.Behind.Hurry();
+        return version != 0 ? version : entry.Oldest.Version;
+    }
+
+    private void Evict(BackedShard backing, byte[] key, RespWriter reply, Instant now)
+    {
+        ulong hash = KeyHash.Compute(key);
+        backing.Fetches.Void(key, hash);
+        if (backing.Unsaved.Find(key, hash) is not null)
+            reply.Integer(false);
+        else if (backing.Lookup(key, hash, nowMs: 0, out _) == EntryState.Missing || stores.TryEvict(backing, key, hash, EntryRemoval.Evicted, now))
+            reply.Integer(true);
+        else
+            reply.Error("OOM the silo has no memory left for this command");
+    }
+
+    private void WriteStatus(in ShardStoreStatus status, RespWriter reply, Instant now)
+    {
+        (bool isPreloading, long preloadedKeys) = stores.Gateway?.PreloadOf(status.Keyspace) ?? default;
+        reply.Array(12);
+        reply.Integer((long)status.Settings.Mode);
+        reply.Integer(status.Settings.MaxUnsavedEntries);
+        reply.Integer(status.UnsavedEntries);
+        reply.Integer(status.OldestUnsavedAtMs == 0 ? 0 : Math.Max(0, now.ToWall(now.UnixMs) - status.OldestUnsavedAtMs));
+        reply.Integer(status.SetAsideEntries);
+        reply.Integer(status.IsFailing);
+        reply.Integer(status.IsFull);
+        WriteText(reply, status.LastError);
+        reply.Integer(status.LastErrorAtMs);
+        WriteText(reply, status.Settings.Problem);
+        reply.Integer(isPreloading);
+        reply.Integer(preloadedKeys);
+    }
+}

@@ -1,0 +1,70 @@
+using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Client.Stores;
+using Grid.Node.Stores;
+using Grid.Transport;
+
+namespace Grid.Silo.Stores;
+
+/// <summary>Connects the stores that an application has registered to the node of a silo or an in-process grid. Thread-safe.</summary>
+/// <param name="settings">The host's settings, whose routing tells the primaries of the stores.</param>
+/// <param name="services">The application's services.</param>
+/// <param name="grid">Returns the host's client.</param>
+/// <param name="time">Times the calls of the stores.</param>
+/// <param name="report">Receives each finished call.</param>
+internal sealed class RegisteredStores(
+    GridSettings settings, IServiceProvider services, Func<IGrid> grid, TimeProvider time, Action<StoreCallReport> report) : IDisposable
+{
+    private static readonly TimeSpan MaxPreloadDelay = TimeSpan.FromMinutes(1);
+
+    public NodeStores Node { get; } = new();
+
+    public void Dispose() => Node.Stop();
+
+    /// <summary>Makes the host serve a keyspace only through its store. Misses and writes wait until the cluster has recorded it.</summary>
+    /// <exception cref="ArgumentException">The keyspace has a store already.</exception>
+    public void Add(StoreRegistration registration)
+    {
+        BackingStoreOptions options = registration.Options;
+        StoreLimits limits = new(options.MaxBatchSize, options.MaxConcurrency, options.Timeout);
+        StoreConnection connection = new(registration.Keyspace, Connect(registration), limits, time, ThreadPoolWorkQueue.Instance, report)
+        {
+            Preload = (options.Preload, 0),
+        };
+        if (!Node.TryAdd(registration.Keyspace, connection))
+            throw StoreRegistration.Duplicate(registration.Keyspace);
+        settings.Register(registration.Keyspace, registration.ToSettings());
+    }
+
+    /// <summary>Runs a store's preload. After a failure it starts over, which is cheap for the keys that are loaded.</summary>
+    /// <returns>The totals.</returns>
+    public async Task<PreloadProgress> PreloadAsync(StoreRegistration registration, Action<Exception> onFailure, CancellationToken stopping)
+    {
+        StoreConnection connection = Node.Find(registration.Keyspace)!;
+        for (TimeSpan delay = TimeSpan.FromSeconds(1); ; delay = 2 * delay < MaxPreloadDelay ? 2 * delay : MaxPreloadDelay)
+        {
+            try
+            {
+                PreloadProgress totals = await new StoreCalls(grid().GetKeyspace(registration.Keyspace))
+                    .PreloadAsync(Connect(registration).GetPreloadKeysAsync(stopping), new Progress(connection), stopping)
+                    .ConfigureAwait(false);
+                connection.Preload = (false, totals.Keys);
+                return totals;
+            }
+            catch (Exception failure) when (!stopping.IsCancellationRequested)
+            {
+                onFailure(failure);
+            }
+
+            await Task.Delay(delay, time, stopping).ConfigureAwait(false);
+        }
+    }
+
+    private IPreloadedStore Connect(StoreRegistration registration) =>
+        registration.Connect(services, () => registration.Options.Serializer ?? Keyspace.Of(grid().GetKeyspace(registration.Keyspace)).Serializer);
+
+    private sealed class Progress(StoreConnection connection) : IProgress<PreloadProgress>
+    {
+        public void Report(PreloadProgress value) => connection.Preload = (true, value.Keys);
+    }
+}

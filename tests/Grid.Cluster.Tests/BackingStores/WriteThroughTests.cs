@@ -1,0 +1,101 @@
+using Grid.Client;
+using Xunit;
+
+namespace Grid.Cluster.Tests.BackingStores;
+
+/// <summary>Tests the writes that take effect only after the database has committed them.</summary>
+public sealed class WriteThroughTests : BackingStoreTest
+{
+    [Fact]
+    public async Task A_write_is_stored_before_it_takes_effect()
+    {
+        Attach(BackingStoreMode.WriteThrough);
+        TaskCompletionSource release = Signal();
+        Database.AfterCommit = _ => release.Task;
+        Task<SetResult> set = Rows.SetAsync("{a}k", "new").AsTask();
+        await BatchesAsync(1);
+        Task<string?> own = GetAsync("{a}k");
+        Assert.False(set.IsCompleted || own.IsCompleted);
+        release.SetResult();
+        Assert.Equal("new", await own);
+        Assert.Equal((await set).Version, (await Rows.GetEntryAsync("{a}k")).Version);
+        Assert.Equal(0, (await StatusAsync()).UnsavedEntries);
+        Assert.Single(Database.Batches);
+    }
+
+    [Fact]
+    public async Task Concurrent_writes_share_batches_and_only_the_invalid_one_fails()
+    {
+        Attach(BackingStoreMode.WriteThrough, static options => options.AbsenceTimeToLive = TimeSpan.FromHours(1));
+        string[] keys = [.. Enumerable.Range(0, 100).Select(static i => $"{{a}}{i}")];
+        await Rows.GetManyAsync(keys);
+        Database.Reject("bad");
+        Task[] sets = [.. keys.Select(key => Rows.SetAsync(key, key == "{a}50" ? "bad" : "good").AsTask())];
+        await RefusedAsync("STOREREJECTED", () => Task.WhenAll(sets));
+        Assert.Equal(sets[50], Assert.Single(sets, static set => set.IsFaulted));
+        Assert.Equal(99, Database.Rows.Count);
+        Assert.Null(await GetAsync("{a}50"));
+        Assert.Equal(0, (await StatusAsync()).UnsavedEntries);
+        Assert.DoesNotContain(Database.Batches, static batch => batch.Deletes.Count > 0);
+    }
+
+    [Theory]
+    [InlineData("old")]
+    [InlineData(null)]
+    public async Task A_write_with_an_unknown_outcome_fails_and_is_undone(string? before)
+    {
+        Attach(BackingStoreMode.WriteThrough);
+        if (before is not null)
+            Database.Rows["k"] = before;
+        Database.AfterCommit = static _ => throw new IOException("The connection was reset.");
+        GridUnavailableException error = await Assert.ThrowsAsync<GridUnavailableException>(() => Rows.SetAsync("k", "new").AsTask());
+        Assert.Contains("nothing was changed", error.Message, StringComparison.Ordinal);
+        Assert.Equal(before, await GetAsync("k"));
+        Database.Recover();
+        await FlushAsync();
+        Assert.Equal(before, Database.Rows.GetValueOrDefault("k"));
+    }
+
+    [Fact]
+    public async Task A_write_that_commits_after_its_timeout_is_fenced_or_undone()
+    {
+        Attach(BackingStoreMode.WriteThrough, static options => options.Timeout = TimeSpan.FromMilliseconds(300));
+        Database.Rows["k"] = "old";
+        await Until.AnswersAsync("the row is loaded", () => GetAsync("k").ContinueWith(static get => get.IsCompletedSuccessfully, TaskScheduler.Default));
+        TaskCompletionSource release = Signal();
+        Database.BeforeCommit = batch => batch.Writes[0].Value == "late" ? release.Task : Task.CompletedTask;
+        await Assert.ThrowsAsync<GridUnavailableException>(() => Rows.SetAsync("k", "late").AsTask());
+        await FlushAsync();
+        Assert.Throws<BackingStoreFencedException>(() => Database.Commit(Database.Batches.First()));
+        release.SetResult();
+        Assert.Equal(("old", "old"), (await GetAsync("k"), Database.Rows["k"]));
+    }
+
+    [Fact]
+    public async Task Concurrent_increments_are_stored_in_order()
+    {
+        Attach(BackingStoreMode.WriteThrough);
+        Database.Rows["k"] = "-20";
+        long[] results = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => Rows.IncrementAsync("k").AsTask()));
+        Assert.Equal(Enumerable.Range(-19, 40).Select(static number => (long)number), results);
+        Assert.Equal("20", Database.Rows["k"]);
+    }
+
+    [Fact]
+    public async Task A_transaction_is_one_batch_and_must_stay_in_its_shard()
+    {
+        Attach(BackingStoreMode.WriteThrough, static options => options.MaxBatchSize = 1);
+        GridBatch local = new();
+        local.Set(Rows, "{a}1", "v");
+        local.Set(Rows, "{a}2", "v");
+        await local.ExecuteAsync();
+        Assert.Equal(2, Assert.Single(Database.Batches).Writes.Count);
+
+        GridBatch spread = new();
+        for (int i = 0; i < 20; i++)
+            spread.Set(Rows, $"k{i}", "v");
+        Assert.Contains("hash tag", await RefusedAsync("STOREUNSUPPORTED", () => spread.ExecuteAsync().AsTask()), StringComparison.Ordinal);
+        Assert.Single(Database.Batches);
+        Assert.Null(await GetAsync("k0"));
+    }
+}
