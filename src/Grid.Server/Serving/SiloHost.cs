@@ -12,6 +12,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Serialization.Configuration;
 using StackExchange.Redis;
 
 namespace Grid.Server.Serving;
@@ -47,9 +48,22 @@ internal static class SiloHost
             Configure(silo, settings);
             extend?.Invoke(silo);
         });
+        if (extend is null)
+            RemoveHarnessTypes(builder.Services);
         builder.Services.AddSingleton(settings);
         builder.Services.AddHostedService<SettingsWatch>();
         return builder.Build();
+    }
+
+    /// <summary>Orleans would otherwise load the grains and serializers that only benchmarks and chaos tests use.</summary>
+    private static void RemoveHarnessTypes(IServiceCollection services)
+    {
+        for (int i = services.Count - 1; i >= 0; i--)
+        {
+            bool isManifest = services[i].ServiceType == typeof(IConfigureOptions<TypeManifestOptions>);
+            if (isManifest && services[i].ImplementationType?.Assembly.GetName().Name is "Grid.Harness" or "Orleans.Transactions")
+                services.RemoveAt(i);
+        }
     }
 
     private static void Configure(ISiloBuilder silo, ServerSettings settings)

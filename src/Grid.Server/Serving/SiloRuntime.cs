@@ -6,13 +6,21 @@ namespace Grid.Server.Serving;
 internal static class SiloRuntime
 {
     private const string SpinLimit = "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit";
+    private const string NoCompiledResolvers = "Microsoft.Extensions.DependencyInjection.DisableDynamicEngine";
 
     /// <summary>Call this before anything uses the thread pool. The environment and the runtime configuration take precedence.</summary>
     public static void Configure(string[] args)
     {
+        if (args is not ["serve" or SyncBenchSilo.SiloCommand, ..])
+            return;
+
+        // A silo resolves its services at its start and for a new grain, which does not repay compiling code for each of them.
+        if (!AppContext.TryGetSwitch(NoCompiledResolvers, out _))
+            AppContext.SetSwitch(NoCompiledResolvers, true);
+
         // Requests run on the socket loops. A pool thread that spins for more work rarely finds any, and spinning was a third of an
         // idle silo's CPU time.
-        if (args is ["serve" or SyncBenchSilo.SiloCommand, ..] && OperatingSystem.IsLinux() && AppContext.GetData(SpinLimit) is null)
+        if (OperatingSystem.IsLinux() && AppContext.GetData(SpinLimit) is null)
             AppContext.SetData(SpinLimit, "0");
     }
 }

@@ -30,6 +30,9 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     /// <summary>Trimming the native heap does not pause the process, and the JIT compiler uses that heap for minutes after the start.</summary>
     private const int SecondsPerNativeTrim = 10;
 
+    /// <summary>The JIT compiler also keeps reading the assemblies. Unmapping their pages takes a few milliseconds.</summary>
+    private const int SecondsPerAssemblyRelease = 30;
+
     /// <summary>Heartbeats allocate slowly, and would fill a budget that the garbage collector has sized for a busy process.</summary>
     private const long CollectYoungFromBytes = 1 << 20;
 
@@ -41,9 +44,9 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
 
     /// <summary>
     /// A collection of the young generations that takes longer shows that the machine is short of CPU time. The process then only appears
-    /// to be idle, and a compaction could pause it for seconds.
+    /// to be idle, and a compaction could pause it for seconds. The limit allows for a few time slices of other processes.
     /// </summary>
-    private static readonly TimeSpan MaxYoungPause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan MaxYoungPause = TimeSpan.FromMilliseconds(15);
 
     private readonly Queue<TimeSpan> _cpuTimes = new(IdleSeconds + 1);
     private int _creditSeconds = MaxBurst * SecondsPerCompaction;
@@ -65,6 +68,7 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     {
         _creditSeconds = Math.Min(_creditSeconds + 1, MaxBurst * SecondsPerCompaction);
         _garbageBytes += garbageBytes;
+        _hasCollected &= garbageBytes < MinGarbageBytes;
         _secondsWithoutGarbage = garbageBytes >= MinGarbageBytes ? 0 : Math.Min(_secondsWithoutGarbage + 1, IdleSeconds);
         if (!SampleIsIdle())
         {
@@ -72,8 +76,10 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
             return null;
         }
 
-        if (_idleSeconds++ % SecondsPerNativeTrim == 0)
+        if (_idleSeconds % SecondsPerNativeTrim == 0)
             process.TrimNativeHeap();
+        if (_idleSeconds++ % SecondsPerAssemblyRelease == 0)
+            process.ReleaseAssemblyPages();
         long overheadBytes = OverheadBytes;
         long heapBytes = process.HeapBytes;
         _leastOverheadBytes = Math.Min(_leastOverheadBytes, overheadBytes);
@@ -81,26 +87,28 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
         bool isWorthwhile = _garbageBytes >= MinGarbageBytes || overheadBytes - _leastOverheadBytes >= MinGrowthBytes;
 
         // Wait for the end of a removal, so that one compaction covers it.
-        bool isDue = isWorthwhile && _secondsWithoutGarbage == IdleSeconds && _creditSeconds >= SecondsPerCompaction;
-        if (isDue || heapBytes - _leastHeapBytes >= CollectYoungFromBytes)
-            CollectYoung();
-        return isDue && _shortCollections == ShortCollections ? CompactIfSmall() : null;
-    }
+        bool isWanted = isWorthwhile && _secondsWithoutGarbage == IdleSeconds && _creditSeconds >= SecondsPerCompaction;
 
-    private TimeSpan? CompactIfSmall()
-    {
-        _creditSeconds -= SecondsPerCompaction;
-        _secondsWithoutGarbage = 0;
-        bool isSmall = process.HeapBytes - pages.SlabBytesHeld <= MaxMovableBytes;
-        if (!isSmall && !_hasCollected)
+        // The compaction stays wanted while the heap is too large, because backlogs keep removed values for a while.
+        bool isSmall = heapBytes - pages.SlabBytesHeld <= MaxMovableBytes;
+        if (isWanted && !isSmall && !_hasCollected)
         {
-            // If the excess is garbage, the next attempt finds the heap small enough.
             process.CollectInBackground();
             _hasCollected = true;
             return null;
         }
 
-        TimeSpan? pause = isSmall ? process.Compact() : null;
+        bool isDue = isWanted && isSmall;
+        if (isDue || heapBytes - _leastHeapBytes >= CollectYoungFromBytes)
+            CollectYoung();
+        return isDue && _shortCollections == ShortCollections ? Compact() : null;
+    }
+
+    private TimeSpan Compact()
+    {
+        _creditSeconds -= SecondsPerCompaction;
+        _secondsWithoutGarbage = 0;
+        TimeSpan pause = process.Compact();
         _hasCollected = false;
         _garbageBytes = 0;
         _leastOverheadBytes = OverheadBytes;

@@ -85,6 +85,7 @@ public sealed class FreedMemoryTests : IDisposable
         Run(seconds: 600);
         Assert.Equal(1, _process.Compactions);
         Assert.Equal(60, _process.NativeTrims);
+        Assert.Equal(20, _process.AssemblyReleases);
 
         RemoveData(300 * MiB);
         Run(seconds: 10);
@@ -125,6 +126,24 @@ public sealed class FreedMemoryTests : IDisposable
         Run(seconds: 600);
         Assert.Equal(0, _process.Compactions);
         Assert.Equal(1, _process.FullCollections);
+    }
+
+    /// <summary>After a mass expiry, the backlogs keep the values for a while, and background collections then return only some memory.</summary>
+    [Fact]
+    public void A_compaction_waits_until_the_heap_is_small_enough()
+    {
+        _options.CompactHeapWhenIdle = true;
+        Run(seconds: 60);
+        _process.HeapBytes += 300 * MiB;
+        _process.ResidentBytes += 300 * MiB;
+        RemoveData(300 * MiB);
+        Run(seconds: 30);
+        Assert.Equal(1, _process.Compactions);
+
+        _process.HeapBytes -= 300 * MiB;
+        _process.ResidentBytes -= 220 * MiB;
+        Run(seconds: 10);
+        Assert.Equal(2, _process.Compactions);
     }
 
     [Fact]
@@ -176,7 +195,11 @@ public sealed class FreedMemoryTests : IDisposable
 
         public int NativeTrims { get; private set; }
 
+        public int AssemblyReleases { get; private set; }
+
         public void TrimNativeHeap() => NativeTrims++;
+
+        public void ReleaseAssemblyPages() => AssemblyReleases++;
 
         public void CollectInBackground() => FullCollections++;
 
