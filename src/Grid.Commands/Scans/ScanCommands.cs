@@ -42,7 +42,7 @@ internal static class ScanCommands
         {
             long start = elements.Start;
             first = Math.Max(start, ScanCursor.Resume(context.Transaction, entry, items, length, (long)cursor));
-            end = EndOfPage(items, first, length, length - start <= MaxSinglePage ? length : ScanCursor.Align(first + count) - first);
+            end = elements.EndOfPage(first, length - start <= MaxSinglePage ? length : ScanCursor.Align(first + count) - first);
             next = end < length ? ScanCursor.Save(context.Transaction, entry, items, end) : 0;
         }
 
@@ -52,8 +52,8 @@ internal static class ScanCommands
         (int page, long values) = (reply.BeginAggregate(), 0);
         for (long rank = first; rank < end; rank++)
         {
-            if (elements.TryGet(rank, out Item item) && (pattern == 0 || context.Transaction.IsMatch(arguments[pattern], NameOf(item, type))))
-                values += Write(reply, item, type, withValues);
+            if (elements.TryGet(rank, out Element element) && (pattern == 0 || context.Transaction.IsMatch(arguments[pattern], element.Name)))
+                values += Write(reply, element, type, withValues);
         }
 
         reply.EndArray(page, values);
@@ -95,12 +95,12 @@ internal static class ScanCommands
         // The caller continues after the page's last element, so only the last page can be empty.
         for (; first < length && !elements.TryGet(first, out _); first++)
             context.Transaction.Spend(1);
-        long end = elements.Items is { } items ? EndOfPage(items, first, length, count) : 0;
+        long end = elements.Items is null ? 0 : elements.EndOfPage(first, count);
         context.Reply.Array(2);
         context.Reply.Integer(end < length);
         int page = context.Reply.BeginAggregate();
         for (long rank = first; rank < end; rank++)
-            values += elements.TryGet(rank, out Item item) ? Write(context.Reply, item, type, withValues: true) : 0;
+            values += elements.TryGet(rank, out Element element) ? Write(context.Reply, element, type, withValues: true) : 0;
         context.Reply.EndArray(page, values);
     }
 
@@ -128,24 +128,28 @@ internal static class ScanCommands
     private static int ParseCount(CommandArguments arguments, int index) =>
         arguments.Integer(index) is >= 1 and var count ? (int)Math.Min(count, MaxPageElements) : throw CommandException.Syntax();
 
-    private static long EndOfPage(Collection items, long first, long length, long count)
-    {
-        long end = first;
-        for (long bytes = 0; end < Math.Min(length, first + count) && bytes < MaxPageBytes; end++)
-            bytes += items[end].PackedLength;
-        return end;
-    }
-
-    private static ReadOnlySpan<byte> NameOf(Item item, EntryType type) => type == EntryType.SortedSet ? SortedSetLayout.MemberOf(item) : item.Key;
-
     /// <returns>The number of values written.</returns>
-    private static int Write(RespWriter reply, Item item, EntryType type, bool withValues)
+    private static int Write(RespWriter reply, in Element element, EntryType type, bool withValues)
     {
-        reply.Bulk(NameOf(item, type));
+        reply.Bulk(element.Name);
         if (!withValues || type == EntryType.Set)
             return 1;
-        reply.Bulk(type == EntryType.Hash ? item.Value : NumberText.Format(SortedSetLayout.ScoreOf(item), stackalloc byte[NumberText.MaxLength]));
+        if (type == EntryType.Hash)
+            reply.Bulk(element.Value);
+        else
+            WriteScore(reply, element.Score);
         return 2;
+    }
+
+    private static void WriteScore(RespWriter reply, double score) =>
+        reply.Bulk(NumberText.Format(score, stackalloc byte[NumberText.MaxLength]));
+
+    /// <summary>A field with its value, or a member with its score if it has one.</summary>
+    private ref struct Element
+    {
+        public ReadOnlySpan<byte> Name;
+        public ReadOnlySpan<byte> Value;
+        public double Score;
     }
 
     /// <summary>The consecutive items that are the elements of a hash, set or sorted set, in byte order.</summary>
@@ -178,10 +182,31 @@ internal static class ScanCommands
             return Items is null ? 0 : Items.Find(name, out long rank) ? rank + 1 : rank;
         }
 
-        /// <returns>False if the element is an expired field.</returns>
-        public bool TryGet(long rank, out Item item)
+        /// <summary>Returns the rank after a page of an existing collection.</summary>
+        public long EndOfPage(long first, long count)
         {
-            item = _type == EntryType.Hash ? _hash.At(rank) : Items![rank];
+            long last = Math.Max(first, Math.Min(End, first + count));
+            if (Items!.IsPacked)
+                return last;
+            long end = first;
+            for (long bytes = 0; end < last && bytes < MaxPageBytes; end++)
+                bytes += _type == EntryType.SortedSet ? Items.MemberAt(end, out _).Length + sizeof(double) : Items[end].PackedLength;
+            return end;
+        }
+
+        /// <returns>False if the element is an expired field.</returns>
+        public bool TryGet(long rank, out Element element)
+        {
+            element = default;
+            if (_type == EntryType.SortedSet)
+            {
+                element.Name = Items!.MemberAt(rank, out element.Score);
+                return true;
+            }
+
+            Item item = _type == EntryType.Hash ? _hash.At(rank) : Items![rank];
+            element.Name = item.Key;
+            element.Value = item.Value;
             return !_hash.HasExpiredAt(rank);
         }
     }

@@ -32,6 +32,9 @@ internal struct TrimOptions
         int i = 2;
         for (; i < arguments.Count; i++)
         {
+            // No option starts like an ID.
+            if (isAdd && arguments[i] is [<= (byte)'9', ..])
+                break;
             bool hasValue = i + 1 < arguments.Count;
             if (hasValue && (arguments.Is(i, "MAXLEN"u8) || arguments.Is(i, "MINID"u8)))
                 i = ParseThreshold(arguments, i);

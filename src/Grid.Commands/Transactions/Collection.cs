@@ -42,6 +42,9 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>Whether the items are in a tree instead of one record. This is a read.</summary>
     public bool IsTree => ApplyEdits()?.IsTree ?? _draft.IsTree;
 
+    /// <summary>Whether the items are in one record of this shard, and therefore take a few KiB at most. This is a read.</summary>
+    public bool IsPacked => ApplyEdits() is null && !_draft.IsTree;
+
     /// <summary>An estimate of the bytes that the edits add.</summary>
     internal long Growth { get; private set; }
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Globalization;
+using Grid.Formats.Commands;
 
 namespace Grid.Formats.Collections;
 
@@ -52,12 +53,12 @@ internal readonly record struct StreamId(UInt128 Value)
 
     public void Write(Span<byte> destination) => BinaryPrimitives.WriteUInt128BigEndian(destination, Value);
 
+    /// <summary>Writes the text form in a buffer of <see cref="MaxTextLength"/> bytes, and returns it.</summary>
     public ReadOnlySpan<byte> Format(Span<byte> destination)
     {
-        Utf8Formatter.TryFormat(Milliseconds, destination, out int first);
-        destination[first] = (byte)'-';
-        Utf8Formatter.TryFormat(Sequence, destination[(first + 1)..], out int second);
-        return destination[..(first + 1 + second)];
+        int dash = DecimalDigits.Write(Milliseconds, destination, 0);
+        destination[dash] = (byte)'-';
+        return destination[..DecimalDigits.Write(Sequence, destination, dash + 1)];
     }
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Milliseconds}-{Sequence}");

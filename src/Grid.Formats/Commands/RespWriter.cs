@@ -36,7 +36,17 @@ internal readonly struct RespWriter(PooledBuffer buffer, bool isResp3, int maxBy
     {
         Span<byte> span = Reserve(MaxHeaderLength + value.Length + 2);
         int at = WriteHeader(span, (byte)'$', value.Length);
-        value.CopyTo(span[at..]);
+        if (value.Length is >= sizeof(ulong) and <= 2 * sizeof(ulong))
+        {
+            // Two overlapping words are faster than a call, and most elements are this short.
+            value[..sizeof(ulong)].CopyTo(span[at..]);
+            value.Slice(value.Length - sizeof(ulong), sizeof(ulong)).CopyTo(span[(at + value.Length - sizeof(ulong))..]);
+        }
+        else
+        {
+            value.CopyTo(span[at..]);
+        }
+
         "\r\n"u8.CopyTo(span[(at + value.Length)..]);
         buffer.Advance(at + value.Length + 2);
     }
@@ -90,6 +100,7 @@ internal readonly struct RespWriter(PooledBuffer buffer, bool isResp3, int maxBy
         buffer.Advance(encoded.Length);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int WriteHeader(Span<byte> destination, byte type, long number)
     {
         destination[0] = type;
@@ -135,7 +146,15 @@ internal readonly struct RespWriter(PooledBuffer buffer, bool isResp3, int maxBy
         buffer.Advance(text.Length + 3);
     }
 
-    private Span<byte> Reserve(int length) => length > maxBytes - buffer.Length ? throw new ReplyTooLargeException() : buffer.GetSpan(length);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Span<byte> Reserve(int length)
+    {
+        if (length > maxBytes - buffer.Length)
+            ThrowTooLarge();
+        return buffer.GetSpan(length);
+
+        static void ThrowTooLarge() => throw new ReplyTooLargeException();
+    }
 }
 
 /// <summary>Thrown when a reply exceeds the limit of its <see cref="RespWriter"/>.</summary>

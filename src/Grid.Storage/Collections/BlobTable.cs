@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Grid.Formats.Collections;
 using Grid.Storage.Records;
@@ -40,6 +42,7 @@ internal sealed class BlobTable(PagePool pool, NodeSlots slots)
         ReadOnlySpan<byte> start = number > 0 ? this[number].Key : node.Keys.IndexedAt(index);
         if (number >= 0)
             return start;
+        start = SharedMembers.KeyStartOf(start);
         ReadOnlySpan<byte> member = Members[number];
         start.CopyTo(buffer);
         member.CopyTo(buffer[start.Length..]);
@@ -53,7 +56,8 @@ internal sealed class BlobTable(PagePool pool, NodeSlots slots)
         ReadOnlySpan<byte> start = number > 0 ? this[number].Key : node.Keys.IndexedAt(index);
         if (number >= 0)
             return start.SequenceCompareTo(key);
-        int order = start.SequenceCompareTo(key[..Math.Min(key.Length, start.Length)]);
+        start = SharedMembers.KeyStartOf(start);
+        int order = CompareStart(start, key);
         return order != 0 ? order : Members[number].SequenceCompareTo(key[start.Length..]);
     }
 
@@ -141,6 +145,17 @@ internal sealed class BlobTable(PagePool pool, NodeSlots slots)
         _blobs.TrimExcess();
         _free.Clear();
         _free.TrimExcess();
+    }
+
+    /// <summary>Compares the tag, or the tag and the score, that precede a shared member with the start of a key.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int CompareStart(ReadOnlySpan<byte> start, ReadOnlySpan<byte> key)
+    {
+        if (key.Length < start.Length)
+            return start.SequenceCompareTo(key);
+        if (start[0] != key[0] || start.Length == SortedSetLayout.MemberPrefixBytes)
+            return start[0] - key[0];
+        return BinaryPrimitives.ReadUInt64BigEndian(start[1..]).CompareTo(BinaryPrimitives.ReadUInt64BigEndian(key[1..]));
     }
 
     private struct Blob

@@ -19,7 +19,7 @@ internal static class ColumnItemWriter
     /// <summary>Writes each row as an item.</summary>
     public static void WriteRows(StoredCollection stored, PooledBuffer items)
     {
-        // A numeral doubles in size.
+        // A numeral doubles in size. The overhead of a row covers the further growth of an integer.
         int rows = stored.Rows;
         ref byte start = ref MemoryMarshal.GetReference(items.GetSpan((2 * stored.Length) + (MaxItemOverhead * rows) + VectorBytes));
         ref byte output = ref start;
@@ -30,10 +30,29 @@ internal static class ColumnItemWriter
         bool hasNumericValues = stored.HasNumericValues;
         ref byte key = ref keys.Data;
         ref byte value = ref values.Data;
-        for (int row = 0; row < rows; row++)
+        int row = 0;
+        if (!hasNumericKeys && !hasNumericValues && keys.Format <= VectorBytes && values.Format <= VectorBytes)
+        {
+            // Strings of one length need no tests. The vectors of the last rows would reach beyond the record.
+            int keyLength = keys.Format;
+            int valueLength = values.Format;
+            ref byte lastVector = ref Unsafe.Subtract(ref end, VectorBytes);
+            for (; row < rows && !Unsafe.IsAddressGreaterThan(ref valueLength > 0 ? ref value : ref key, ref lastVector); row++)
+            {
+                output = ref WriteShort(ref output, ref key, keyLength);
+                output = ref WriteShort(ref output, ref value, valueLength);
+                key = ref Unsafe.Add(ref key, keyLength);
+                value = ref Unsafe.Add(ref value, valueLength);
+            }
+        }
+
+        bool hasIntegerKeys = stored.HasIntegerKeys;
+        for (; row < rows; row++)
         {
             int keyLength = keys.LengthAt(row);
-            output = ref WriteField(ref output, ref key, keyLength, hasNumericKeys, ref end);
+            output = ref hasIntegerKeys
+                ? ref WriteInteger(ref output, MemoryMarshal.CreateSpan(ref key, keyLength))
+                : ref WriteField(ref output, ref key, keyLength, hasNumericKeys, ref end);
             key = ref Unsafe.Add(ref key, keyLength);
             int valueLength = values.LengthAt(row);
             output = ref WriteField(ref output, ref value, valueLength, hasNumericValues, ref end);
@@ -113,6 +132,17 @@ internal static class ColumnItemWriter
         items.Advance((int)Unsafe.ByteOffset(ref start, ref output));
     }
 
+    /// <summary>Writes an item whose key is in two parts.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void WriteJoined(ReadOnlySpan<byte> keyStart, ReadOnlySpan<byte> member, ReadOnlySpan<byte> value, PooledBuffer items)
+    {
+        int keyLength = keyStart.Length + member.Length;
+        ref byte start = ref MemoryMarshal.GetReference(items.GetSpan(keyLength + value.Length + MaxItemOverhead));
+        ref byte output = ref Write(ref Write(ref WriteLength(ref start, keyLength), keyStart), member);
+        output = ref Write(ref WriteLength(ref output, value.Length), value);
+        items.Advance((int)Unsafe.ByteOffset(ref start, ref output));
+    }
+
     /// <summary>Writes a string with its length. Like the other methods, it returns the next position.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ref byte WriteField(ref byte output, ref byte source, int length, bool isNumeric, ref byte sourceEnd)
@@ -127,6 +157,23 @@ internal static class ColumnItemWriter
             return ref Write(ref WriteLength(ref output, length), stored);
         output = (byte)length;
         return ref Unsafe.Add(ref text, length);
+    }
+
+    /// <summary>Writes a string of up to one vector, which must be readable unless the string is empty.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static ref byte WriteShort(ref byte output, ref byte source, int length)
+    {
+        output = (byte)length;
+        if (length > 0)
+            Vector128.LoadUnsafe(ref source).StoreUnsafe(ref output, 1);
+        return ref Unsafe.Add(ref output, 1 + length);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static ref byte WriteInteger(ref byte output, scoped ReadOnlySpan<byte> stored)
+    {
+        output = (byte)PackedIntegers.Decode(stored, MemoryMarshal.CreateSpan(ref Unsafe.Add(ref output, 1), Numerals.MaxLength)).Length;
+        return ref Unsafe.Add(ref output, 1 + output);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

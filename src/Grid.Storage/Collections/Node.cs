@@ -182,6 +182,9 @@ internal readonly unsafe struct Node(byte* start)
 
     private int ReadBlob(int index)
     {
+        byte* column = start + Header.BlobsStart;
+        if (*column == sizeof(int))
+            return Unsafe.ReadUnaligned<int>(column + 1 + (sizeof(int) * index));
         ReadOnlySpan<byte> number = Blobs[index];
         return number.IsEmpty ? 0 : MemoryMarshal.Read<int>(number);
     }

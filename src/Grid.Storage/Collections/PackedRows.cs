@@ -1,8 +1,5 @@
-using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 
 namespace Grid.Storage.Collections;
@@ -10,7 +7,7 @@ namespace Grid.Storage.Collections;
 /// <summary>Reads and edits the rows of a packed <see cref="StoredCollection"/>. It reads a record in place, and edits a copy.</summary>
 /// <remarks>A row is an item, except in a <see cref="PackedSortedSet"/>.</remarks>
 [SkipLocalsInit]
-internal sealed unsafe class PackedRows
+internal sealed unsafe partial class PackedRows
 {
     /// <summary>Serialized items of this size cannot be packed, even if they are numeric.</summary>
     public const int MaxSerializedBytes = 40 << 10;
@@ -41,6 +38,7 @@ internal sealed unsafe class PackedRows
     private int _valuesStart;
     private EntryType _type;
     private bool _hasNumericKeys;
+    private bool _hasIntegerKeys;
     private bool _hasNumericValues;
     private ColumnCursor _keyCursor;
     private ColumnCursor _valueCursor;
@@ -99,6 +97,7 @@ internal sealed unsafe class PackedRows
         _valuesStart = StoredCollection.HeaderBytes + stored.Keys.Bytes;
         _type = stored.Type;
         _hasNumericKeys = stored.HasNumericKeys;
+        _hasIntegerKeys = stored.HasIntegerKeys;
         _hasNumericValues = stored.HasNumericValues;
         _keyCursor = default;
         _valueCursor = default;
@@ -131,14 +130,14 @@ internal sealed unsafe class PackedRows
         Column values = Values;
         return !_hasNumericKeys && !_hasNumericValues && keys.IsNear(row, _keyCursor) && values.IsNear(row, _valueCursor)
             ? new Item(keys.NearAt(row, ref _keyCursor), values.NearAt(row, ref _valueCursor))
-            : AtAnywhere(row);
+            : _hasIntegerKeys && values.Format == 0 ? IntegerAt(row) : AtAnywhere(row);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> KeyAt(int row)
     {
         ReadOnlySpan<byte> key = Keys.At(row, ref _keyCursor);
-        return _hasNumericKeys ? Decode(key, row) : key;
+        return _hasNumericKeys ? DecodeKey(key, row) : key;
     }
 
     /// <summary>Returns an upper bound on the total length of the keys before a row.</summary>
@@ -159,7 +158,7 @@ internal sealed unsafe class PackedRows
     {
         if (!TryAdapt(item, CouldBecomeNumeric(item)))
             return false;
-        ReadOnlySpan<byte> key = _hasNumericKeys ? Numerals.Encode(item.Key, stackalloc byte[Keys.Format]) : item.Key;
+        ReadOnlySpan<byte> key = _hasNumericKeys ? EncodeKey(item.Key, stackalloc byte[Keys.Format]) : item.Key;
         ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(item.Value, stackalloc byte[ValueWidthFor(item.Value)]) : item.Value;
         int growth = Keys.GrowthOf(key.Length, AreKeysIndexed) + Values.GrowthOf(value.Length, isIndexed: false);
         if (!Fits(Count + 1, _length + growth))
@@ -220,20 +219,16 @@ internal sealed unsafe class PackedRows
         return _buffer.AsSpan(start.._length);
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Write(ref ColumnWriter column, scoped ReadOnlySpan<byte> text, int numeralFormat)
-    {
-        if (numeralFormat > 0)
-            Numerals.Encode(text, column.Add(numeralFormat == Column.Lengths ? PackedColumnPlan.OwnWidthOf(text.Length) : numeralFormat));
-        else
-            column.Add(text);
-    }
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private Item IntegerAt(int row) => new(PackedIntegers.Decode(Keys.IndexedAt(row), TextAt(row)), []);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private Item AtAnywhere(int row)
     {
         ReadOnlySpan<byte> value = Values.At(row, ref _valueCursor);
-        return new Item(KeyAt(row), _hasNumericValues ? Decode(value, _hasNumericKeys ? Count + row : row) : value);
+        if (_hasNumericValues)
+            value = Numerals.Decode(value, TextAt(_hasNumericKeys ? Count + row : row));
+        return new Item(KeyAt(row), value);
     }
 
     private bool Fits(int rows, int bytes) =>
@@ -247,114 +242,6 @@ internal sealed unsafe class PackedRows
         if (_type == EntryType.SortedSet)
             return rows <= MaxShortSortedSetRows ? MaxShortSortedSetBytes : rows <= PackedSortedSet.MaxMembers ? MaxSortedSetBytes : 0;
         return rows > StoredCollection.MaxRows ? 0 : isNumeric ? MaxNumericBytes : MaxBytes;
-    }
-
-    private bool CouldBecomeNumeric(scoped Item item) =>
-        (!_hasNumericKeys && PackedColumnPlan.IsDue(Count, item.Key))
-        || (!_hasNumericValues && _type != EntryType.SortedSet && PackedColumnPlan.IsDue(Count, item.Value));
-
-    /// <summary>Pads a numeric value by one byte at most. Any other width makes the column get a table of lengths.</summary>
-    private int ValueWidthFor(scoped ReadOnlySpan<byte> text)
-    {
-        int width = PackedColumnPlan.OwnWidthOf(text.Length);
-        return Values.Format == width + 1 ? width + 1 : width;
-    }
-
-    /// <summary>Rewrites the columns if a numeric one cannot take an item. Returns false if the collection is too large for that.</summary>
-    private bool TryAdapt(scoped Item item, bool becomesNumeric)
-    {
-        if (item.Key.Length + item.Value.Length > MaxFewRowsBytes)
-            return false;
-        bool fitsKeys = !_hasNumericKeys || Numerals.Fits(item.Key, Keys.Format);
-        bool fitsValues = !_hasNumericValues || Numerals.Fits(item.Value, Math.Min((int)Values.Format, Numerals.MaxLength / 2));
-        if (fitsKeys && fitsValues && !becomesNumeric)
-            return true;
-        PooledBuffer rows = PooledBuffer.Rent(2 * _length);
-        try
-        {
-            ColumnItemWriter.WriteRows(new StoredCollection(Stored), rows);
-            Rewrite(rows.Span, item);
-        }
-        finally
-        {
-            rows.Release();
-        }
-
-        return Fits(Count, _length);
-    }
-
-    private bool TryWrite(scoped ReadOnlySpan<byte> rows, scoped Item next, scoped ReadOnlySpan<byte> tail, bool checksSize)
-    {
-        PackedColumnPlan keys = new(allowsNumerals: true, isSorted: true, AreKeysIndexed);
-        PackedColumnPlan values = new(allowsNumerals: _type != EntryType.SortedSet, isSorted: false, isIndexed: false);
-        keys.Allow(next.Key);
-        values.Allow(next.Value);
-        for (SpanReader reader = new(rows); reader.Remaining > 0;)
-        {
-            keys.Add(reader.ReadBytes());
-            values.Add(reader.ReadBytes());
-        }
-
-        int valuesStart = StoredCollection.HeaderBytes + keys.Bytes;
-        int length = valuesStart + values.Bytes + tail.Length;
-        bool isNumeric = (keys.IsNumeric || keys.Format == 0) && (values.IsNumeric || values.Format == 0);
-        if (checksSize && length > MaxBytesOf(keys.Rows, isNumeric))
-            return false;
-        EnsureCapacity(length);
-        _record = null;
-        _length = length;
-        _valuesStart = valuesStart;
-        _hasNumericKeys = keys.IsNumeric;
-        _hasNumericValues = values.IsNumeric;
-        _keyCursor = default;
-        _valueCursor = default;
-        TailLength = tail.Length;
-        SetCount(keys.Rows);
-        WriteColumns(rows, keys.Format, values.Format);
-        tail.CopyTo(_buffer.AsSpan(length - tail.Length));
-        return true;
-    }
-
-    private void WriteColumns(scoped ReadOnlySpan<byte> rows, byte keyFormat, byte valueFormat)
-    {
-        ColumnWriter keys = new(_buffer.AsSpan(StoredCollection.HeaderBytes), keyFormat, Count);
-        ColumnWriter values = new(_buffer.AsSpan(_valuesStart), valueFormat, Count);
-        for (SpanReader reader = new(rows); reader.Remaining > 0;)
-        {
-            Write(ref keys, reader.ReadBytes(), _hasNumericKeys ? keyFormat : 0);
-            Write(ref values, reader.ReadBytes(), _hasNumericValues ? valueFormat : 0);
-        }
-    }
-
-    private bool FindNumeral(scoped ReadOnlySpan<byte> key, out int row)
-    {
-        if (Numerals.Fits(key, Keys.Format))
-        {
-            row = Keys.Search(0, Numerals.Encode(key, stackalloc byte[Keys.Format]), out bool isFound);
-            return isFound;
-        }
-
-        // No row has this key, but the caller needs its place.
-        row = 0;
-        for (int high = Count; row < high;)
-        {
-            int middle = (row + high) >>> 1;
-            if (KeyAt(middle).SequenceCompareTo(key) < 0)
-                row = middle + 1;
-            else
-                high = middle;
-        }
-
-        return false;
-    }
-
-    private ReadOnlySpan<byte> Decode(scoped ReadOnlySpan<byte> numeral, int place)
-    {
-        // The spans of earlier reads keep the old array.
-        int start = place * Numerals.MaxLength;
-        if (_texts.Length < start + Numerals.MaxLength)
-            _texts = new byte[BitOperations.RoundUpToPowerOf2((uint)Math.Max(Count, place + 1)) * Numerals.MaxLength];
-        return Numerals.Decode(numeral, _texts.AsSpan(start, Numerals.MaxLength));
     }
 
     /// <summary>Copies the record to the buffer if necessary, and adds capacity.</summary>
@@ -375,6 +262,7 @@ internal sealed unsafe class PackedRows
     {
         Count = count;
         int flags = (_hasNumericKeys ? StoredCollection.NumericKeysFlag : 0) | (_hasNumericValues ? StoredCollection.NumericValuesFlag : 0);
+        flags |= _hasIntegerKeys ? StoredCollection.IntegerKeysFlag : 0;
         MemoryMarshal.Write(_buffer, (ushort)((int)_type | flags | (count << StoredCollection.RowsShift)));
     }
 

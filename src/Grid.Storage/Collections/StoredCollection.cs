@@ -9,13 +9,17 @@ namespace Grid.Storage.Collections;
 /// The value of a collection's record: <c>[header u16] [keys] [values] [score order]</c> for a packed collection, and <c>[header u16]
 /// [tree handle]</c> for a large one. Keys and values are each a <see cref="Column"/>. This layout exists only in memory.
 /// </summary>
-/// <remarks>Header bits: 0-2 type, 3 tree, 4 keys are <see cref="Numerals"/>, 5 values are, 6-15 number of rows in the columns.</remarks>
+/// <remarks>
+/// Header bits: 0-2 type, 3 tree, 4 keys are <see cref="Numerals"/>, 5 values are, 6-15 number of rows in the columns. A set has no numeric
+/// values, and its bit 5 means that its numeric keys are <see cref="PackedIntegers"/>.
+/// </remarks>
 internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
 {
     public const int HeaderBytes = 2;
     public const int TreeFlag = 1 << 3;
     public const int NumericKeysFlag = 1 << 4;
     public const int NumericValuesFlag = 1 << 5;
+    public const int IntegerKeysFlag = NumericValuesFlag;
     public const int RowsShift = 6;
     public const int MaxRows = ushort.MaxValue >> RowsShift;
 
@@ -51,7 +55,9 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
 
     public bool HasNumericKeys => (_header & NumericKeysFlag) != 0;
 
-    public bool HasNumericValues => (_header & NumericValuesFlag) != 0;
+    public bool HasIntegerKeys => (_header & IntegerKeysFlag) != 0 && Type == EntryType.Set;
+
+    public bool HasNumericValues => (_header & NumericValuesFlag) != 0 && Type != EntryType.Set;
 
     public Column Keys => ColumnAt(HeaderBytes);
 

@@ -14,6 +14,8 @@ internal sealed unsafe partial class TreeEditor
         {
             for (SpanReader reader = new(new ReadOnlySpan<byte>(pinned, items.Length)); reader.Remaining > 0;)
             {
+                if (tree.Coding == TreeCoding.SharedMembers && TryAppendSharedLeaf(ref tree, ref reader, cells))
+                    continue;
                 heap.Reserve(tree);
                 SpanReader next = reader;
                 int count = ReadLeaf(tree, ref next, cells);
@@ -32,6 +34,55 @@ internal sealed unsafe partial class TreeEditor
                 }
             }
         }
+    }
+
+    /// <summary>Appends the next items as a leaf if enough of them are of one kind and have shared members.</summary>
+    private bool TryAppendSharedLeaf(ref Tree tree, scoped ref SpanReader reader, scoped Span<Cell> cells)
+    {
+        int count = CountShared(reader);
+        if (count < SharedMembers.MaxLeafCells / 4)
+            return false;
+        tree.HasCodedItems = true;
+        ushort* hashedTags = stackalloc ushort[count];
+        int retained = 0;
+        try
+        {
+            // These references free the new members if the memory runs out before the leaf exists.
+            long memberBytes = 0;
+            for (; retained < count; retained++)
+            {
+                Item item = Item.Read(ref reader);
+                int number = ShareMember(ref tree, tree.Count, item);
+                _blobs.Retain(number);
+                cells[retained] = SharedMembers.CellOf(item, number, hashedTags + retained);
+                memberBytes += _blobs.BytesOf(number);
+            }
+
+            heap.Reserve(tree);
+            AppendLeaf(ref tree, cells[..count]);
+            tree.Bytes += memberBytes;
+            return true;
+        }
+        finally
+        {
+            foreach (ref readonly Cell cell in cells[..retained])
+                _blobs.Members.Release(cell.Blob);
+        }
+    }
+
+    /// <summary>Counts the items for one leaf. Score items refer to the members of earlier leaves, so the kinds are not mixed.</summary>
+    private static int CountShared(SpanReader reader)
+    {
+        int count = 0;
+        for (int tag = 0; reader.Remaining > 0 && count < SharedMembers.MaxLeafCells; count++)
+        {
+            Item item = Item.Read(ref reader);
+            if (!SharedMembers.CanShare(item) || (count > 0 && item.Key[0] != tag))
+                break;
+            tag = item.Key[0];
+        }
+
+        return count;
     }
 
     /// <summary>Reads items until a leaf is full or an item needs a blob, and returns their number.</summary>

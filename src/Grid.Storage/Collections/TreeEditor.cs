@@ -77,8 +77,7 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
         ReadOnlySpan<byte> otherKey = isMemberItem
             ? SortedSetLayout.ScoreKey(buffer, SortedSetLayout.ScoreOf(item), member)
             : SortedSetLayout.MemberKey(buffer, member);
-        TreeReader reader = new(tree, heap);
-        return reader.Find(otherKey, out long other) && reader.BlobAt(other) is < 0 and int shared ? shared : _blobs.Members.Add(item);
+        return new TreeReader(tree, heap).FindSharedMember(otherKey) is not 0 and int shared ? shared : _blobs.Members.Add(item);
     }
 
     private void Replace(ref Tree tree, long rank, ReadOnlySpan<byte> value)
@@ -122,11 +121,12 @@ internal sealed unsafe partial class TreeEditor(NodeHeap heap)
             return;
         }
 
-        int keyLength = item.Key.Length - (blob == 0 ? 0 : _blobs.Members[blob].Length);
+        ushort hashedTag = 0;
         ReadOnlySpan<byte> value = ToStored(ref tree, item.Value);
         fixed (byte* keyStart = item.Key, valueStart = value)
         {
-            Cell cell = new(new ReadOnlySpan<byte>(keyStart, keyLength), new ReadOnlySpan<byte>(valueStart, value.Length), blob);
+            Item pinned = new(new ReadOnlySpan<byte>(keyStart, item.Key.Length), new ReadOnlySpan<byte>(valueStart, value.Length));
+            Cell cell = blob == 0 ? new Cell(pinned.Key, pinned.Value) : SharedMembers.CellOf(pinned, blob, &hashedTag);
             InsertCell(ref tree, 0, _path[0].Index, cell);
         }
     }

@@ -13,6 +13,7 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
 {
     /// <summary>The number of cache lines in a typical node.</summary>
     private const int TypicalLines = 28;
+    private const int SharedLeafLines = 8;
     private const int MinTextBytes = 256;
     private const int MaxTextBytes = 16 << 10;
 
@@ -34,28 +35,37 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     /// <param name="rank">The number of items with a lower key.</param>
     public bool Find(ReadOnlySpan<byte> key, out long rank)
     {
-        Node node = heap[tree.Root];
-        long before = 0;
-        for (int level = tree.Level; level > 0; level--)
-        {
-            // The first separator of a node is not a bound.
-            int child = Search(node, 1, key, out bool isSeparator) - (isSeparator ? 0 : 1);
-            Node parent = node;
-            node = heap[parent.ChildAt(child)];
-
-            // Each comparison waits for the previous one. Loading the whole node at once overlaps their cache misses.
-            if (tree.IsCold(level - 1))
-                CacheHints.Prefetch(node.Start, TypicalLines);
-            before += parent.ItemsBefore(child);
-        }
-
+        Node node = FindLeaf(key, out long before);
         Enter(node, before);
 
         // Score items mostly differ in the part that the leaf holds.
-        if (_hasBlobs && tree.IsCold(0) && key is [SortedSetLayout.MemberTag, ..])
-            heap.Blobs.PrefetchMembers(node);
+        if (_hasBlobs && tree.HasSharedMembers && key is [SortedSetLayout.MemberTag, ..])
+        {
+            int index = heap.Blobs.Members.FindByHash(node, key[SortedSetLayout.MemberPrefixBytes..]);
+            if (index >= 0)
+            {
+                rank = before + index;
+                return true;
+            }
+
+            if (tree.IsCold(0))
+                heap.Blobs.PrefetchMembers(node);
+        }
+
         rank = before + Search(node, 0, key, out bool isFound);
         return isFound;
+    }
+
+    /// <summary>Returns the number of the shared member of a sorted set's item, or 0 if there is none.</summary>
+    public readonly int FindSharedMember(ReadOnlySpan<byte> key)
+    {
+        Node leaf = FindLeaf(key, out _);
+        int index;
+        if (key[0] == SortedSetLayout.MemberTag && leaf.Keys.Format == SharedMembers.HashedTagBytes)
+            index = heap.Blobs.Members.FindByHash(leaf, key[SortedSetLayout.MemberPrefixBytes..]);
+        else
+            index = Search(leaf, 0, key, out bool isFound) is var place && isFound ? place : -1;
+        return index < 0 ? 0 : Math.Min(leaf.BlobAt(index), 0);
     }
 
     /// <summary>Makes the reader read another tree, or its tree after a change.</summary>
@@ -110,11 +120,28 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     /// <returns>The number of items written.</returns>
     public int Write(long rank, PooledBuffer items, long maxBytes)
     {
-        if (BlobAt(rank) == 0 && !_hasBlobs && 2 * (_leaf.Length + _leafCount) <= maxBytes)
+        int blob = BlobAt(rank);
+        if (blob < 0)
+            return WriteShared((int)(rank - _leafRank), items, maxBytes);
+        if (!_hasBlobs && 2 * (_leaf.Length + _leafCount) <= maxBytes)
             return ColumnItemWriter.WriteLeaf(_leaf, (int)(rank - _leafRank), tree.Coding, items);
         At(rank).Write(items);
         _textLength = 0;
         return 1;
+    }
+
+    /// <summary>Serializes the consecutive items with shared members from an index of the leaf on, and returns their number.</summary>
+    private int WriteShared(int first, PooledBuffer items, long maxBytes)
+    {
+        long end = items.Length + maxBytes;
+        int index = first;
+        for (; index < _leafCount && (index == first || items.Length < end) && _leaf.BlobAt(index) is < 0 and int blob; index++)
+        {
+            ReadOnlySpan<byte> keyStart = SharedMembers.KeyStartOf(_leaf.Keys.IndexedAt(index));
+            ColumnItemWriter.WriteJoined(keyStart, heap.Blobs.Members[blob], _leaf.Values.At(index, ref _cursor), items);
+        }
+
+        return index - first;
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -160,6 +187,27 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
         }
 
         return _texts.AsSpan(_textLength, length);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private readonly Node FindLeaf(ReadOnlySpan<byte> key, out long itemsBefore)
+    {
+        Node node = heap[tree.Root];
+        itemsBefore = 0;
+        for (int level = tree.Level; level > 0; level--)
+        {
+            // The first separator of a node is not a bound.
+            int child = Search(node, 1, key, out bool isSeparator) - (isSeparator ? 0 : 1);
+            Node parent = node;
+            node = heap[parent.ChildAt(child)];
+
+            // Each comparison waits for the previous one. Loading the whole node at once overlaps their cache misses.
+            if (tree.IsCold(level - 1))
+                CacheHints.Prefetch(node.Start, level == 1 && tree.HasSharedMembers ? SharedLeafLines : TypicalLines);
+            itemsBefore += parent.ItemsBefore(child);
+        }
+
+        return node;
     }
 
     private void Seek(long rank)
