@@ -11,7 +11,7 @@ run_tests() {
 # The namespaces of Grid.Tests whose tests use no sockets or timeouts.
 computing=(Simulation Replication Storage Formats Client Histories Harness Following Regions Layout Engine.Shards)
 
-# Runs the CPU-bound tests, only on an idle CPU. The caller starts this in a new session.
+# Runs the CPU-bound tests and checks, only on an idle CPU. The caller starts this in a new session.
 run_idle_tests() {
     local only
     only=$(printf '|FullyQualifiedName~Grid.Tests.%s.' "${computing[@]}")
@@ -21,6 +21,14 @@ run_idle_tests() {
     chrt --idle --pid 0 "$BASHPID"
     run_tests mutants tests/Grid.Mutants.Tests -p:VSTestBlameHangTimeout=40m
     run_tests computing tests/Grid.Tests -p:VSTestBlameHangTimeout=40m --filter "${only:1}"
+    check_site
+}
+
+# Builds the documentation site, which fails on a broken link.
+check_site() {
+    timeout --kill-after=30s 30m dotnet tests/Grid.Docs/bin/Release/net10.0/Grid.Docs.dll site && return
+    echo "Failed to build the documentation site." >&2
+    touch "$logs/failed"
 }
 
 # Runs the examples and the rest of Grid.Tests.
