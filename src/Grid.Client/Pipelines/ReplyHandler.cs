@@ -69,6 +69,7 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
         if (state.Retry.Pauses > 1)
             state.Dispatcher.Cluster.ScheduleCheck(isSure: true);
         state.Retry.OnAnswered(state.Window.PendingCount > 0);
+        parking.RetryDeferredIfDue();
     }
 
     private void OnRejected(Batch batch, in ReplyHeader header, Trouble failureReason)

@@ -35,6 +35,10 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     /// <summary>Retries deferred operations sooner than a tick would. It is null while none waits.</summary>
     private ITimer? _timer;
     private long _timerMs;
+    private bool _hasTimerElapsed;
+
+    /// <summary>The latest batch with a deferral before the timer elapsed.</summary>
+    private (long Epoch, long Number) _deferredIn;
 
     public bool IsEmpty => _parked.IsEmpty;
 
@@ -77,7 +81,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
             ParkBlocked(queued, isSent: queued.MayBeApplied);
 
         if (!_parked.IsEmpty && _deferral is not null)
-            StartTimer(Math.Clamp(Math.Max(retryMs, _parked.Count / OperationsPerMs), 1, MaxDeferralMs));
+            StartTimer(batch, Math.Clamp(Math.Max(retryMs, _parked.Count / OperationsPerMs), 1, MaxDeferralMs));
         else if (!_parked.IsEmpty && _retryAtMs == 0)
             _retryAtMs = state.Dispatcher.Clock.NowMs + Math.Max(state.Settings.RetryDelayMs(_retries++), 1);
     }
@@ -114,15 +118,25 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         }
 
         // An overtaker that is still in flight is likely to be rejected too.
-        if (now >= _retryAtMs && _timer is null && _parked.LastOvertaker < unresolved.SettledBelow())
+        if (_deferral is not null)
+            RetryDeferredIfDue();
+        else if (now >= _retryAtMs && _parked.LastOvertaker < unresolved.SettledBelow())
             RetryAll();
     }
 
-    /// <summary>Retries the deferred operations. If they must wait for an overtaker, its reply or a tick does that.</summary>
     public void OnTimer()
     {
         StopTimer();
-        if (_deferral is not null && !IsEmpty && _parked.LastOvertaker < unresolved.SettledBelow())
+        _hasTimerElapsed = !IsEmpty;
+        RetryDeferredIfDue();
+    }
+
+    /// <summary>Retries the deferred operations once their batches have left the window. Until then, the shard would defer them again.</summary>
+    public void RetryDeferredIfDue()
+    {
+        if (!_hasTimerElapsed || _deferral is null || (_deferredIn.Epoch == state.Epoch.Current && state.Window.Low <= _deferredIn.Number))
+            return;
+        if (_parked.LastOvertaker < unresolved.SettledBelow())
             RetryAll();
     }
 
@@ -130,6 +144,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     public void RetryAll()
     {
         _retryAtMs = 0;
+        _hasTimerElapsed = false;
         StopTimer();
         KeyOrderTracker overtakers = _parked.Overtakers();
         foreach (ParkedOperation parked in _parked.Take(static _ => true))
@@ -143,6 +158,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         {
             _deferral = null;
             _lacksReplicas = false;
+            _hasTimerElapsed = false;
         }
 
         long retryMs = MaxDeferralMs;
@@ -167,8 +183,12 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         : PipelineErrors.OvertakenWhileWaiting(operation, state.Shard);
 
     /// <summary>A running timer is replaced only by a much shorter one, so that a slow key does not delay the others.</summary>
-    private void StartTimer(long delayMs)
+    private void StartTimer(Batch batch, long delayMs)
     {
+        if (_hasTimerElapsed)
+            return;
+        if (_deferredIn.Epoch != state.Epoch.Current || _deferredIn.Number < batch.Number)
+            _deferredIn = (state.Epoch.Current, batch.Number);
         if (_timer is not null && 4 * delayMs > _timerMs)
             return;
         StopTimer();

@@ -12,12 +12,6 @@ internal sealed class DeferredOperations
 {
     private const int MaxIdleMs = 5000;
 
-    /// <summary>
-    /// How long a deferred read holds back the reads of its key. They include its own retry, which would otherwise wait for every earlier
-    /// batch of the client.
-    /// </summary>
-    private const int MaxReadOrderMs = 100;
-
     /// <summary>The number of places from which a client's obsolete ones are removed.</summary>
     private const int MinPrunedPlaces = 256;
 
@@ -29,17 +23,15 @@ internal sealed class DeferredOperations
     public bool Concern(in RequestHeader header) => !IsEmpty && Find(header) is not null;
 
     /// <summary>Returns whether an operation must be deferred to keep its order.</summary>
-    public bool Blocks(in RequestHeader header, in Operation operation, long nowMs)
+    public bool Blocks(in RequestHeader header, in Operation operation)
     {
         if (IsEmpty || operation.Kind == OperationKind.Statistics || Find(header) is not { } places)
             return false;
         Place own = Place.Of(operation, ScopeOf(operation));
-        bool isWrite = own.IsWrite;
-        if (places.Has(own with { IsWithin = true }, isWrite) || places.Has(own, isWrite))
-            return true;
 
         // Two reads of one key keep their order too, or the earlier one could return the newer value.
-        if (own.Scope == OperationScope.Key && places.HasSince(own, nowMs - MaxReadOrderMs))
+        bool isWrite = own.IsWrite;
+        if (places.Has(own with { IsWithin = true }, isWrite) || places.Has(own, includesReads: isWrite || own.Scope == OperationScope.Key))
             return true;
         for (OperationScope scope = own.Scope + 1; scope <= OperationScope.Shard; scope++)
         {
@@ -50,23 +42,14 @@ internal sealed class DeferredOperations
         return false;
     }
 
-    /// <summary>Records a deferred operation.</summary>
-    /// <param name="header">The header of its batch.</param>
-    /// <param name="operation">The operation.</param>
-    /// <param name="isOnlyForOrder">
-    /// Whether it was deferred because of <see cref="Blocks"/>. It is then not recorded if it adds no conflict, or its own retries could
-    /// keep it blocked.
-    /// </param>
-    /// <param name="nowMs">The time on the monotonic clock.</param>
-    public void Add(in RequestHeader header, in Operation operation, bool isOnlyForOrder, long nowMs)
+    /// <summary>Records a deferred operation. Its retry is deferred too, unless the client has had all replies up to this batch.</summary>
+    public void Add(in RequestHeader header, in Operation operation, long nowMs)
     {
         if (header.Number == 0)
             return;
         if (Find(header) is not { } places)
             _clients[header.Client] = places = new Places();
         Place own = Place.Of(operation, ScopeOf(operation));
-        if (isOnlyForOrder && places.Has(own, includesReads: !own.IsWrite))
-            return;
         places.Add(own, header.Number, nowMs);
         for (OperationScope scope = own.Scope + 1; scope <= OperationScope.Shard; scope++)
             places.Add(Place.Of(operation, scope) with { IsWithin = true }, header.Number, nowMs);
@@ -110,7 +93,7 @@ internal sealed class DeferredOperations
     /// <summary>The places of one client's deferred operations, each with the latest batch that had one.</summary>
     private sealed class Places
     {
-        private readonly Dictionary<Place, (long Batch, long AtMs)> _batches = [];
+        private readonly Dictionary<Place, long> _batches = [];
         private int _pruneAt = MinPrunedPlaces;
 
         /// <summary>The batch number below which the client has had all replies.</summary>
@@ -121,19 +104,16 @@ internal sealed class DeferredOperations
         public long AddedAtMs { get; private set; }
 
         public bool Has(Place place, bool includesReads) =>
-            HasSince(place with { IsWrite = true }, long.MinValue) || (includesReads && HasSince(place with { IsWrite = false }, long.MinValue));
-
-        public bool HasSince(Place place, long sinceMs) =>
-            _batches.TryGetValue(place, out (long Batch, long AtMs) latest) && latest.Batch >= KnownBelow && latest.AtMs > sinceMs;
+            Has(place with { IsWrite = true }) || (includesReads && Has(place with { IsWrite = false }));
 
         public void Add(Place place, long batch, long nowMs)
         {
-            _batches[place] = (Math.Max(batch, _batches.GetValueOrDefault(place).Batch), nowMs);
+            _batches[place] = Math.Max(batch, _batches.GetValueOrDefault(place));
             LastBatch = Math.Max(LastBatch, batch);
             AddedAtMs = nowMs;
             if (_batches.Count < _pruneAt)
                 return;
-            foreach ((Place other, (long last, _)) in _batches)
+            foreach ((Place other, long last) in _batches)
             {
                 if (last < KnownBelow)
                     _batches.Remove(other);
@@ -141,5 +121,7 @@ internal sealed class DeferredOperations
 
             _pruneAt = Math.Max(MinPrunedPlaces, 2 * _batches.Count);
         }
+
+        private bool Has(Place place) => _batches.TryGetValue(place, out long batch) && batch >= KnownBelow;
     }
 }

@@ -44,10 +44,10 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     /// <summary>Returns whether an operation may run. A command must also pass the other overload, once it has been evaluated.</summary>
     public bool TryPass(ref BatchRun run, BackedShard? backing, in Operation operation)
     {
-        if (Deferred.Blocks(run.Header, operation, run.Now.MonotonicMs))
+        if (Deferred.Blocks(run.Header, operation))
         {
             backing?.Fetches.Renew(operation.Key, KeyHash.Compute(operation.Key), run.Now.MonotonicMs);
-            return Stop(ref run, operation, Ordered, isOnlyForOrder: true);
+            return Stop(ref run, operation, Ordered);
         }
 
         return backing is null || operation.IsCommand || Check(run, backing, operation) is not { } obstacle || Stop(ref run, operation, obstacle);
@@ -88,13 +88,13 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         : backing.Settings.IsPending ? Attaching
         : null;
 
-    private bool Stop(ref BatchRun run, in Operation operation, Obstacle obstacle, bool isOnlyForOrder = false)
+    private bool Stop(ref BatchRun run, in Operation operation, Obstacle obstacle)
     {
         obstacle.Write(run.Reply);
         if (!obstacle.IsDeferral)
             return false;
         run.LacksReplicas = true;
-        Deferred.Add(run.Header, operation, isOnlyForOrder, run.Now.MonotonicMs);
+        Deferred.Add(run.Header, operation, run.Now.MonotonicMs);
         return false;
     }
 

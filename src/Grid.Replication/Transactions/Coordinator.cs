@@ -405,7 +405,7 @@ internal sealed class Coordinator(
     private void Abort(CrossShardCall call)
     {
         if (Obstacle.IsDeferralAt(call.Run.Reply.Span))
-            term.Stores?.Gate.Deferred.Add(call.Run.Header, call.Operation, isOnlyForOrder: false, call.Run.Now.MonotonicMs);
+            term.Stores?.Gate.Deferred.Add(call.Run.Header, call.Operation, call.Run.Now.MonotonicMs);
         else
             Counts.Aborted++;
         call.Run.LacksReplicas = (OperationStatus)call.Run.Reply.Span[0] == OperationStatus.NotEnoughReplicas;
