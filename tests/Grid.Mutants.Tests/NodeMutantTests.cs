@@ -45,6 +45,8 @@ public sealed class NodeMutantTests(ITestOutputHelper output)
     {
         Mutant.WaitsForSlowLink or Mutant.MergesShardsInResponse => NodeScenario.SlowCopy,
         Mutant.CountsFailedCall or Mutant.CreditsUnreceivedItems => NodeScenario.MixedVersions,
+        >= Mutant.DecidesBeforeStoring => NodeScenario.WriteThrough,
+        >= Mutant.InstallsStaleLoad => NodeScenario.WriteBehind,
         _ => NodeScenario.Takeovers,
     };
 }

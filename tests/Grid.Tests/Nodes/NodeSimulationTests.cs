@@ -21,11 +21,19 @@ public sealed class NodeSimulationTests(ITestOutputHelper output)
     public void Links_survive_broken_connections_and_an_upgrade_among_nodes_of_different_versions() =>
         Pass(NodeScenario.MixedVersions, "DuplexRead", "OneWayRead", "CallArrived", "CallFailed", "WireReset");
 
-    [Fact]
-    public void A_seed_gives_the_same_run_every_time()
+    [Theory]
+    [InlineData(NodeScenario.WriteBehind)]
+    [InlineData(NodeScenario.WriteThrough)]
+    public void A_faulty_database_loses_no_acknowledged_write_through_failovers(NodeScenario scenario) =>
+        Pass(scenario, "Deposed", "Deferred", "Flushed", "StoreRejected", "StoreFencedBatch", "StoreFencedEpoch");
+
+    [Theory]
+    [InlineData(NodeScenario.Takeovers)]
+    [InlineData(NodeScenario.WriteBehind)]
+    public void A_seed_gives_the_same_run_every_time(NodeScenario scenario)
     {
         PagePool pages = new();
-        Assert.Equal(NodeCluster.Run(1, NodeScenario.Takeovers, pages), NodeCluster.Run(1, NodeScenario.Takeovers, pages));
+        Assert.Equal(NodeCluster.Run(1, scenario, pages), NodeCluster.Run(1, scenario, pages));
     }
 
     /// <summary>Runs the seeds, and checks that each of the given events has happened at least once per seed on average.</summary>

@@ -4,6 +4,7 @@ using Grid.Formats.Snapshots;
 using Grid.Node;
 using Grid.Node.Copies;
 using Grid.Node.Settings;
+using Grid.Node.Stores;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 
@@ -22,6 +23,9 @@ internal sealed class SimSettings(int shardCount, Func<(PrimaryOptions Primary, 
         remove => throw new NotSupportedException();
     }
 
+    /// <summary>The routing, which must be set before the first use.</summary>
+    public KeyspaceRouting Routing { get; set; } = KeyspaceRouting.Initial;
+
     public NodeOptions Current
     {
         get
@@ -34,7 +38,8 @@ internal sealed class SimSettings(int shardCount, Func<(PrimaryOptions Primary, 
     }
 
     /// <summary>Creates a node on the world's memory, random numbers and time, as a silo's clock shows it if there is one.</summary>
-    public static GridNode CreateNode(World world, string name, SimSettings settings, SimSilo? silo, TaskScheduler? background = null)
+    public static GridNode CreateNode(
+        World world, string name, SimSettings settings, SimSilo? silo, TaskScheduler? background = null, NodeStores? stores = null)
     {
         NodeEnvironment environment = new()
         {
@@ -42,6 +47,7 @@ internal sealed class SimSettings(int shardCount, Func<(PrimaryOptions Primary, 
             Hash = ShardHash.Shard,
             Route = RoutingExtensions.ShardOf,
             Background = background ?? TaskScheduler.Default,
+            Stores = stores ?? new NodeStores(),
         };
         return new GridNode(new CopyHost(name, world.Pages) { Entropy = world.Random }, settings, environment);
     }
@@ -49,7 +55,7 @@ internal sealed class SimSettings(int shardCount, Func<(PrimaryOptions Primary, 
     private NodeOptions Create(PrimaryOptions primary, ReplicaOptions replica) => new()
     {
         ShardCount = shardCount,
-        Routing = KeyspaceRouting.Initial,
+        Routing = Routing,
         Primary = primary,
         Replica = replica,
         ReplicaTimeoutMs = replica.ReplicaTimeoutMs,

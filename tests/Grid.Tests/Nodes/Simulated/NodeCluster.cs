@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Replication.Copies;
 using Grid.Replication.Records;
@@ -20,6 +21,9 @@ internal sealed class NodeCluster : IDisposable
     public const int MaxDelayUs = 2000;
 
     private const int ChaosMs = 1500;
+
+    /// <summary>Long enough for several terms of a shard, each of which waits for a lease to expire.</summary>
+    private const int StoreChaosMs = 3000;
     private const int MaxSettlingMs = 20_000;
 
     /// <summary>Only the shards up to this one are taken over, so that the others show any side effect.</summary>
@@ -35,6 +39,8 @@ internal sealed class NodeCluster : IDisposable
         Scenario = scenario;
         World = new World(seed, SimPlan.Draw(random) with { Silos = 0, Clients = 0, Shards = Shards }, random, pages) { Chaos = false };
         Scheduler = new SimScheduler(World, null);
+        Database = new SimDatabase(World);
+        Store = scenario is NodeScenario.WriteBehind or NodeScenario.WriteThrough ? DrawStore() : null;
         Nodes = [.. Enumerable.Range(0, 3).Select(index => new SimulatedNode(this, index))];
     }
 
@@ -47,6 +53,11 @@ internal sealed class NodeCluster : IDisposable
     public IReadOnlyList<SimulatedNode> Nodes { get; }
 
     public ShardRecord[] Records { get; } = new ShardRecord[Shards];
+
+    /// <summary>The settings of the backing store, or null if the scenario has none.</summary>
+    public BackedKeyspace? Store { get; }
+
+    public SimDatabase Database { get; }
 
     public bool HasNetworkFaults => Scenario != NodeScenario.SlowCopy;
 
@@ -119,12 +130,14 @@ internal sealed class NodeCluster : IDisposable
 
         _hasStarted = true;
         World.Chaos = true;
-        NodeWorkload workload = new(this);
+        INodeWorkload workload = Store is null ? new NodeWorkload(this) : new StoreWorkload(this, Database);
         World.After(0, null, workload.Start);
         if (HasNetworkFaults)
             World.After(0, null, BreakConnections);
         World.After(ChaosMs * 700L, null, () => odd.Version = NodeVersion.Duplex);
-        World.RunFor(ChaosMs);
+        if (Store is not null)
+            World.After(World.Random.Below(1_000_000), null, DeposePrimary);
+        World.RunFor(Store is null ? ChaosMs : StoreChaosMs);
 
         World.Chaos = false;
         Settle(() => workload.IsIdle);
@@ -163,6 +176,30 @@ internal sealed class NodeCluster : IDisposable
     {
         _primaries[hosted.Shard] = new NodePrimary(this, node, hosted, token, Records[hosted.Shard]);
         _primaries[hosted.Shard].Start();
+    }
+
+    private BackedKeyspace DrawStore() => new(Scenario == NodeScenario.WriteBehind ? StoreMode.WriteBehind : StoreMode.WriteThrough)
+    {
+        WriteDelayMs = World.Random.Pick<int>([0, 30, 200]),
+        MaxBatchSize = World.Random.Pick<int>([2, 100]),
+        MaxUnsavedEntries = World.Random.Pick<int>([5, 100]),
+        AbsenceMs = World.Random.Pick<int>([250, 2000]),
+        RefreshAheadMs = World.Random.Pick<int>([0, 150]),
+    };
+
+    private void DeposePrimary()
+    {
+        if (!World.Chaos)
+            return;
+        World.After(World.Random.Below(1_500_000), null, DeposePrimary);
+        int shard = World.Random.Below(2);
+        ShardRecord record = Records[shard];
+        if (record.InSync.Length < Nodes.Count || record.Epoch != _primaries[shard].Host.Primary.Epoch)
+            return;
+        World.Count("Deposed");
+        _wasTakenOver[shard] = true;
+        SimulatedNode node = Find(World.Random.Pick<CopyName>([.. record.Members]).Silo);
+        TakeOver(node, node.Node.Copies.Find(shard)!, [.. record.Members]);
     }
 
     private void BreakConnections()

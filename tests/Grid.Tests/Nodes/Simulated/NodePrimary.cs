@@ -8,13 +8,14 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
+using Grid.Replication.Transactions;
 using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
 
 namespace Grid.Tests.Nodes.Simulated;
 
 /// <summary>Owns a real <see cref="ShardHost"/> for one term as a grain does, and sends its items through the node's real pair code.</summary>
-internal sealed class NodePrimary : IShardOwner
+internal sealed class NodePrimary : IShardOwner, IShardMessenger
 {
     private readonly NodeCluster _cluster;
     private readonly SimulatedNode _node;
@@ -44,6 +45,7 @@ internal sealed class NodePrimary : IShardOwner
         _node.Primaries.Add(this);
         _node.Node.Primaries.Add(Host);
         string[] silos = [.. _cluster.Nodes.Select(static node => node.Name)];
+        Host.Run(static (primary, others, _) => primary.ConnectShards(others), this);
         Host.Run(static (primary, alive, now) => primary.Start(alive, now), silos);
     }
 
@@ -77,6 +79,12 @@ internal sealed class NodePrimary : IShardOwner
     {
         if (_links.Remove(silo, out (long Attach, CommandLink Link) open))
             _node.Sender.Close(open.Link);
+    }
+
+    void IShardMessenger.Send(int shard, ReadOnlySpan<byte> message)
+    {
+        byte[] bytes = message.ToArray();
+        _cluster.Send(() => _cluster.PrimaryOf(shard).Host.Receive(bytes));
     }
 
     bool IShardOwner.ExpectTurn() => _node.Flush.ExpectTurn();

@@ -11,4 +11,10 @@ public enum NodeScenario
 
     /// <summary>One node has no duplex connections, or none at all, until it is upgraded. The network fails as in <see cref="Takeovers"/>.</summary>
     MixedVersions,
+
+    /// <summary>Real clients use a write-behind keyspace whose database is faulty, while primaries are deposed without knowing it.</summary>
+    WriteBehind,
+
+    /// <summary>As <see cref="WriteBehind"/>, with a write-through keyspace.</summary>
+    WriteThrough,
 }

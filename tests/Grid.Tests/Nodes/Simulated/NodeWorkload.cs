@@ -13,7 +13,7 @@ using Grid.Transport;
 namespace Grid.Tests.Nodes.Simulated;
 
 /// <summary>Writes new keys to several shards of a node at once, as one read of a client's connection does, and checks the replies.</summary>
-internal sealed class NodeWorkload(NodeCluster cluster)
+internal sealed class NodeWorkload(NodeCluster cluster) : INodeWorkload
 {
     /// <summary>The size of a value that is too large for a direct connection.</summary>
     public const int LargeValueBytes = 600_000;

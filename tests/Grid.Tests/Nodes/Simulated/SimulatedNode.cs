@@ -1,10 +1,14 @@
+using System.Collections.Frozen;
 using System.Diagnostics.Metrics;
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 using Grid.Node;
 using Grid.Node.Pairs;
+using Grid.Node.Stores;
 using Grid.Node.Telemetry;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
+using Grid.Storage;
 using Grid.Tests.Simulation;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
@@ -16,6 +20,17 @@ namespace Grid.Tests.Nodes.Simulated;
 internal sealed class SimulatedNode : ISiloRoutes, IShardTransport, ILogger<PairSender>, IDisposable
 {
     private static readonly PrimaryOptions PrimaryOptions = new() { Replicas = 2, MinInSync = 1, Compress = false, SyncWindowMs = 10 };
+
+    /// <summary>The entries expire often, and do not all fit.</summary>
+    private static readonly PrimaryOptions StoreOptions = PrimaryOptions with
+    {
+        LeaseMs = 400,
+        Keyspaces = new Dictionary<string, KeyspaceBounds>
+        {
+            [StoreWorkload.Keyspace] = new() { EntriesMax = StoreWorkload.KeysPerShard - 3, Eviction = EvictionPolicy.LeastRecentlyUsed, TimeToLiveMs = 300 },
+        },
+    };
+
     private static readonly ReplicaOptions ReplicaOptions = new();
     private static readonly ReplicationInstruments Instruments = new(new Meters());
 
@@ -28,8 +43,16 @@ internal sealed class SimulatedNode : ISiloRoutes, IShardTransport, ILogger<Pair
         _cluster = cluster;
         Index = index;
         Name = $"n{index}";
-        SimSettings settings = new(NodeCluster.Shards, static () => (PrimaryOptions, ReplicaOptions));
-        Node = SimSettings.CreateNode(cluster.World, Name, settings, silo: null, new SimTurns(cluster.World));
+        NodeStores stores = new();
+        SimSettings settings = new(NodeCluster.Shards, () => (cluster.Store is null ? PrimaryOptions : StoreOptions, ReplicaOptions));
+        if (cluster.Store is { } store)
+        {
+            StoreLimits limits = new(store.MaxBatchSize, MaxConcurrency: 2, TimeSpan.FromMilliseconds(SimDatabase.TimeoutMs));
+            stores.TryAdd(StoreWorkload.Keyspace, new(StoreWorkload.Keyspace, cluster.Database, limits, cluster.Scheduler, cluster.Scheduler, static _ => { }));
+            settings.Routing = KeyspaceRouting.Initial.With(FrozenDictionary.Create(KeyValuePair.Create(StoreWorkload.Keyspace, store)));
+        }
+
+        Node = SimSettings.CreateNode(cluster.World, Name, settings, silo: null, new SimTurns(cluster.World), stores);
         Flush = new PairFlush(cluster.Scheduler);
         Sender = new PairSender(
             silo => RouteTo(cluster.Find(silo)), Flush, Node.Primaries, Instruments, cluster.Scheduler, cluster.Scheduler, this);

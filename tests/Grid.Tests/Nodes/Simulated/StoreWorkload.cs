@@ -1,0 +1,272 @@
+using System.Globalization;
+using System.Text;
+using Grid.Client;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+using Grid.Histories;
+using Grid.Tests.Simulation;
+
+namespace Grid.Tests.Nodes.Simulated;
+
+/// <summary>
+/// Real clients that read, write, count, evict and flush in a keyspace with a backing store. Each key has one writer, which does not wait for
+/// its earlier calls, and each counter has many.
+/// </summary>
+/// <remarks>The numbers are those of the invariants in src/docs/internals/backing-stores.md.</remarks>
+internal sealed class StoreWorkload : INodeWorkload
+{
+    public const string Keyspace = "rows";
+    public const int KeysPerShard = 9;
+
+    private const int Clients = 3;
+    private const int MaxOpenCalls = 40;
+    private const long FirstCount = 1000;
+
+    /// <summary>Two shards that are taken over, and one that starts on another node.</summary>
+    private static readonly int[] Shards = [0, 1, 6];
+
+    private readonly NodeCluster _cluster;
+    private readonly World _world;
+    private readonly SimDatabase _database;
+    private readonly StoreOracle _oracle;
+    private readonly IKeyspace<string, string>[] _clients;
+    private readonly KeyHistory[] _keys;
+    private readonly Counter[] _counters;
+    private int _open;
+
+    public StoreWorkload(NodeCluster cluster, SimDatabase database)
+    {
+        _cluster = cluster;
+        _world = cluster.World;
+        _database = database;
+        _clients = [.. Enumerable.Range(0, Clients).Select(_ => new NodeClient(cluster).Connect().GetKeyspace<string, string>(Keyspace))];
+        _keys = [.. Shards.SelectMany(shard => Enumerable.Range(0, KeysPerShard)
+            .Select(i => new KeyHistory(_world.KeyOf(shard, $"k{i}"), shard, owner: i % Clients, exists: _world.Random.Chance(0.7))))];
+        _counters = [.. Shards.Select(shard => new Counter(_world.KeyOf(shard, "counter"), shard))];
+        _oracle = new StoreOracle(cluster, database, _keys.ToDictionary(static history => history.Key));
+        database.OnCommitted = _oracle.OnCommitted;
+        database.InheritFence(_world.Random.Pick(Shards));
+        foreach (KeyHistory history in _keys.Where(static history => history.ValueAt(0) is not null))
+            database.Rows[history.Key] = history.ValueAt(0)!;
+        foreach (Counter counter in _counters)
+            database.Rows[counter.Key] = $"{FirstCount}";
+
+        // A flush that has to open its client would continue on the thread pool.
+        for (int client = 0; client < Clients; client++)
+            _ = ReadAsync(_keys[0], client);
+        _world.RunUntil(_world.NowMs + 1000, () => IsIdle);
+    }
+
+    public bool IsIdle => _open == 0;
+
+    private bool IsWriteThrough => _cluster.Store!.Mode == StoreMode.WriteThrough;
+
+    public void Start()
+    {
+        if (!_world.Chaos)
+            return;
+        KeyHistory history = _world.Random.Pick(_keys);
+        for (int calls = _world.Random.Between(1, 3); calls > 0 && _open < MaxOpenCalls; calls--)
+            StartCall(history, _world.Random.Below(Clients));
+        _oracle.CheckEntries(history.Shard);
+        _world.After(_world.Random.Below(12_000), null, Start);
+    }
+
+    public void CheckCopies()
+    {
+        // Failed loads and the intents of abandoned transactions are kept for a while.
+        _world.RunFor(2500);
+        Task check = CheckAsync();
+        if (!_world.RunUntil(_world.NowMs + 20_000, () => check.IsCompleted))
+            throw _world.Violation("Invariant B3: the last flush does not end although the database works.");
+        if (check.Exception?.InnerException is { } error)
+            throw error as SimulationException ?? _world.Violation($"Invariant B3: the last flush or read fails: {error.Message}");
+    }
+
+    private async Task CheckAsync()
+    {
+        IKeyspace<string, string> rows = _clients[0];
+        await rows.Bytes.RetrySetAsideEntriesAsync().ConfigureAwait(false);
+        await rows.FlushAsync().ConfigureAwait(false);
+        foreach (string key in _keys.Select(static history => history.Key).Concat(_counters.Select(static counter => counter.Key)))
+        {
+            string? value = (await rows.GetAsync(key).ConfigureAwait(false)).Value;
+            if (_database.Rows.GetValueOrDefault(key) is var row && row != value)
+                throw _world.Violation($"Invariant B3: after the last flush, {key} has the value {value}, but its row has {row}.");
+            if (Array.Find(_keys, history => history.Key == key) is { } history && !history.TryRead(value, history.Floor, history.Count))
+                throw _world.Violation($"Invariant B2: the last read returns {value ?? "nothing"} for {history}.");
+            if (Array.Find(_counters, counter => counter.Key == key) is { } counter && !counter.Allows(value))
+                throw _world.Violation($"Invariant B2: the last read returns {value ?? "nothing"} for {counter}.");
+        }
+    }
+
+    private void StartCall(KeyHistory history, int client)
+    {
+        Counter counter = IsWriteThrough ? Array.Find(_counters, one => one.Shard == history.Shard)! : _world.Random.Pick(_counters);
+        _ = _world.Random.Below(100) switch
+        {
+            < 25 => WriteAsync(history, isDelete: false, counter: null),
+            < 35 => WriteAsync(history, isDelete: true, counter: null),
+            < 42 => WriteAsync(history, isDelete: false, counter),
+            < 50 => IncrementAsync(counter, client),
+            < 70 => ReadAsync(history, client),
+            < 76 => ReadAtomicAsync(history, _world.Random.Pick(_keys), client),
+            < 84 => ReadDirectly(history),
+            < 98 => RunAsync(() => _clients[client].EvictAsync(_world.Random.Chance(0.8) ? history.Key : counter.Key).AsTask()),
+            _ => FlushAsync(client),
+        };
+    }
+
+    /// <summary>Writes a key, in a transaction with an increment if there is a counter.</summary>
+    private async Task WriteAsync(KeyHistory history, bool isDelete, Counter? counter)
+    {
+        IKeyspace<string, string> rows = _clients[history.Owner];
+        int index = history.Begin(isDelete, _world.Random.Chance(0.03) ? SimDatabase.InvalidSuffix : "");
+        string? value = history.ValueAt(index);
+        Task<bool>? deletion = null;
+        HistoryOutcome outcome = await RunAsync(() =>
+        {
+            if (counter is null)
+                return value is null ? deletion = rows.DeleteAsync(history.Key).AsTask() : rows.SetAsync(history.Key, value).AsTask();
+            GridBatch batch = new();
+            batch.Set(rows, history.Key, value!);
+            batch.Increment(rows, counter.Key);
+            return batch.ExecuteAsync().AsTask();
+        }).ConfigureAwait(false);
+        counter?.Add(outcome);
+        if (!history.TryEnd(index, outcome))
+            _world.Fail($"Invariant B2: write {index} was read and then refused for {history}.");
+
+        // The delete of a missing key stores nothing, and does not wait until an earlier failure is undone.
+        if (outcome == HistoryOutcome.Done && IsWriteThrough && (deletion is null || await deletion.ConfigureAwait(false)))
+        {
+            history.RowFloor = Math.Max(history.RowFloor, index);
+            _oracle.CheckRow(history, index, "B5: a write-through is acknowledged before it is stored");
+        }
+    }
+
+    private async Task IncrementAsync(Counter counter, int client)
+    {
+        long floor = counter.Highest;
+        counter.Add(await RunAsync(async () =>
+        {
+            long result = await _clients[client].IncrementAsync(counter.Key).ConfigureAwait(false);
+            if (result <= floor || !counter.Results.Add(result))
+                _world.Fail($"Invariant B2: an increment after {floor} returns {result} for {counter}.");
+            counter.Highest = Math.Max(counter.Highest, result);
+        }).ConfigureAwait(false));
+    }
+
+    private Task<HistoryOutcome> ReadAsync(KeyHistory history, int client) => RunAsync(async () =>
+    {
+        int floor = history.Floor;
+        int issued = history.Count;
+        string? value = (await _clients[client].GetAsync(history.Key).ConfigureAwait(false)).Value;
+
+        // The writer's own read is ordered between its writes.
+        if (client == history.Owner)
+            CheckRead(history, value, Math.Max(floor, history.LastDoneBelow(issued)), issued);
+        else
+            CheckRead(history, value, floor, history.Count);
+    });
+
+    private Task<HistoryOutcome> ReadAtomicAsync(KeyHistory first, KeyHistory second, int client) => RunAsync(async () =>
+    {
+        int[] floors = [first.Floor, second.Floor];
+        GridValue<string>[] values = await _clients[client].GetManyAtomicAsync([first.Key, second.Key]).ConfigureAwait(false);
+        CheckRead(first, values[0].Value, floors[0], first.Count);
+        CheckRead(second, values[1].Value, floors[1], second.Count);
+    });
+
+    private Task ReadDirectly(KeyHistory history)
+    {
+        PooledBuffer reply = PooledBuffer.Rent(64);
+        byte[] key = Encoding.UTF8.GetBytes(history.Key);
+        foreach (SimulatedNode node in _cluster.Nodes)
+        {
+            reply.Truncate(0);
+            if (!node.Node.Requests.Reads.TryRead(history.Shard, Keyspace, key, OperationKind.Get, KeyspaceRouting.InitialVersion, reply))
+                continue;
+            SpanReader reader = new(reply.Span);
+            OperationResult result = OperationResult.Read(ref reader);
+            CheckRead(history, result.HasValue ? Encoding.UTF8.GetString(result.Value) : null, history.Floor, history.Count);
+        }
+
+        reply.Release();
+        return Task.CompletedTask;
+    }
+
+    private Task<HistoryOutcome> FlushAsync(int client) => RunAsync(async () =>
+    {
+        int[] floors = Array.ConvertAll(_keys, static history => history.Floor);
+        await _clients[client].FlushAsync().ConfigureAwait(false);
+        _world.Count("Flushed");
+        for (int i = 0; i < _keys.Length; i++)
+            _oracle.CheckRow(_keys[i], floors[i], "B3: a flush ends before an earlier write is stored");
+    });
+
+    private void CheckRead(KeyHistory history, string? value, int floor, int end)
+    {
+        if (!history.TryRead(value, floor, end))
+            _world.Fail($"Invariant B2: a read returns {value ?? "nothing"}, and not one of the writes {floor} to {end - 1} of {history}.");
+    }
+
+    private async Task<HistoryOutcome> RunAsync(Func<Task> call)
+    {
+        _open++;
+        try
+        {
+            await call().ConfigureAwait(false);
+            _world.Count("Acknowledged");
+            return HistoryOutcome.Done;
+        }
+        catch (Exception error)
+        {
+            _world.Count(error.GetType().Name);
+            if (error is not GridException)
+                _world.Fail($"A call ends in an undocumented way: {error}");
+
+            // A write-through can be deferred after later ones have queued behind it. A new primary knows no earlier deferral.
+            if (error.Message.Contains("went ahead of it", StringComparison.Ordinal))
+                NoteOvertaken((GridException)error);
+            return error is GridIndeterminateException ? HistoryOutcome.Unknown : HistoryOutcome.Refused;
+        }
+        finally
+        {
+            _open--;
+        }
+    }
+
+    private void NoteOvertaken(GridException error)
+    {
+        _world.Count("Overtaken");
+        if (!IsWriteThrough && _cluster.MustKeepLinks(error.Shard!.Value) && error.Message.Contains("nothing was changed", StringComparison.Ordinal))
+            _world.Fail($"Invariant B6: {error.Message}");
+    }
+
+    private sealed class Counter(string key, int shard)
+    {
+        private long _done;
+        private long _unknown;
+
+        public string Key => key;
+
+        public int Shard => shard;
+
+        public long Highest { get; set; } = FirstCount;
+
+        public HashSet<long> Results { get; } = [];
+
+        public void Add(HistoryOutcome outcome)
+        {
+            _done += outcome == HistoryOutcome.Done ? 1 : 0;
+            _unknown += outcome == HistoryOutcome.Unknown ? 1 : 0;
+        }
+
+        public bool Allows(string? value) =>
+            long.TryParse(value, CultureInfo.InvariantCulture, out long count) && count - FirstCount - _done is >= 0 and var extra && extra <= _unknown;
+
+        public override string ToString() => $"{key}, which began at {FirstCount} and had {_done} increments and {_unknown} unknown ones";
+    }
+}
