@@ -29,7 +29,9 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
             return null;
         if (!(await gateways.GetGateways().ConfigureAwait(false)).Any(gateway => address.Equals(gateway.ToGatewayAddress()?.Endpoint)))
             return null;
-        SocketConnection socket = await SocketConnection.ConnectAsync(address, cancellation).ConfigureAwait(false);
+        SocketConnection socket = SocketPoller.GetShared() is { } poller
+            ? await SocketConnection.ConnectAsync(address, SocketSettings.Default, poller, cancellation).ConfigureAwait(false)
+            : await SocketConnection.ConnectAsync(address, cancellation).ConfigureAwait(false);
         return await new ConnectionOpener(front.Silo, work, time, cancellation).OpenAsync(socket, _pipeline).ConfigureAwait(false);
     }
 

@@ -11,8 +11,8 @@ internal sealed partial class Epoll : IDisposable
     /// <summary>The maximum number of events that one wait returns.</summary>
     private const int MaxEvents = 64;
 
-    private const int CloseOnExec = 0x80000, Interrupted = 4, AddOperation = 1, DeleteOperation = 2;
-    private const uint Readable = 0x1, Failed = 0x8, HungUp = 0x10, PeerClosed = 0x2000, EdgeTriggered = 1u << 31;
+    private const int CloseOnExec = 0x80000, Interrupted = 4, AddOperation = 1, DeleteOperation = 2, ModifyOperation = 3;
+    private const uint Readable = 0x1, Failed = 0x8, HungUp = 0x10, PeerClosed = 0x2000, OneShot = 1u << 30, EdgeTriggered = 1u << 31;
 
     /// <summary>An <c>epoll_event</c> is 4 bytes of flags and 8 bytes of data, with padding between them except on x64.</summary>
     private static readonly int EventBytes = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 12 : 16;
@@ -44,13 +44,17 @@ internal sealed partial class Epoll : IDisposable
 
     /// <summary>Reports an event with <paramref name="id"/> whenever bytes arrive on a socket, and once for bytes that are waiting.</summary>
     /// <returns>False if the system has reached its limit of watched sockets.</returns>
-    public bool TryAdd(SafeHandle socket, long id)
-    {
-        Span<byte> wanted = stackalloc byte[EventBytes];
-        MemoryMarshal.Write(wanted, Readable | PeerClosed | EdgeTriggered);
-        MemoryMarshal.Write(wanted[^sizeof(long)..], id);
-        return EpollControl(_handle, AddOperation, socket, wanted) == 0;
-    }
+    public bool TryAdd(SafeHandle socket, long id) => Control(AddOperation, socket, Readable | PeerClosed | EdgeTriggered, id) == 0;
+
+    /// <summary>Reports one event as soon as another instance has any, and then none until <see cref="Rearm"/>.</summary>
+    /// <exception cref="Win32Exception">The system has reached its limit of watched sockets.</exception>
+    public void AddOnce(Epoll inner) => Check(Control(AddOperation, inner._handle, Readable | OneShot, id: 0));
+
+    /// <summary>Reports one more event for an instance that was passed to <see cref="AddOnce"/>.</summary>
+    public void Rearm(Epoll inner) => Check(Control(ModifyOperation, inner._handle, Readable | OneShot, id: 0));
+
+    /// <summary>Undoes <see cref="Rearm"/>, unless its event has been reported.</summary>
+    public void Disarm(Epoll inner) => Check(Control(ModifyOperation, inner._handle, OneShot, id: 0));
 
     /// <summary>Stops watching a socket.</summary>
     public void Remove(SafeHandle socket)
@@ -65,10 +69,10 @@ internal sealed partial class Epoll : IDisposable
         }
     }
 
-    /// <summary>Returns the number of events, which may be 0 even if <paramref name="blocks"/> is true.</summary>
-    public int Wait(bool blocks)
+    /// <summary>Returns the number of events, which may be 0 even if the timeout is <see cref="Timeout.Infinite"/>.</summary>
+    public int Wait(int timeoutMs)
     {
-        int count = EpollWait(_handle, _events, MaxEvents, blocks ? Timeout.Infinite : 0);
+        int count = EpollWait(_handle, _events, MaxEvents, timeoutMs);
         return count < 0 && Marshal.GetLastPInvokeError() == Interrupted ? 0 : Check(count);
     }
 
@@ -79,6 +83,14 @@ internal sealed partial class Epoll : IDisposable
     {
         _handle.Dispose();
         _interrupt.Dispose();
+    }
+
+    private int Control(int operation, SafeHandle watched, uint flags, long id)
+    {
+        Span<byte> wanted = stackalloc byte[EventBytes];
+        MemoryMarshal.Write(wanted, flags);
+        MemoryMarshal.Write(wanted[^sizeof(long)..], id);
+        return EpollControl(_handle, operation, watched, wanted);
     }
 
     private static int Check(int result) => result >= 0 ? result : throw new Win32Exception(Marshal.GetLastPInvokeError());

@@ -18,8 +18,8 @@ internal sealed class SocketConnection : DefaultConnectionContext
 
     /// <summary>Takes ownership of a connected socket.</summary>
     /// <param name="socket">The socket.</param>
-    /// <param name="loops">The loops that watch the socket, or null to use the asynchronous I/O of .NET.</param>
-    public SocketConnection(Socket socket, SocketLoops? loops = null)
+    /// <param name="watcher">Watches the socket, or is null to use the asynchronous I/O of .NET.</param>
+    public SocketConnection(Socket socket, ISocketWatcher? watcher = null)
         : base($"grid-{Guid.NewGuid():N}")
     {
         _socket = socket;
@@ -30,7 +30,7 @@ internal sealed class SocketConnection : DefaultConnectionContext
         _reader = new SocketReader(socket, Abort);
         _writer = new SocketWriter(socket, Abort);
         Transport = new DuplexPipe(_reader, _writer);
-        loops?.Watch(socket, _reader);
+        watcher?.Watch(socket, _reader);
     }
 
     /// <summary>Whether the peer has closed the connection and all its bytes have been received. Do not use this during a read.</summary>
@@ -72,14 +72,14 @@ internal sealed class SocketConnection : DefaultConnectionContext
         }
     }
 
-    /// <summary>Connects to an endpoint and assigns the socket to one of <paramref name="loops"/>.</summary>
+    /// <summary>Connects to an endpoint and passes the socket to <paramref name="watcher"/>.</summary>
     /// <remarks>
     /// The call blocks a thread of its own while it connects. After an asynchronous connect, .NET would also watch the socket for as long
     /// as it is open, and wake a thread for each message.
     /// </remarks>
     /// <exception cref="SocketException">The endpoint is unreachable or refused the connection.</exception>
     public static async Task<SocketConnection> ConnectAsync(
-        IPEndPoint address, SocketSettings settings, SocketLoops loops, CancellationToken cancellation)
+        IPEndPoint address, SocketSettings settings, ISocketWatcher watcher, CancellationToken cancellation)
     {
         Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
@@ -91,7 +91,7 @@ internal sealed class SocketConnection : DefaultConnectionContext
                 await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
             await connecting.ConfigureAwait(false);
-            return new SocketConnection(socket, loops);
+            return new SocketConnection(socket, watcher);
         }
         catch
         {
@@ -100,7 +100,7 @@ internal sealed class SocketConnection : DefaultConnectionContext
         }
     }
 
-    /// <summary>Resumes reads on the thread of the socket's loop, if it has one. The reader must never block from now on.</summary>
+    /// <summary>Resumes reads on the thread that finds the socket readable. On a loop, the reader must never block from now on.</summary>
     public void ReadInline() => _reader.RunInline();
 
     /// <summary>Makes reads independent of the socket's loop, for a reader that gains nothing from it.</summary>

@@ -106,11 +106,11 @@ internal sealed class SocketLoop : IDisposable
     private int Wait(long began)
     {
         int events = 0;
-        while (_spins && (events = _epoll.Wait(blocks: false)) == 0 && Stopwatch.GetElapsedTime(began) < MaxSpin)
+        while (_spins && (events = _epoll.Wait(timeoutMs: 0)) == 0 && Stopwatch.GetElapsedTime(began) < MaxSpin)
             Thread.Yield();
         if (events > 0)
             return events;
-        events = _epoll.Wait(blocks: true);
+        events = _epoll.Wait(Timeout.Infinite);
         _spins = Stopwatch.GetElapsedTime(began) < MaxSpin;
         return events;
     }

@@ -4,7 +4,7 @@ using System.Threading.Tasks.Sources;
 
 namespace Grid.Transport.Sockets;
 
-/// <summary>Reads a socket when a <see cref="SocketLoop"/> reports new bytes, or with the asynchronous I/O of .NET if no loop watches it.</summary>
+/// <summary>Reads a socket when an <see cref="ISocketWatcher"/> reports new bytes, or with the asynchronous I/O of .NET if none watches it.</summary>
 /// <remarks>
 /// A read resumes on the thread pool until <see cref="RunInline"/> is called. A connection that was aborted here, or reset by the peer,
 /// looks like the end of the stream. One read may be pending at a time, and the other methods are thread-safe.
