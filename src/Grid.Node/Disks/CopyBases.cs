@@ -10,6 +10,7 @@ using Grid.Replication.Disk;
 using Grid.Replication.Links;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;
+using Grid.Silo.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Node.Disks;
@@ -24,7 +25,8 @@ namespace Grid.Node.Disks;
 /// the checkpoint (<see cref="LogHold"/>); if they exceed the limit, the checkpoint restarts with twice the limit. Only the journal writer
 /// may call <see cref="Tend"/>; all other members are thread-safe.
 /// </remarks>
-internal sealed partial class CopyBases(CopyHost host, INodeSettings settings, ILogger<CopyBases> logger, TimeProvider time) : IDisposable
+internal sealed partial class CopyBases(
+    CopyHost host, INodeSettings settings, OperationMeter operations, ILogger<CopyBases> logger, TimeProvider time) : IDisposable
 {
     private const int PieceBytes = 1 << 20;
 
@@ -131,7 +133,7 @@ internal sealed partial class CopyBases(CopyHost host, INodeSettings settings, I
         }
 
         long storedBytes = journal.StoredBytes;
-        if (!_compactions.ShouldCompact(nowMs, storedBytes, journal.Counts.Written, dataBytes))
+        if (!_compactions.ShouldCompact(nowMs, storedBytes, journal.Counts.Written, dataBytes, operations.BatchCount))
             return;
         LogCompacting(storedBytes, dataBytes);
         journal.Compact();

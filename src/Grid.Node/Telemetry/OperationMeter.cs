@@ -59,6 +59,9 @@ public sealed class OperationMeter
     /// <summary>A shared meter without instruments, for hosts that publish no metrics.</summary>
     internal static OperationMeter Unpublished { get; } = new();
 
+    /// <summary>The number of answered batches and requests with direct reads.</summary>
+    internal long BatchCount => _batches.Sum();
+
     /// <summary>Returns the current totals across all keyspaces.</summary>
     public OperationSnapshot Snapshot()
     {

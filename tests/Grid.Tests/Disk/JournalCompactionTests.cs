@@ -5,6 +5,7 @@ using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Replica;
 using Grid.Silo;
+using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Tests.Disk.Simulated;
 using Grid.Tests.Silo;
@@ -45,7 +46,8 @@ public sealed class JournalCompactionTests
         SimFolder folder = new(new SimRandom(1));
         FakeTimeProvider time = new();
         using CopyHost host = new(new FakeSilo().Address, new PagePool());
-        using CopyBases bases = new(host, new GridSettings(Options.Create(new GridOptions())), NullLogger<CopyBases>.Instance, time);
+        GridSettings settings = new(Options.Create(new GridOptions()));
+        using CopyBases bases = new(host, settings, OperationMeter.Unpublished, NullLogger<CopyBases>.Instance, time);
         using SemaphoreSlim completed = new(0);
         bases.Completed += () => completed.Release();
         bases.Start(folder);
@@ -119,6 +121,17 @@ public sealed class JournalCompactionTests
     [InlineData(3, 0, 0, false)]
     public void A_journal_is_compacted_if_most_of_it_is_obsolete_and_writes_are_rare(long stored, long written, long data, bool compacts) =>
         Assert.Equal(compacts, new CompactionSchedule().ShouldCompact(PeriodMs, stored * MiB, written * MiB, data * MiB));
+
+    [Theory]
+    [InlineData(9_000, 1)]
+    [InlineData(10_000, 31)]
+    public void Many_reads_postpone_a_compaction_for_five_minutes(long requestsPerPeriod, int expectedPeriod)
+    {
+        CompactionSchedule schedule = new();
+        int first = Enumerable.Range(1, 100)
+            .First(period => schedule.ShouldCompact(period * PeriodMs, 300 * MiB, 0, 0, period * requestsPerPeriod));
+        Assert.Equal(expectedPeriod, first);
+    }
 
     [Fact]
     public void Compactions_that_free_nothing_back_off_until_one_succeeds()

@@ -6,6 +6,7 @@ using Grid.Replication.Disk;
 using Grid.Silo;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
+using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -31,7 +32,10 @@ public sealed class CopyBasesTests : IAsyncLifetime
     public CopyBasesTests()
     {
         _folder = FileFolder.Open(_home.FullName);
-        _bases = new CopyBases(_host, _settings, NullLogger<CopyBases>.Instance, TimeProvider.System) { RetryMs = 10 };
+        _bases = new CopyBases(_host, _settings, OperationMeter.Unpublished, NullLogger<CopyBases>.Instance, TimeProvider.System)
+        {
+            RetryMs = 10,
+        };
         CopyDisk disk = SiloDisk.Create(new FakeSilo(), _settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, _settings, NullLogger<CopyWriter>.Instance);
     }

@@ -9,6 +9,7 @@ using Grid.Replication.Records;
 using Grid.Silo;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
+using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Tests.Simulation;
 using Grid.Transport;
@@ -34,7 +35,7 @@ public sealed class CopyWriterTests : IDisposable
         // After the first round the next one is half a minute away. The memory limit leaves a backlog of 64 KiB for each of 64 shards.
         GridSettings settings = new(Options.Create(new GridOptions { FlushMs = 60_000, MemoryMax = "32MiB", ShardCount = 64 }));
         CopyDisk disk = SiloDisk.Create(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
-        _bases = new CopyBases(_host, settings, NullLogger<CopyBases>.Instance, TimeProvider.System);
+        _bases = new CopyBases(_host, settings, OperationMeter.Unpublished, NullLogger<CopyBases>.Instance, TimeProvider.System);
         _writer = new CopyWriter(_host, disk, _bases, settings, NullLogger<CopyWriter>.Instance);
     }
 
