@@ -21,8 +21,8 @@ public sealed class BackingStoreOptions
     public BackingStoreMode Mode { get; set; }
 
     /// <summary>
-    /// Gets or sets how long a write behind waits for others to share its batch, up to 1 hour. The default is 1 second. A full batch and a
-    /// flush do not wait.
+    /// Gets or sets how long a write behind waits to coalesce with later ones, up to 1 hour. The default is 1 second. A flush ends the
+    /// wait, and so does reaching half of <see cref="MaxUnsavedEntriesPerShard"/>.
     /// </summary>
     public TimeSpan WriteDelay { get; set; } = TimeSpan.FromSeconds(1);
 

@@ -30,7 +30,9 @@ public sealed record BackingStoreStatus
     [Id(5)]
     public int FullShards { get; init; }
 
-    /// <summary>The latest error of loading or storing, which may have passed since, or null if the current primaries have had none.</summary>
+    /// <summary>
+    /// The latest error of loading or storing, which may have passed since, or null if the current primaries have had none.
+    /// </summary>
     [Id(6)]
     public string? LastError { get; init; }
 
@@ -38,7 +40,9 @@ public sealed record BackingStoreStatus
     [Id(7)]
     public DateTimeOffset? LastErrorAt { get; init; }
 
-    /// <summary>The reason why a silo refuses to load and write keys, such as a missing registration, with its remedy; otherwise null.</summary>
+    /// <summary>
+    /// The reason why a silo refuses to load and write keys, such as a missing registration, with its remedy; otherwise null.
+    /// </summary>
     [Id(8)]
     public string? Problem { get; init; }
 

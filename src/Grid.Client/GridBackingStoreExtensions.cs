@@ -96,7 +96,8 @@ public static class GridBackingStoreExtensions
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">A token to stop waiting.</param>
     /// <returns>Whether the entry was set aside.</returns>
-    public static ValueTask<bool> DiscardSetAsideEntryAsync(this IKeyspace keyspace, GridKey key, CancellationToken cancellationToken = default) =>
+    public static ValueTask<bool> DiscardSetAsideEntryAsync(
+        this IKeyspace keyspace, GridKey key, CancellationToken cancellationToken = default) =>
         new StoreCalls(keyspace).DiscardAsync(key.Bytes, cancellationToken);
 
     private static IKeyspace BytesOf<TKey, TValue>(IKeyspace<TKey, TValue> keyspace)

@@ -17,7 +17,9 @@ public interface IBackingStore<TKey, TValue>
     /// <exception cref="BackingStoreRejectedException">A row cannot be read. Grid splits the keys, so that only that one fails.</exception>
     Task<IReadOnlyDictionary<TKey, TValue>> LoadAsync(IReadOnlyList<TKey> keys, CancellationToken cancellationToken);
 
-    /// <summary>Advances the fence, writes rows and deletes rows, all in one transaction. A store that only loads need not implement it.</summary>
+    /// <summary>
+    /// Advances the fence, writes rows and deletes rows, all in one transaction. A store that only loads need not implement it.
+    /// </summary>
     /// <remarks>
     /// Writing a row inserts or replaces it, and deleting a missing row is not an error. A batch without changes only advances the fence.
     /// Any exception other than those listed means that the outcome is unknown.
@@ -25,16 +27,20 @@ public interface IBackingStore<TKey, TValue>
     /// <param name="batch">The changes and their fence.</param>
     /// <param name="cancellationToken">Canceled when the call times out or the silo stops.</param>
     /// <exception cref="BackingStoreFencedException">The database has seen the same fence or a later one. Nothing was changed.</exception>
-    /// <exception cref="BackingStoreRejectedException">A change is invalid, for example because of a constraint. Nothing was changed.</exception>
+    /// <exception cref="BackingStoreRejectedException">
+    /// A change is invalid, for example because of a constraint. Nothing was changed.
+    /// </exception>
     Task StoreAsync(BackingStoreBatch<TKey, TValue> batch, CancellationToken cancellationToken) =>
         throw new NotSupportedException(
-            $"{GetType()} does not implement {nameof(StoreAsync)}. Implement it, or register the store with {nameof(BackingStoreMode.ReadOnly)}.");
+            $"{GetType()} does not implement {nameof(StoreAsync)}. Implement it, "
+            + $"or register the store with {nameof(BackingStoreMode.ReadOnly)}.");
 
     /// <summary>Returns the keys that <see cref="BackingStoreOptions.Preload"/> loads. No timeout applies.</summary>
     /// <param name="cancellationToken">Canceled when the silo stops.</param>
     IAsyncEnumerable<TKey> GetPreloadKeysAsync(CancellationToken cancellationToken) =>
         throw new NotSupportedException(
-            $"{GetType()} does not implement {nameof(GetPreloadKeysAsync)}. Implement it, or turn off {nameof(BackingStoreOptions.Preload)}.");
+            $"{GetType()} does not implement {nameof(GetPreloadKeysAsync)}. Implement it, "
+            + $"or turn off {nameof(BackingStoreOptions.Preload)}.");
 }
 
 /// <summary>The changes that a <see cref="IBackingStore{TKey, TValue}"/> commits together. Each key occurs at most once.</summary>

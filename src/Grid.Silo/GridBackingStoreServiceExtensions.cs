@@ -15,7 +15,9 @@ public static class GridBackingStoreServiceExtensions
     /// <summary>Puts a database behind a keyspace.</summary>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
     /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
-    /// <typeparam name="TStore">The store's class. Unless it is registered already, it becomes a scoped service. Each call has a new scope.</typeparam>
+    /// <typeparam name="TStore">
+    /// The store's class. Unless it is registered already, it becomes a scoped service. Each call has a new scope.
+    /// </typeparam>
     /// <param name="services">The services of the silo's host.</param>
     /// <param name="keyspace">The keyspace's name.</param>
     /// <param name="configure">Configures the options, or null for the defaults.</param>

@@ -128,14 +128,17 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     }
 
     /// <summary>Puts a database behind a keyspace, as <c>AddGridBackingStore</c> does in a silo.</summary>
-    /// <remarks>The write delay follows the grid's <see cref="TimeProvider"/>, and the timeout of the store's calls the system clock.</remarks>
+    /// <remarks>
+    /// The write delay follows the grid's <see cref="TimeProvider"/>, and the timeout of the store's calls the system clock.
+    /// </remarks>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
     /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
     /// <param name="keyspace">The keyspace, which must be empty unless the store is read-only.</param>
     /// <param name="store">The store, which is called concurrently on the thread pool.</param>
     /// <param name="configure">Configures the options, or null for the defaults.</param>
     /// <exception cref="ArgumentException">The name or an option is invalid, or the keyspace cannot get the store.</exception>
-    public void AddBackingStore<TKey, TValue>(string keyspace, IBackingStore<TKey, TValue> store, Action<BackingStoreOptions>? configure = null)
+    public void AddBackingStore<TKey, TValue>(
+        string keyspace, IBackingStore<TKey, TValue> store, Action<BackingStoreOptions>? configure = null)
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(store);

@@ -98,6 +98,8 @@ internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessT
             return null;
         if ((setting.FindConflict(_state, keyspace) ?? setting.FindProblem(routing, [keyspace])) is { } problem)
             return problem;
+        if (setting is BackingStoreSetting { StoresWrites: null })
+            return "an in-process grid keeps its backing stores until it is disposed";
         RoutingState frozen = routing.Freeze([keyspace], changeId: keyspace);
         Apply(_state.With(frozen));
         long entries = setting.NeedsEmptyKeyspace ? shards.CountEntries(keyspace) : 0;

@@ -42,7 +42,8 @@ internal sealed class InProcessShard : IShardOwner, IFlushable
 
     /// <summary>Counts a keyspace's entries, which include its unsaved deletes.</summary>
     public long CountEntries(string keyspace) => Math.Max(
-        Host.Copy.Store.Find(keyspace)?.Entries ?? 0, Array.Find(Host.Primary.StoreStatuses, status => status.Keyspace == keyspace).UnsavedEntries);
+        Host.Copy.Store.Find(keyspace)?.Entries ?? 0,
+        Array.Find(Host.Primary.StoreStatuses, status => status.Keyspace == keyspace).UnsavedEntries);
 
     /// <summary>Rethrows the exception that has ended the shard's only term, if there is one.</summary>
     public void ThrowIfFailed()

@@ -45,9 +45,12 @@ internal sealed class KeyOrderTracker
     /// <summary>Returns whether the set has an operation that must take effect before this one.</summary>
     public bool HasEarlier(in Footprint operation) => Conflicts(operation).First < operation.Number;
 
-    /// <summary>Returns whether the set has an earlier read of the same key, which must not return a newer value than this operation.</summary>
+    /// <summary>
+    /// Returns whether the set has an earlier read of the same key, which must not return a newer value than this operation.
+    /// </summary>
     public bool HasEarlierRead(in Footprint operation) =>
-        operation.Scope == OperationScope.Key && Find(_with, Place.Of(operation, OperationScope.Key, isWrite: false)).First < operation.Number;
+        operation.Scope == OperationScope.Key
+            && Find(_with, Place.Of(operation, OperationScope.Key, isWrite: false)).First < operation.Number;
 
     /// <summary>
     /// Returns whether the set has an operation that must take effect after this one. That includes a later read of the same key, or the

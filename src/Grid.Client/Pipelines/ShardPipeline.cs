@@ -27,7 +27,7 @@ namespace Grid.Client.Pipelines;
 /// code. <see cref="Tick"/> drives all timeouts.
 /// </para>
 /// </remarks>
-internal sealed class ShardPipeline : IThreadPoolWorkItem
+internal sealed partial class ShardPipeline : IThreadPoolWorkItem
 {
     /// <summary>The number of ticks after which a small batch is sent without waiting for the previous reply.</summary>
     private const int MaxTicksQueued = 2;
@@ -368,45 +368,5 @@ internal sealed class ShardPipeline : IThreadPoolWorkItem
             hasMore = EndStep();
             return attempt;
         }
-    }
-
-    private void RetryDeferred()
-    {
-        bool pump;
-        lock (_lock)
-        {
-            _parking.OnTimer();
-            pump = EndStep();
-        }
-
-        QueuePumpIf(pump);
-    }
-
-    private void QueuePumpIf(bool pump)
-    {
-        if (pump)
-            _dispatcher.Work.QueueShort(this);
-    }
-
-    private bool EndAttemptStep()
-    {
-        if (_state.Epoch.IsRenumbering)
-            Renumbering.TryComplete(_state, _dispatcher.Clock.NowMs);
-        return EndStep();
-    }
-
-    /// <summary>Queues the completion of the calls that have failed. Returns true if the caller must pump after releasing the lock.</summary>
-    private bool EndStep()
-    {
-        _state.TakeFailed()?.StartElsewhere();
-        if (_earlier.TryEndWait(_gate.AwaitsReads))
-            _crossShard.Wake(Shard);
-        return !_isPumping && (_isPumping = MaySend && _sender.HasWork);
-    }
-
-    private void OpenGateIfIdle()
-    {
-        if (!_state.HasBatches && _state.Window.IsLatestAnswered && _phase == Phase.Active && _parking.IsEmpty)
-            _gate.TryOpen();
     }
 }

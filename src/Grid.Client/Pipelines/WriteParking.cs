@@ -28,7 +28,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     private long _retryAtMs;
     private int _retries;
 
-    /// <summary>The shard's reason for the first deferral since the last retry, or null if there was none or a write lacks replicas.</summary>
+    /// <summary>
+    /// The shard's reason for the first deferral since the last retry, or null if there was none or a write lacks replicas.
+    /// </summary>
     private string? _deferral;
     private bool _lacksReplicas;
 
@@ -110,7 +112,8 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         {
             foreach (ParkedOperation late in _parked.Take(parked => parked.Operation.DeadlineMs <= now))
             {
-                GridException error = _deferral is not null ? PipelineErrors.Deferred(late.Operation, state.Shard, _deferral, hasTimedOut: true)
+                GridException error = _deferral is not null
+                    ? PipelineErrors.Deferred(late.Operation, state.Shard, _deferral, hasTimedOut: true)
                     : late.Footprint.IsWrite ? PipelineErrors.TooFewReplicas(late.Operation, state.Shard, isOvertaken: false)
                     : PipelineErrors.WaitedForWrite(late.Operation, state.Shard);
                 FailParked(late, error);
@@ -131,7 +134,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         RetryDeferredIfDue();
     }
 
-    /// <summary>Retries the deferred operations once their batches have left the window. Until then, the shard would defer them again.</summary>
+    /// <summary>
+    /// Retries the deferred operations once their batches have left the window. Until then, the shard would defer them again.
+    /// </summary>
     public void RetryDeferredIfDue()
     {
         if (!_hasTimerElapsed || _deferral is null || (_deferredIn.Epoch == state.Epoch.Current && state.Window.Low <= _deferredIn.Number))
@@ -174,7 +179,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         return retryMs;
     }
 
-    /// <summary>Returns whether a write must go ahead of the parked operations, because it needs none of the replicas that they wait for.</summary>
+    /// <summary>
+    /// Returns whether a write must go ahead of the parked operations, because it needs none of the replicas that they wait for.
+    /// </summary>
     private bool MustNotWait(in CallSettings write) => write.Durability == Durability.Primary && _deferral is null;
 
     private GridException Overtaken(PendingOperation operation, in Footprint footprint) =>

@@ -86,7 +86,8 @@ internal sealed class StoreCalls(IKeyspace keyspace)
         await foreach (byte[][] batch in keys.Chunk(PreloadBatchSize).WithCancellation(token).ConfigureAwait(false))
         {
             ReadOnlyMemory<byte>[] wanted = [.. batch];
-            int found = await Keyspace.CountAsync(_calls.Many(OperationKind.Peek, wanted, Readers.IsOk, options, token)).ConfigureAwait(false);
+            int found = await Keyspace.CountAsync(
+                _calls.Many(OperationKind.Peek, wanted, Readers.IsOk, options, token)).ConfigureAwait(false);
             totals = new PreloadProgress(totals.Keys + batch.Length, totals.Found + found);
             progress?.Report(totals);
         }

@@ -10,7 +10,9 @@ using Grid.Formats.Queries;
 
 namespace Grid.Commands.Stores;
 
-/// <summary>Runs a delete or an increment as a command, as <see cref="SetCommand"/> does a set, so that it can wait for a backing store.</summary>
+/// <summary>
+/// Runs a delete or an increment as a command, as <see cref="SetCommand"/> does a set, so that it can wait for a backing store.
+/// </summary>
 /// <remarks>
 /// <c>GRID.DELETE key condition version</c> replies with <c>OK</c>, and <c>GRID.INCREMENT key delta flags ttl</c> with the counter. If they
 /// have no effect, they reply with the encoded <see cref="OperationResult"/>.

@@ -16,7 +16,9 @@ internal enum StoreRequestKind
     /// </summary>
     Flush,
 
-    /// <summary><c>GRID.STORE.LIST</c> replies with the key, whether it is a delete, the time and the error of entries that are set aside.</summary>
+    /// <summary>
+    /// <c>GRID.STORE.LIST</c> replies with the key, whether it is a delete, the time and the error of entries that are set aside.
+    /// </summary>
     List,
 
     /// <summary><c>GRID.STORE.RETRY</c> queues the entries that are set aside, and replies with their number.</summary>
@@ -35,7 +37,9 @@ internal enum StoreRequestKind
 /// <summary>A request to the primary that concerns the backing store of the call's keyspace.</summary>
 internal sealed record StoreRequest(StoreRequestKind Kind, byte[] Key, ulong Version);
 
-/// <summary>The commands that control a backing store. They only check permissions and arguments, and leave the rest to the primary.</summary>
+/// <summary>
+/// The commands that control a backing store. They only check permissions and arguments, and leave the rest to the primary.
+/// </summary>
 internal static class StoreCommands
 {
     public static CommandSpec[] All =>

@@ -46,6 +46,7 @@ internal sealed partial class Transaction
     internal void DemandNoStore(string keyspace, string command)
     {
         if (FindBacked(keyspace) is not null)
-            throw new CommandException($"{StoreErrorCodes.Unsupported} {command} cannot use keyspace '{keyspace}', which has a backing store");
+            throw new CommandException(
+                $"{StoreErrorCodes.Unsupported} {command} cannot use keyspace '{keyspace}', which has a backing store");
     }
 }

@@ -52,7 +52,13 @@ internal readonly ref struct UnsavedMark
         SpanReader reader = new(value);
         if (reader.ReadByte() is not FormatVersion and var version)
             throw new MalformedException($"Version {version} of the mark of an unsaved entry is not known to this version.");
-        return new UnsavedMark { Lineage = reader.ReadUInt32(), SinceMs = reader.ReadVarLong(), Keyspace = reader.ReadBytes(), Key = reader.ReadBytes() };
+        return new UnsavedMark
+        {
+            Lineage = reader.ReadUInt32(),
+            SinceMs = reader.ReadVarLong(),
+            Keyspace = reader.ReadBytes(),
+            Key = reader.ReadBytes(),
+        };
     }
 
     public void Write(PooledBuffer value)

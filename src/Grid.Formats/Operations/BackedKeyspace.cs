@@ -12,7 +12,9 @@ internal enum StoreMode
 /// <param name="Mode">When writes are stored.</param>
 internal sealed record BackedKeyspace(StoreMode Mode)
 {
-    /// <summary>Whether the cluster has yet to record the store. Misses and writes then wait, unless there is a <see cref="Problem"/>.</summary>
+    /// <summary>
+    /// Whether the cluster has yet to record the store. Misses and writes then wait, unless there is a <see cref="Problem"/>.
+    /// </summary>
     public bool IsPending { get; init; }
 
     /// <summary>The reason why the silo refuses misses and writes, with its remedy, or null.</summary>
@@ -44,5 +46,6 @@ internal sealed record BackedKeyspace(StoreMode Mode)
         + "memory. Query the database, or set AllowPartialScans in the store's options";
 
     /// <summary>Returns whether a read of an entry with this expiry should start to reload it.</summary>
-    public bool IsRefreshDue(long expiryUnixMs, long nowMs) => RefreshAheadMs > 0 && expiryUnixMs != 0 && expiryUnixMs - nowMs <= RefreshAheadMs;
+    public bool IsRefreshDue(long expiryUnixMs, long nowMs) =>
+        RefreshAheadMs > 0 && expiryUnixMs != 0 && expiryUnixMs - nowMs <= RefreshAheadMs;
 }

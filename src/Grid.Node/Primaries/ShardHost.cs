@@ -97,7 +97,8 @@ internal sealed partial class ShardHost
 
     /// <summary>Reads a key without the lock, or declines if the read would have to wait. See <see cref="LeasedRead.Execute"/>.</summary>
     public OperationStatus Read(
-        Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now, PooledBuffer reply) =>
+        Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now,
+        PooledBuffer reply) =>
         LeasedRead.Execute(Copy, keyspace, backed, kind, key, hash, now, reply);
 
     /// <summary>Delivers a replica's acknowledgement.</summary>

@@ -24,7 +24,9 @@ internal readonly record struct SaveResult(SaveOutcome Outcome, string Error = "
 /// <param name="Timeout">The duration of one call.</param>
 internal sealed record StoreLimits(int MaxBatchSize, int MaxConcurrency, TimeSpan Timeout);
 
-/// <summary>A finished call of a store, for metrics and logs. A load that succeeds has the outcome <see cref="SaveOutcome.Stored"/>.</summary>
+/// <summary>
+/// A finished call of a store, for metrics and logs. A load that succeeds has the outcome <see cref="SaveOutcome.Stored"/>.
+/// </summary>
 internal readonly record struct StoreCallReport(string Keyspace, bool IsLoad, int Keys, SaveOutcome Outcome, TimeSpan Duration)
 {
     public string Error { get; init; } = "";

@@ -24,7 +24,7 @@ internal sealed class StoreCaller(StoreLimits limits, TimeProvider time)
     {
         // Each of them can hold a thread or a connection.
         if (Volatile.Read(ref _abandoned) is var abandoned && abandoned >= Math.Max(MinAbandoned, 4 * limits.MaxConcurrency))
-            end(default, new CallFailure(SaveOutcome.Unsent, $"{abandoned} earlier calls have timed out and still ignore their cancellation"));
+            end(default, new(SaveOutcome.Unsent, $"{abandoned} earlier calls have timed out and still ignore their cancellation"));
         else if (_stopping.IsCancellationRequested)
             end(default, new CallFailure(SaveOutcome.Unsent, "the silo is stopping"));
         else

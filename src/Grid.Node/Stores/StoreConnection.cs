@@ -160,7 +160,8 @@ internal sealed class StoreConnection(
         }
 
         Deliver(ended);
-        report(new StoreCallReport(keyspace, IsLoad: true, taken.Length, failure?.Outcome ?? SaveOutcome.Stored, time.GetElapsedTime(startedAt))
+        SaveOutcome outcome = failure?.Outcome ?? SaveOutcome.Stored;
+        report(new StoreCallReport(keyspace, IsLoad: true, taken.Length, outcome, time.GetElapsedTime(startedAt))
         {
             Error = failure?.Error ?? "",
             Exception = failure?.Exception,
@@ -172,7 +173,8 @@ internal sealed class StoreConnection(
         long startedAt = time.GetTimestamp();
         _caller.Run<SaveResult>(
             cancellation => store.SaveAsync(batch, cancellation),
-            (result, failure) => EndSave(host, batch, failure is null ? result : new(failure.Outcome, failure.Error), failure?.Exception, startedAt));
+            (result, failure) =>
+                EndSave(host, batch, failure is null ? result : new(failure.Outcome, failure.Error), failure?.Exception, startedAt));
     }));
 
     private void EndSave(ShardHost host, StoreBatch batch, SaveResult result, Exception? exception, long startedAt)

@@ -1,7 +1,9 @@
 namespace Grid.Replication.Fetching;
 
 /// <summary>The fetch of one value that is not in memory.</summary>
-/// <remarks>Its source sets <see cref="Value"/> or <see cref="Error"/>, or neither if the key does not exist, and then passes it back.</remarks>
+/// <remarks>
+/// Its source sets <see cref="Value"/> or <see cref="Error"/>, or neither if the key does not exist, and then passes it back.
+/// </remarks>
 internal sealed class Fetch(string keyspace, byte[] key, ulong hash, long startedAtMs) : KeyState(key, hash)
 {
     public string Keyspace => keyspace;
@@ -81,7 +83,9 @@ internal sealed class FetchTable(string keyspace, Action<Fetch> start)
         return Fetching;
     }
 
-    /// <summary>Keeps an outcome for an operation that has to be sent again for another reason. It could otherwise never have all of its keys.</summary>
+    /// <summary>
+    /// Keeps an outcome for an operation that has to be sent again for another reason. It could otherwise never have all of its keys.
+    /// </summary>
     public void Renew(ReadOnlySpan<byte> key, ulong hash, long nowMs)
     {
         if (_current.Find(key, hash) is { } fetch && nowMs < fetch.KeptUntilMs)

@@ -18,15 +18,19 @@ internal readonly record struct Obstacle(OperationStatus Status, byte[] Reason, 
 
     public bool IsDeferral => Status == OperationStatus.NotEnoughReplicas;
 
-    public static Obstacle Deferral(string reason, int retryMs) => new(OperationStatus.NotEnoughReplicas, Encoding.UTF8.GetBytes(reason), retryMs);
+    public static Obstacle Deferral(string reason, int retryMs) =>
+        new(OperationStatus.NotEnoughReplicas, Encoding.UTF8.GetBytes(reason), retryMs);
 
     /// <summary>Creates a failure from an error that starts with its code.</summary>
     public static Obstacle Error(string error) => new(OperationStatus.Invalid, Encoding.UTF8.GetBytes(error));
 
     public static Obstacle NoCapacity(string reason) => new(OperationStatus.Overloaded, Encoding.UTF8.GetBytes(reason));
 
-    /// <summary>Returns whether an encoded result is a deferral. A write that lacks replicas gets the same status without any field.</summary>
+    /// <summary>
+    /// Returns whether an encoded result is a deferral. A write that lacks replicas gets the same status without any field.
+    /// </summary>
     public static bool IsDeferralAt(ReadOnlySpan<byte> result) => result is [(byte)OperationStatus.NotEnoughReplicas, not 0, ..];
 
-    public void Write(PooledBuffer reply) => new OperationResult { Status = Status, HasValue = true, Value = Reason, Number = RetryMs }.Write(reply);
+    public void Write(PooledBuffer reply) =>
+        new OperationResult { Status = Status, HasValue = true, Value = Reason, Number = RetryMs }.Write(reply);
 }

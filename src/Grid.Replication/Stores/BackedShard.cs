@@ -69,7 +69,9 @@ internal sealed class BackedShard
     }
 
     /// <summary>Returns whether a key that is not live in memory cannot be treated as missing.</summary>
-    /// <remarks>A marked key is never loaded: if it is missing, its delete is unsaved, and if it has expired, it still has the only value.</remarks>
+    /// <remarks>
+    /// A marked key is never loaded: if it is missing, its delete is unsaved, and if it has expired, it still has the only value.
+    /// </remarks>
     public bool NeedsFetch(ReadOnlySpan<byte> key, ulong hash, EntryState state, Instant now) =>
         Unsaved.Find(key, hash) is not null ? state == EntryState.Expired : !Fetches.IsAbsent(key, hash, now.MonotonicMs);
 

@@ -66,7 +66,9 @@ internal sealed class StoreBatch(string keyspace, int shard, long epoch, long nu
     public long StoredEpoch { get; set; }
 }
 
-/// <summary>The state of a keyspace's backing store on one primary. Times are on the wall clock, in Unix milliseconds, or 0 for none.</summary>
+/// <summary>
+/// The state of a keyspace's backing store on one primary. Times are on the wall clock, in Unix milliseconds, or 0 for none.
+/// </summary>
 internal readonly record struct ShardStoreStatus(string Keyspace, BackedKeyspace Settings)
 {
     public int UnsavedEntries { get; init; }

@@ -148,7 +148,10 @@ internal sealed class MarkLog(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
             if (!UnsavedMark.TryReadKey(key, out ulong id))
                 return;
             UnsavedMark mark = UnsavedMark.Read(entry.Value);
-            UnsavedEntry unsaved = new(mark.Key.ToArray(), KeyHash.Compute(mark.Key), id) { Oldest = new UnsavedWrite(entry.Version, mark.SinceMs) };
+            UnsavedEntry unsaved = new(mark.Key.ToArray(), KeyHash.Compute(mark.Key), id)
+            {
+                Oldest = new UnsavedWrite(entry.Version, mark.SinceMs),
+            };
             Found.Add((Encoding.UTF8.GetString(mark.Keyspace), unsaved, mark.Lineage != lineage));
         }
     }

@@ -151,7 +151,8 @@ internal sealed class ShardStores
                 backing.Saver.Continue(now);
         }
 
-        IsBusy = !_loader.IsEmpty || _byName.Values.Any(backing => backing.Through.IsDue(now) || backing.Unsaved.Count > backing.Unsaved.SetAside.Count);
+        IsBusy = !_loader.IsEmpty
+            || _byName.Values.Any(backing => backing.Through.IsDue(now) || backing.Unsaved.Count > backing.Unsaved.SetAside.Count);
         Publish(now);
     }
 
@@ -176,7 +177,8 @@ internal sealed class ShardStores
     }
 
     /// <inheritdoc cref="IShardRules.NeedsFetch"/>
-    public bool NeedsFetch(Entry entry, Instant now) => Find(entry.Keyspace)?.NeedsFetch(entry.Key, entry.Hash, entry.StoredState, now) is true;
+    public bool NeedsFetch(Entry entry, Instant now) =>
+        Find(entry.Keyspace)?.NeedsFetch(entry.Key, entry.Hash, entry.StoredState, now) is true;
 
     /// <summary>Removes an entry that exists and is not marked from memory. Returns false if there was no memory for the mutation.</summary>
     public bool TryEvict(BackedShard backing, byte[] key, ulong hash, EntryRemoval why, Instant now)

@@ -11,7 +11,9 @@ using Grid.Storage;
 
 namespace Grid.Replication.Stores;
 
-/// <summary>Decides whether an operation or an evaluated call may use keyspaces with backing stores now, and starts the loads that it needs.</summary>
+/// <summary>
+/// Decides whether an operation or an evaluated call may use keyspaces with backing stores now, and starts the loads that it needs.
+/// </summary>
 /// <remarks>A method that returns false has written a deferral or a rejection.</remarks>
 internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
 {
@@ -20,24 +22,32 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
 
     private static readonly Obstacle Ordered = Obstacle.Deferral("an earlier operation of this client is waiting for a backing store", 1);
     private static readonly Obstacle Changing = Obstacle.Deferral("its key is being stored or loaded", 1);
-    private static readonly Obstacle Attaching = Obstacle.Deferral("the cluster has yet to record the keyspace's backing store", Obstacle.MaxRetryMs);
-    private static readonly Obstacle Behind = Obstacle.Deferral("the shard has reached MaxUnsavedEntriesPerShard, and its backing store is slow", 5);
+    private static readonly Obstacle Attaching =
+        Obstacle.Deferral("the cluster has yet to record the keyspace's backing store", Obstacle.MaxRetryMs);
+    private static readonly Obstacle Behind =
+        Obstacle.Deferral("the shard has reached MaxUnsavedEntriesPerShard, and its backing store is slow", 5);
 
     public DeferredOperations Deferred { get; } = new();
 
     private PrimaryTerm Term => stores.Term;
 
-    /// <summary>Returns whether an operation is a write that must run as a command, so that it can wait for the store outside its batch.</summary>
-    public static bool RunsAsCommand(BackedShard? backing, OperationKind kind) => backing?.Settings.Mode == StoreMode.WriteThrough && IsStored(kind);
+    /// <summary>
+    /// Returns whether an operation is a write that must run as a command, so that it can wait for the store outside its batch.
+    /// </summary>
+    public static bool RunsAsCommand(BackedShard? backing, OperationKind kind) =>
+        backing?.Settings.Mode == StoreMode.WriteThrough && IsStored(kind);
 
-    /// <summary>Returns whether an operation need not wait at the <see cref="LockGate"/>, where it would hold up its client's other keys.</summary>
+    /// <summary>
+    /// Returns whether an operation need not wait at the <see cref="LockGate"/>, where it would hold up its client's other keys.
+    /// </summary>
     /// <remarks>A call that uses only this shard takes effect at its decision, so a read can precede it while it is being stored.</remarks>
     public bool SkipsLocks(in BatchRun run, BackedShard? backing, in Operation operation)
     {
         if (backing?.Settings.Mode != StoreMode.WriteThrough || run.Waiter is not null)
             return false;
         return operation.Kind is OperationKind.Get or OperationKind.Peek
-            ? !Term.Locks.HasClaim(backing.Name, KeyHash.Compute(operation.Key), 0, static (owner, _) => owner is not CrossShardCall { View: null })
+            ? !Term.Locks.HasClaim(
+                backing.Name, KeyHash.Compute(operation.Key), 0, static (owner, _) => owner is not CrossShardCall { View: null })
             : IsStored(operation.Kind);
     }
 
@@ -50,7 +60,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
             return Stop(ref run, operation, Ordered);
         }
 
-        return backing is null || operation.IsCommand || Check(run, backing, operation) is not { } obstacle || Stop(ref run, operation, obstacle);
+        return backing is null || operation.IsCommand || Check(run, backing, operation) is not { } obstacle
+            || Stop(ref run, operation, obstacle);
     }
 
     /// <summary>Returns whether the result of a command's evaluation may be used.</summary>
@@ -107,13 +118,17 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         if (operation.Key.IsEmpty || operation.Key.Length > Term.Options.KeyBytesMax || operation.Kind == OperationKind.Changes)
             return null;
         ulong hash = KeyHash.Compute(operation.Key);
+        bool isGet = operation.Kind == OperationKind.Get;
         if (!IsStored(operation.Kind))
-            return CheckOwnCalls(run, backing, hash) ?? Demand(backing, operation.Key, hash, refreshes: operation.Kind == OperationKind.Get, run.Now);
+            return CheckOwnCalls(run, backing, hash) ?? Demand(backing, operation.Key, hash, refreshes: isGet, run.Now);
         if (operation.Value.Length + (2L * (operation.Key.Length + UnsavedMark.MaxOverheadBytes)) > Transaction.MaxWrittenBytes)
             return TooLarge();
-        bool isBlind = operation is { Kind: OperationKind.Set, Condition: WriteCondition.None } && (operation.Flags & OperationFlags.KeepExpiry) == 0;
+        bool isBlind = operation is { Kind: OperationKind.Set, Condition: WriteCondition.None }
+            && (operation.Flags & OperationFlags.KeepExpiry) == 0;
         return CheckWrite(backing, operation.Key, hash)
-            ?? (isBlind || backing.Settings.Mode == StoreMode.WriteThrough ? null : Demand(backing, operation.Key, hash, refreshes: false, run.Now));
+            ?? (isBlind || backing.Settings.Mode == StoreMode.WriteThrough
+                ? null
+                : Demand(backing, operation.Key, hash, refreshes: false, run.Now));
     }
 
     /// <summary>A clear removes entries only from memory, and would turn unsaved writes into deletes.</summary>
@@ -128,7 +143,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     /// <summary>Keeps a read that skips the locks behind the earlier writes of its own client.</summary>
     private Obstacle? CheckOwnCalls(in BatchRun run, BackedShard backing, ulong hash) =>
         backing.Settings.Mode == StoreMode.WriteThrough
-        && Term.Locks.HasClaim(backing.Name, hash, run.Header.Client, static (owner, client) => (owner as CrossShardCall)?.Run.Header.Client == client)
+        && Term.Locks.HasClaim(
+            backing.Name, hash, run.Header.Client, static (owner, client) => (owner as CrossShardCall)?.Run.Header.Client == client)
             ? Changing
             : null;
 
@@ -138,7 +154,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         EntryState state = backing.Lookup(key, hash, now.UnixMs, out EntryView entry);
         if (state == EntryState.Live)
         {
-            if (refreshes && backing.Settings.IsRefreshDue(entry.ExpiryUnixMs, now.UnixMs) && !backing.Unsaved.Contains(hash) && CheckAttached(backing) is null)
+            bool isDue = refreshes && backing.Settings.IsRefreshDue(entry.ExpiryUnixMs, now.UnixMs);
+            if (isDue && !backing.Unsaved.Contains(hash) && CheckAttached(backing) is null)
                 backing.Fetches.Demand(key, hash, now.MonotonicMs, out _);
             return null;
         }
@@ -158,7 +175,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     /// <summary>Makes an unsaved entry that has expired readable again, on every copy.</summary>
     private bool TryExtend(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, Instant now) =>
         !Term.Locks.IsPinned(backing.Name, hash)
-        && entries.AppendExpire(stores.Keyspaces.Find(backing.Name)!, key, hash, now.UnixMs + ExtensionMs, origin: default) != PrimaryTerm.NoMemory;
+        && entries.AppendExpire(
+            stores.Keyspaces.Find(backing.Name)!, key, hash, now.UnixMs + ExtensionMs, origin: default) != PrimaryTerm.NoMemory;
 
     private Obstacle? CheckWrite(BackedShard backing, ReadOnlySpan<byte> key, ulong hash)
     {
@@ -167,7 +185,11 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         if (!backing.Settings.MarksWrites)
             return null;
         if (Term.Copy.Store.Staging is null)
-            return Obstacle.NoCapacity($"shard {Term.Copy.Shard} has no memory left, or has reached its limit of {Term.Options.KeyspacesMax} keyspaces");
+        {
+            return Obstacle.NoCapacity(
+                $"shard {Term.Copy.Shard} has no memory left, or has reached its limit of {Term.Options.KeyspacesMax} keyspaces");
+        }
+
         if (backing is { Settings.Mode: StoreMode.WriteThrough, Saver.IsUnresponsive: true })
             return backing.Through.FailureOf(SaveOutcome.TimedOut, backing.LastError!);
         if (!backing.IsFull || backing.Unsaved.Find(key, hash) is not null)
@@ -175,8 +197,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         if (!backing.Saver.IsFailing && backing.Unsaved.SetAsideCount < backing.Unsaved.Count)
             return Behind;
         return Obstacle.NoCapacity(
-            $"the shard has {backing.Unsaved.Count} unsaved entries of keyspace '{backing.Name}' (MaxUnsavedEntriesPerShard), and its backing "
-            + $"store is failing: {backing.LastError}. Repair the database, and see 'grid status'");
+            $"the shard has {backing.Unsaved.Count} unsaved entries of keyspace '{backing.Name}' (MaxUnsavedEntriesPerShard), "
+            + $"and its backing store is failing: {backing.LastError}. Repair the database, and see 'grid status'");
     }
 
     /// <summary>Starts all loads of a void evaluation at once. A failure takes precedence over a deferral.</summary>
@@ -210,15 +232,16 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
             if (!backing.Settings.MarksWrites)
                 continue;
             if (entry.Type is not (null or EntryType.String))
-                return Unsupported($"keyspace '{backing.Name}' has a backing store, so it holds only strings and counters, and no collections");
+                return Unsupported($"keyspace '{backing.Name}' has a backing store, so it holds strings and counters, and no collections");
             markBytes += entry.Key.Length + UnsavedMark.MaxOverheadBytes;
             if (backing.Settings.Mode != StoreMode.WriteThrough)
                 continue;
             if (isPart || (writtenThrough ??= backing) != backing)
             {
                 return Unsupported(
-                    $"keyspace '{backing.Name}' is write-through, so the keys that one call changes there must be in the shard of its first key, "
-                    + "and it cannot change another such keyspace. Give the keys a common hash tag, or write them separately");
+                    $"keyspace '{backing.Name}' is write-through, so the keys that one call changes there must be in the shard of "
+                    + "its first key, and it cannot change another such keyspace. "
+                    + "Give the keys a common hash tag, or write them separately");
             }
 
             // The old value is needed to undo the write.

@@ -27,7 +27,8 @@ internal sealed class StoreLoader(ShardStores stores, EntryWriter entries, Memor
     public void Add(IEnumerable<Fetch> fetches) => _arrived.AddRange(fetches);
 
     /// <summary>Ends the fetches that have arrived, except for those that must wait for memory.</summary>
-    public void Install(Instant now) => _arrived.RemoveAll(fetch => stores.Find(fetch.Keyspace) is not { } backing || TryEnd(backing, fetch, now));
+    public void Install(Instant now) =>
+        _arrived.RemoveAll(fetch => stores.Find(fetch.Keyspace) is not { } backing || TryEnd(backing, fetch, now));
 
     private static Obstacle Failure(BackedShard backing, string error, Instant now) =>
         Obstacle.Error($"{StoreErrorCodes.Unavailable} the key could not be loaded from the backing store: {backing.NoteError(error, now)}");
@@ -37,7 +38,8 @@ internal sealed class StoreLoader(ShardStores stores, EntryWriter entries, Memor
         int keptMs = 0;
 
         // A transaction that has locked the key, or a pattern that it matches, relies on the state that it has seen.
-        if (backing.Fetches.IsCurrent(fetch) && !Term.Locks.IsPinned(backing.Name, fetch.Hash) && !Term.Locks.IsListed(backing.Name, fetch.Key))
+        if (backing.Fetches.IsCurrent(fetch) && !Term.Locks.IsPinned(backing.Name, fetch.Hash)
+            && !Term.Locks.IsListed(backing.Name, fetch.Key))
         {
             if (fetch.Error is null && fetch.Value is null)
                 keptMs = TryRemove(backing, fetch, now) ? backing.Settings.AbsenceMs : 0;
@@ -59,7 +61,8 @@ internal sealed class StoreLoader(ShardStores stores, EntryWriter entries, Memor
     {
         EntryState state = backing.Lookup(fetch.Key, fetch.Hash, now.UnixMs, out _);
         return state == EntryState.Missing
-            || stores.TryEvict(backing, fetch.Key, fetch.Hash, state == EntryState.Expired ? EntryRemoval.Expired : EntryRemoval.Evicted, now);
+            || stores.TryEvict(
+                backing, fetch.Key, fetch.Hash, state == EntryState.Expired ? EntryRemoval.Expired : EntryRemoval.Evicted, now);
     }
 
     /// <summary>Sets the entry or the fetch's error. Returns false if the value must wait for memory.</summary>

@@ -85,7 +85,8 @@ internal sealed class StoreRequests(ShardStores stores)
     /// <summary>A new primary does not know that the entry was set aside, so a repeated request waits until it has failed again.</summary>
     private static ulong Discard(BackedShard backing, byte[] key, ulong version)
     {
-        if (backing.Unsaved.Find(key, KeyHash.Compute(key)) is not { } entry || (version == 0 ? entry.Error is null : entry.Oldest.Version > version))
+        if (backing.Unsaved.Find(key, KeyHash.Compute(key)) is not { } entry
+            || (version == 0 ? entry.Error is null : entry.Oldest.Version > version))
             return 0;
         if (entry is { Error: not null, Node.List: not null })
             UnsavedEntries.MoveTo(backing.Unsaved.Discarded, entry);
@@ -99,7 +100,8 @@ internal sealed class StoreRequests(ShardStores stores)
         backing.Fetches.Void(key, hash);
         if (backing.Unsaved.Find(key, hash) is not null)
             reply.Integer(false);
-        else if (backing.Lookup(key, hash, nowMs: 0, out _) == EntryState.Missing || stores.TryEvict(backing, key, hash, EntryRemoval.Evicted, now))
+        else if (backing.Lookup(key, hash, nowMs: 0, out _) == EntryState.Missing
+            || stores.TryEvict(backing, key, hash, EntryRemoval.Evicted, now))
             reply.Integer(true);
         else
             reply.Error("OOM the silo has no memory left for this command");

@@ -10,7 +10,9 @@ internal interface IBatchSource
     /// <summary>Returns whether the source wants a batch now.</summary>
     bool IsDue(Instant now);
 
-    /// <summary>Adds the changes of the next batch, and adds to the <see cref="MarkLog"/> what must be durable before they are sent.</summary>
+    /// <summary>
+    /// Adds the changes of the next batch, and adds to the <see cref="MarkLog"/> what must be durable before they are sent.
+    /// </summary>
     void Fill(List<RowChange> changes, Instant now);
 
     /// <summary>Ends the batch that <see cref="Fill"/> began.</summary>
@@ -51,7 +53,9 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
 
     private PrimaryTerm Term => stores.Term;
 
-    /// <summary>Sends the batch, whose fence record is now durable. It may be called during a long call, so it leaves the store alone.</summary>
+    /// <summary>
+    /// Sends the batch, whose fence record is now durable. It may be called during a long call, so it leaves the store alone.
+    /// </summary>
     /// <param name="placeholder">The buffer that has taken the place of a reply.</param>
     public void OnDurable(PooledBuffer placeholder)
     {
@@ -122,10 +126,11 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
         }
 
         _source = source;
-        _batch = new StoreBatch(backing.Name, Term.Copy.Shard, _epoch, ++_number, []) { Error = "the shard's copies did not confirm the batch" };
-        source.Fill(_batch.Changes, now);
-        stores.Marks.AddFence(backing.Name, _epoch);
-        if (stores.Marks.Append() == PrimaryTerm.NoMemory)
+        _batch = new StoreBatch(backing.Name, Term.Copy.Shard, _epoch, ++_number, [])
+        {
+            Error = "the shard's copies did not confirm the batch",
+        };
+        if (!TryLog(source, _batch, now))
         {
             _batch.Error = $"silo {Term.Copy.Name.Silo} has no memory left";
             OnEnded();
@@ -137,5 +142,22 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
             stores.Replies.ReplyWhenPersisted(pending, Term.LogEnd, now);
         else
             stores.Replies.ReplyWhenCommitted(pending, Term.LogEnd, now);
+    }
+
+    /// <summary>Fills a batch and logs its fence record. Returns false if there is no memory for either.</summary>
+    private bool TryLog(IBatchSource source, StoreBatch batch, Instant now)
+    {
+        try
+        {
+            source.Fill(batch.Changes, now);
+        }
+        catch (OutOfMemoryException) when (source == backing.Behind)
+        {
+            // Only this source copies values, and it takes an entry only after its copy exists.
+            return false;
+        }
+
+        stores.Marks.AddFence(backing.Name, _epoch);
+        return stores.Marks.Append() != PrimaryTerm.NoMemory;
     }
 }

@@ -34,8 +34,10 @@ internal sealed class WriteBehind(ShardStores stores, BackedShard backing) : IBa
     private int _hurried;
 
     /// <summary>Whether the queue needs no more delay, whatever the time.</summary>
-    public bool IsBatchReady => Unsaved.Queue.Count > 0 && (_hurried > 0 || Settings.WriteDelayMs == 0 || Settings.Mode == StoreMode.WriteThrough
-        || Unsaved.Queue.Count >= Settings.MaxBatchSize || 2L * Unsaved.Count >= Settings.MaxUnsavedEntries);
+    /// <remarks>A full batch waits too. Otherwise the writes of a busy shard would hardly coalesce.</remarks>
+    public bool IsBatchReady => Unsaved.Queue.Count > 0
+        && (_hurried > 0 || Settings.WriteDelayMs == 0 || Settings.Mode == StoreMode.WriteThrough
+            || 2L * Unsaved.Count >= Settings.MaxUnsavedEntries);
 
     /// <summary>The time of about the oldest unsaved write that is not set aside, or 0.</summary>
     public long OldestAtMs => _inFlight.Take(1).Concat(Unsaved.Queue.Take(1)).Concat(Unsaved.Suspects)

@@ -122,8 +122,10 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
     public Obstacle? FailureOf(SaveOutcome outcome, string error) => outcome switch
     {
         SaveOutcome.Stored => null,
-        SaveOutcome.Rejected => Obstacle.Error($"{StoreErrorCodes.Rejected} the backing store of keyspace '{backing.Name}' rejected the write: {error}"),
-        _ => Obstacle.Error($"{StoreErrorCodes.Unavailable} the backing store of keyspace '{backing.Name}' did not confirm the write: {error}"),
+        SaveOutcome.Rejected =>
+            Obstacle.Error($"{StoreErrorCodes.Rejected} the backing store of keyspace '{backing.Name}' rejected the write: {error}"),
+        _ => Obstacle.Error(
+            $"{StoreErrorCodes.Unavailable} the backing store of keyspace '{backing.Name}' did not confirm the write: {error}"),
     };
 
     private void Mark(ThroughWrite write)

@@ -13,7 +13,7 @@ namespace Grid.Replication.Transactions;
 /// An owner takes a key from younger owners unless they are pinned, and a pinned owner never waits. Every wait is therefore for an older
 /// owner or for one that is about to finish, so there is no deadlock, and the oldest owner always makes progress (invariant T8).
 /// </remarks>
-internal sealed class LockTable(int shard, long epoch)
+internal sealed partial class LockTable(int shard, long epoch)
 {
     /// <summary>The maximum duration of a transaction, and of an operation's wait for one. It is longer than a failover.</summary>
     public const int MaxWaitMs = 15_000;
@@ -39,20 +39,6 @@ internal sealed class LockTable(int shard, long epoch)
     /// <summary>Returns the identity of an owner that starts on this shard. It is younger than all earlier ones.</summary>
     public (TransactionId Id, long StartedMs) NextOwner(Instant now) =>
         (new TransactionId(shard, EntryVersion.Pack(epoch, ++_sequence)), _lastStartedMs = Math.Max(_lastStartedMs, now.UnixMs));
-
-    public bool IsClaimed(string keyspace, ulong hash) => IsInUse && _queues.ContainsKey(new LockKey(keyspace, hash));
-
-    /// <summary>Returns whether a transaction relies on a key staying as it is.</summary>
-    public bool IsPinned(string keyspace, ulong hash) => HasClaim(keyspace, hash, 0, static (owner, _) => owner.IsPinned);
-
-    /// <summary>Returns whether an owner that matches holds a key or waits for it.</summary>
-    public bool HasClaim<T>(string keyspace, ulong hash, T state, Func<LockOwner, T, bool> matches)
-    {
-        KeyClaim? claim = IsInUse ? _queues.GetValueOrDefault(new LockKey(keyspace, hash)) : null;
-        while (claim is not null && !matches(claim.Owner, state))
-            claim = claim.NextOfKey;
-        return claim is not null;
-    }
 
     /// <summary>Returns whether a write of a key must <see cref="ClaimBehindListings"/>.</summary>
     public bool IsListed(string keyspace, ReadOnlySpan<byte> key) => !_listed.IsEmpty && _listed.Match(keyspace, key) is not null;

@@ -43,7 +43,7 @@ internal sealed class ConversionRequests(
         {
             bool isOutdated = routing.RulesOf(keyspace) != current;
             Demand(keyspace, isOutdated ? "they were changed concurrently" : FindProblem(present, keyspace, setting));
-            Demand(keyspace, routing.HasStore(keyspace) ? "moving entries would delete the rows of its backing store; flush and clear it first" : null);
+            Demand(keyspace, routing.HasStore(keyspace) ? StoreRules.CannotConvert : null);
             started = new RuleConversion { Number = routing.Conversions + 1, Keyspace = keyspace, Rules = setting.Rules, Silo = silo };
             return routing.Freeze([keyspace], Guid.NewGuid().ToString("N")).With(started, time.GetUtcNow());
         });

@@ -7,12 +7,16 @@ namespace Grid.Silo.Keyspaces;
 /// <summary>Pure functions that combine the backing stores that the cluster has recorded with those that one silo has registered.</summary>
 internal static class StoreRules
 {
+    public const string CannotConvert = "moving entries would delete the rows of its backing store; flush and clear it first";
+
     private const string Detach = $"set {nameof(KeyspaceSettings.HasBackingStore)} to false while the keyspace is empty";
 
     /// <summary>Returns how a silo without a registration serves a keyspace that has a store in the cluster.</summary>
-    public static BackedKeyspace Unregistered(string keyspace, bool storesWrites) => new(storesWrites ? StoreMode.WriteBehind : StoreMode.ReadOnly)
+    public static BackedKeyspace Unregistered(string keyspace, bool storesWrites) =>
+        new(storesWrites ? StoreMode.WriteBehind : StoreMode.ReadOnly)
     {
-        Problem = $"keyspace '{keyspace}' has a backing store, but the silo of the key's shard has not registered it. Call AddGridBackingStore "
+        Problem =
+            $"keyspace '{keyspace}' has a backing store, but the silo of the key's shard has not registered it. Call AddGridBackingStore "
             + $"on every silo, or {Detach}",
     };
 
@@ -21,7 +25,9 @@ internal static class StoreRules
     /// <param name="registered">The silo's stores. A problem is the reason why the cluster cannot record one.</param>
     /// <param name="limits">The limits of the keyspaces.</param>
     public static KeyspaceRouting Combine(
-        KeyspaceRouting cluster, IReadOnlyDictionary<string, BackedKeyspace> registered, IEnumerable<KeyValuePair<string, KeyspaceLimits>> limits)
+        KeyspaceRouting cluster,
+        IReadOnlyDictionary<string, BackedKeyspace> registered,
+        IEnumerable<KeyValuePair<string, KeyspaceLimits>> limits)
     {
         if (registered.Count == 0)
             return cluster;
@@ -37,7 +43,8 @@ internal static class StoreRules
                     own with { Problem = null, RefreshAheadMs = (int)Math.Min(own.RefreshAheadMs, maxRefreshMs) },
                 { } recorded => recorded with
                 {
-                    Problem = $"the backing store of keyspace '{keyspace}' is read-only {(own.MarksWrites ? "in the cluster but not on" : "only on")} "
+                    Problem = $"the backing store of keyspace '{keyspace}' is read-only "
+                        + (own.MarksWrites ? "in the cluster but not on " : "only on ")
                         + $"the silo of the key's shard. Register it with the same mode on every silo, and to change the mode, {Detach}",
                 },
             };
@@ -68,7 +75,8 @@ internal sealed record BackingStoreSetting(bool? StoresWrites) : RoutingSetting(
             : null;
 
     public override string HasEntries(string keyspace, long entries) => StoresWrites is null
-        ? $"keyspace '{keyspace}' has {entries} entries, and its backing store can be removed only while it is empty; flush and clear it first"
+        ? $"keyspace '{keyspace}' has {entries} entries, and its backing store can be removed only while it is empty; "
+            + "flush and clear it first"
         : $"keyspace '{keyspace}' has {entries} entries, which the database may lack; export and clear it, and then import them again";
 
     public override RoutingState Apply(RoutingState frozen, string[] keyspaces, DateTimeOffset now) =>

@@ -61,7 +61,8 @@ internal sealed class RegisteredStores(
     }
 
     private IPreloadedStore Connect(StoreRegistration registration) =>
-        registration.Connect(services, () => registration.Options.Serializer ?? Keyspace.Of(grid().GetKeyspace(registration.Keyspace)).Serializer);
+        registration.Connect(
+            services, () => registration.Options.Serializer ?? Keyspace.Of(grid().GetKeyspace(registration.Keyspace)).Serializer);
 
     private sealed class Progress(StoreConnection connection) : IProgress<PreloadProgress>
     {

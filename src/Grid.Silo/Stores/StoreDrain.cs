@@ -8,12 +8,16 @@ namespace Grid.Silo.Stores;
 
 /// <summary>Stores the unsaved entries of a draining silo's primaries, and reports those that remain.</summary>
 /// <remarks>Nothing depends on it while the shards have other copies or disks, because the marks stay with the entries.</remarks>
-internal sealed partial class StoreDrain(LocalShards shards, StoreReports reports, EventRing events, TimeProvider time, ILogger<StoreDrain> logger)
+internal sealed partial class StoreDrain(
+    LocalShards shards, StoreReports reports, EventRing events, TimeProvider time, ILogger<StoreDrain> logger)
 {
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxWaitBeforeHandover = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxFinalWait = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Waits until the earlier writes are stored, unless their store is failing or takes too long, and reports what remains.</summary>
+    /// <summary>
+    /// Waits until the earlier writes are stored, unless their store is failing or takes too long, and reports what remains.
+    /// </summary>
     /// <param name="isFinal">Whether the silo stops with its remaining primaries, instead of handing them over.</param>
     /// <param name="cancellation">Ends the wait.</param>
     public async Task FlushAsync(bool isFinal, CancellationToken cancellation)
@@ -21,6 +25,7 @@ internal sealed partial class StoreDrain(LocalShards shards, StoreReports report
         if (reports.Read().Length == 0)
             return;
         long began = time.GetTimestamp();
+        TimeSpan maxWait = isFinal ? MaxFinalWait : MaxWaitBeforeHandover;
         TimeSpan waited;
         BackingStoreStatus[] statuses;
         do
@@ -31,7 +36,8 @@ internal sealed partial class StoreDrain(LocalShards shards, StoreReports report
             waited = time.GetElapsedTime(began);
             statuses = reports.Read();
         }
-        while (waited < MaxWait && !cancellation.IsCancellationRequested && Array.Exists(statuses, status => IsWorthWaiting(status, waited, isFinal)));
+        while (waited < maxWait && !cancellation.IsCancellationRequested
+            && Array.Exists(statuses, status => IsWorthWaiting(status, waited, isFinal)));
 
         foreach (BackingStoreStatus status in statuses.Where(static status => status.UnsavedEntries > 0))
             Report(status, isFinal);
@@ -49,10 +55,11 @@ internal sealed partial class StoreDrain(LocalShards shards, StoreReports report
             LogRemaining(status.UnsavedEntries, status.Keyspace, status.SetAsideEntries, cause);
         else
             LogHandedOver(status.UnsavedEntries, status.Keyspace, status.SetAsideEntries, cause);
+        string action = isFinal ? "stopping with" : "handing over";
         events.Add(
             EventKind.Drain,
             isFinal ? EventSeverity.Warning : EventSeverity.Info,
-            $"the silo is {(isFinal ? "stopping with" : "handing over")} {status.UnsavedEntries} unsaved entries of keyspace '{status.Keyspace}': {cause}");
+            $"the silo is {action} {status.UnsavedEntries} unsaved entries of keyspace '{status.Keyspace}': {cause}");
     }
 
     [LoggerMessage(
@@ -64,6 +71,7 @@ internal sealed partial class StoreDrain(LocalShards shards, StoreReports report
     [LoggerMessage(
         EventId = 3707,
         Level = LogLevel.Warning,
-        Message = "The silo is stopping with {Entries} unsaved entries of keyspace {Keyspace} ({SetAside} set aside): {Reason}. The next primaries store them, unless their shards have neither other copies nor a data directory")]
+        Message = "The silo is stopping with {Entries} unsaved entries of keyspace {Keyspace} ({SetAside} set aside): {Reason}. "
+            + "The next primaries store them, unless their shards have neither other copies nor a data directory")]
     private partial void LogRemaining(long entries, string keyspace, long setAside, string reason);
 }

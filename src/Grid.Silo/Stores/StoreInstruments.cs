@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Client.Telemetry;
 using Grid.Node.Stores;
 using Grid.Replication.Stores;
+using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Stores;
@@ -11,8 +12,6 @@ namespace Grid.Silo.Stores;
 /// <summary>Publishes the metrics of the backing stores, and logs their failures. Thread-safe.</summary>
 internal sealed partial class StoreInstruments
 {
-    private const string KeyspaceTag = "grid.keyspace";
-
     /// <summary>A database that is down fails the calls of every shard again and again.</summary>
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
 
@@ -37,7 +36,10 @@ internal sealed partial class StoreInstruments
             "s",
             "Duration of the calls of backing stores.",
             tags: null,
-            new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] });
+            new InstrumentAdvice<double>
+            {
+                HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+            });
     }
 
     /// <summary>Creates the gauges. Call this once.</summary>
@@ -45,13 +47,18 @@ internal sealed partial class StoreInstruments
     {
         Gauge("grid.store.unsaved", "{entry}", "Entries whose latest write is not stored yet.", static status => status.UnsavedEntries);
         Gauge("grid.store.unsaved.age", "s", "Age of the oldest unsaved write.", static status => status.OldestUnsavedAge.TotalSeconds);
-        Gauge("grid.store.set_aside", "{entry}", "Entries that failed while the store accepted others.", static status => status.SetAsideEntries);
+        Gauge(
+            "grid.store.set_aside", "{entry}", "Entries that failed while the store accepted others.",
+            static status => status.SetAsideEntries);
         Gauge("grid.store.full_shards", "{shard}", "Shards at their limit of unsaved entries.", static status => status.FullShards);
-        Gauge("grid.store.misconfigured", "{keyspace}", "1 if the silo refuses misses and writes.", static status => status.Problem is null ? 0 : 1);
+        Gauge(
+            "grid.store.misconfigured", "{keyspace}", "1 if the silo refuses misses and writes.",
+            static status => status.Problem is null ? 0 : 1);
 
         void Gauge(string name, string unit, string description, Func<BackingStoreStatus, double> read) => _meter.CreateObservableGauge(
             name,
-            () => reports.Read().Select(status => new Measurement<double>(read(status), new KeyValuePair<string, object?>(KeyspaceTag, status.Keyspace))),
+            () => reports.Read().Select(
+                status => new Measurement<double>(read(status), GridAttributes.Tag(GridAttributes.Keyspace, status.Keyspace))),
             unit,
             description);
     }
@@ -59,7 +66,7 @@ internal sealed partial class StoreInstruments
     public void OnCall(StoreCallReport call)
     {
         string operation = call.IsLoad ? "load" : "store";
-        TagList tags = new() { { KeyspaceTag, call.Keyspace }, { "grid.store.operation", operation } };
+        TagList tags = new() { { GridAttributes.Keyspace, call.Keyspace }, { "grid.store.operation", operation } };
         _duration.Record(call.Duration.TotalSeconds, tags);
         tags.Add("grid.store.outcome", NameOf(call.Outcome));
         _calls.Add(1, tags);
@@ -92,6 +99,9 @@ internal sealed partial class StoreInstruments
         }
     }
 
-    [LoggerMessage(EventId = 3701, Level = LogLevel.Warning, Message = "The backing store of keyspace {Keyspace} failed to {Operation} {Keys} keys: {Reason}")]
+    [LoggerMessage(
+        EventId = 3701,
+        Level = LogLevel.Warning,
+        Message = "The backing store of keyspace {Keyspace} failed to {Operation} {Keys} keys: {Reason}")]
     private partial void LogFailed(Exception? failure, string keyspace, string operation, int keys, string reason);
 }

@@ -27,7 +27,8 @@ internal abstract class StoreRegistration
     /// <summary>What the cluster must record.</summary>
     public BackingStoreSetting Setting => new(StoresWrites: Options.Mode != BackingStoreMode.ReadOnly);
 
-    public static ArgumentException Duplicate(string keyspace) => new($"Keyspace '{keyspace}' has a backing store already.", nameof(keyspace));
+    public static ArgumentException Duplicate(string keyspace) =>
+        new($"Keyspace '{keyspace}' has a backing store already.", nameof(keyspace));
 
     /// <summary>Returns the options that the primaries apply.</summary>
     public BackedKeyspace ToSettings() => new((StoreMode)Options.Mode)

@@ -14,7 +14,8 @@ internal sealed class StoreReports(GridSettings settings, LocalShards shards, Re
     public BackingStoreStatus[] Read()
     {
         Instant now = time.Now;
-        IEnumerable<ShardStoreStatus> known = settings.Current.Routing.Backed?.Select(static pair => new ShardStoreStatus(pair.Key, pair.Value)) ?? [];
+        IEnumerable<ShardStoreStatus> known = settings.Current.Routing.Backed?.Select(
+            static pair => new ShardStoreStatus(pair.Key, pair.Value)) ?? [];
         return [.. known.Concat(shards.Shards().SelectMany(shard => shards.Find(shard)?.Primary.StoreStatuses ?? []))
             .GroupBy(static status => status.Keyspace, status => Convert(status, now.ToWall(now.UnixMs)))
             .Select(static keyspace => keyspace.Aggregate(static (all, shard) => all.Combine(shard)))

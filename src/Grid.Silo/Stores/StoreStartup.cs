@@ -33,7 +33,10 @@ internal sealed partial class StoreStartup(
 
     protected override Task RunAsync(CancellationToken stopping) => !registrations.Any()
         ? Task.CompletedTask
-        : Task.WhenAll(registrations.Where(static store => store.Options.Preload).Select(store => PreloadAsync(store, stopping)).Append(AttachAsync(stopping)));
+        : Task.WhenAll(registrations
+            .Where(static store => store.Options.Preload)
+            .Select(store => PreloadAsync(store, stopping))
+            .Append(AttachAsync(stopping)));
 
     private async Task AttachAsync(CancellationToken stopping)
     {
@@ -90,7 +93,10 @@ internal sealed partial class StoreStartup(
         LogPreloaded(store.Keyspace, totals.Found);
     }
 
-    [LoggerMessage(EventId = 3702, Level = LogLevel.Debug, Message = "Recording the backing store of keyspace {Keyspace} is delayed: {Reason}")]
+    [LoggerMessage(
+        EventId = 3702,
+        Level = LogLevel.Debug,
+        Message = "Recording the backing store of keyspace {Keyspace} is delayed: {Reason}")]
     private partial void LogDelayed(string keyspace, string reason);
 
     [LoggerMessage(EventId = 3703, Level = LogLevel.Error, Message = "Misses and writes are refused: {Problem}")]

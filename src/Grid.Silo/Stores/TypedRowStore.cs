@@ -15,12 +15,15 @@ internal interface IPreloadedStore : IRowStore
     IAsyncEnumerable<byte[]> GetPreloadKeysAsync(CancellationToken cancellation);
 }
 
-/// <summary>Calls an application's store, in a new scope each time, and converts keys and values as a typed keyspace does. Thread-safe.</summary>
+/// <summary>
+/// Calls an application's store, in a new scope each time, and converts keys and values as a typed keyspace does. Thread-safe.
+/// </summary>
 /// <param name="factory">Returns the store from the services of a scope.</param>
 /// <param name="services">The application's services.</param>
 /// <param name="serializer">Returns the serializer. It is first called when the host is running.</param>
 internal sealed class TypedRowStore<TKey, TValue>(
-    Func<IServiceProvider, IBackingStore<TKey, TValue>> factory, IServiceProvider services, Func<IGridSerializer> serializer) : IPreloadedStore
+    Func<IServiceProvider, IBackingStore<TKey, TValue>> factory, IServiceProvider services,
+    Func<IGridSerializer> serializer) : IPreloadedStore
     where TKey : notnull
 {
     private Form<TKey> Keys => field ??= Form<TKey>.For(serializer());
@@ -70,7 +73,8 @@ internal sealed class TypedRowStore<TKey, TValue>(
             }
             catch (BackingStoreFencedException fenced)
             {
-                return new SaveResult(SaveOutcome.Fenced, $"{fenced.Message} Another cluster may be using the same table", fenced.StoredEpoch);
+                return new SaveResult(
+                    SaveOutcome.Fenced, $"{fenced.Message} Another cluster may be using the same table", fenced.StoredEpoch);
             }
             catch (BackingStoreRejectedException rejected)
             {
@@ -99,7 +103,8 @@ internal sealed class TypedRowStore<TKey, TValue>(
 
     /// <summary>A rejection splits the keys, so that one row which cannot be read does not fail the others.</summary>
     private async Task LoadAsync(
-        List<(GridKey Bytes, TKey Key)> wanted, Dictionary<GridKey, LoadedRow> rows, ArrayBufferWriter<byte> buffer, CancellationToken cancellation)
+        List<(GridKey Bytes, TKey Key)> wanted, Dictionary<GridKey, LoadedRow> rows, ArrayBufferWriter<byte> buffer,
+        CancellationToken cancellation)
     {
         try
         {

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.BackingStores;
 
-/// <summary>An in-process grid on a stopped clock, whose keyspace gets a store. Nothing is written behind until a flush or an advance.</summary>
+/// <summary>
+/// An in-process grid on a stopped clock, whose keyspace gets a store. Nothing is written behind until a flush or an advance.
+/// </summary>
 public abstract class BackingStoreTest : IAsyncLifetime
 {
     private protected const string Name = "rows";

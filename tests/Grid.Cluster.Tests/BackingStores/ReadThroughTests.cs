@@ -87,7 +87,8 @@ public sealed class ReadThroughTests : BackingStoreTest
         Attach();
         Database.Rows["k"] = "old";
         TaskCompletionSource release = HoldLoads();
-        await Assert.ThrowsAsync<GridTimeoutException>(() => Rows.GetAsync("k", new CallOptions { Timeout = TimeSpan.FromMilliseconds(200) }).AsTask());
+        await Assert.ThrowsAsync<GridTimeoutException>(
+            () => Rows.GetAsync("k", new CallOptions { Timeout = TimeSpan.FromMilliseconds(200) }).AsTask());
         await LoadsAsync(1);
         Database.AfterRead = static _ => Task.CompletedTask;
         Database.Rows["k"] = "new";
@@ -155,7 +156,9 @@ public sealed class ReadThroughTests : BackingStoreTest
     {
         Attach();
         Database.Rows["{a}good"] = "stored";
-        Database.AfterRead = static keys => keys.Contains("{a}bad") ? throw new BackingStoreRejectedException("A column is null.") : Task.CompletedTask;
+        Database.AfterRead = static keys => keys.Contains("{a}bad")
+            ? throw new BackingStoreRejectedException("A column is null.")
+            : Task.CompletedTask;
         Task<string?> bad = GetAsync("{a}bad");
         Assert.Equal("stored", await GetAsync("{a}good"));
         await Assert.ThrowsAsync<GridUnavailableException>(() => bad);

@@ -80,7 +80,7 @@ public sealed class WaysInTests : BackingStoreTest
     {
         Attach();
         await Rows.SetAsync("k", "v");
-        Assert.Contains("AllowPartialScans", await RefusedAsync("STOREUNSUPPORTED", () => Rows.ScanAsync().CountAsync().AsTask()), StringComparison.Ordinal);
+        Assert.Matches("AllowPartialScans", await RefusedAsync("STOREUNSUPPORTED", () => Rows.ScanAsync().CountAsync().AsTask()));
         await RefusedAsync("STOREUNSUPPORTED", () => Grid.GetKeyspace<string, Row>(Name).Query().CountAsync().AsTask());
 
         Grid.AddBackingStore("partial", Database, static options => options.AllowPartialScans = true);
@@ -88,6 +88,22 @@ public sealed class WaysInTests : BackingStoreTest
         IKeyspace<string, string> partial = Grid.GetKeyspace<string, string>("partial");
         await partial.GetAsync("loaded");
         Assert.Equal("loaded", Assert.Single(await partial.ScanAsync().ToListAsync()).Key);
+    }
+
+    [Fact]
+    public async Task A_watch_reports_a_write_that_has_a_mark_like_any_other()
+    {
+        Attach();
+        ChangePosition start = await Rows.GetPositionAsync();
+        await Rows.SetAsync("k", "marked");
+        await Rows.SetAsync("k", "coalesced");
+        await FlushAsync();
+        await Rows.DeleteAsync("k");
+        using CancellationTokenSource limit = new(Until.Limit);
+        WatchOptions options = new() { Position = start, WithValues = true };
+        List<GridChange<string, string>> changes = await Rows.WatchAsync(options, limit.Token).Take(3).ToListAsync();
+        Assert.Equal([GridChangeKind.Set, GridChangeKind.Set, GridChangeKind.Deleted], changes.Select(static change => change.Kind));
+        Assert.Equal("marked", changes[0].Value);
     }
 
     [Fact]
@@ -130,8 +146,10 @@ public sealed class WaysInTests : BackingStoreTest
         // An unsaved delete counts as an entry.
         Database.Rows["k"] = "stored";
         await Rows.DeleteAsync("k");
-        await Assert.ThrowsAsync<GridException>(() => Grid.ConfigureKeyspaceAsync(Name, new KeyspaceSettings { HasBackingStore = false }).AsTask());
-        await Assert.ThrowsAsync<GridException>(() => Grid.ConfigureKeyspaceAsync(Name, new KeyspaceSettings { SingleShard = true }).AsTask());
+        await Assert.ThrowsAsync<GridException>(
+            () => Grid.ConfigureKeyspaceAsync(Name, new KeyspaceSettings { HasBackingStore = false }).AsTask());
+        await Assert.ThrowsAsync<GridException>(
+            () => Grid.ConfigureKeyspaceAsync(Name, new KeyspaceSettings { SingleShard = true }).AsTask());
     }
 
     [Fact]
@@ -155,7 +173,8 @@ public sealed class WaysInTests : BackingStoreTest
         IServiceCollection services = new ServiceCollection().AddGridBackingStore<int, long, ScopedStore>("squares");
         Assert.Throws<ArgumentException>(() => services.AddGridBackingStore<int, long, ScopedStore>("squares"));
         Assert.Throws<ArgumentException>(() => services.AddGridBackingStore<int, long, ScopedStore>("grid-locks"));
-        Assert.Throws<ArgumentException>(() => services.AddGridBackingStore<int, long, ScopedStore>("other", static options => options.MaxBatchSize = 0));
+        Assert.Throws<ArgumentException>(
+            () => services.AddGridBackingStore<int, long, ScopedStore>("other", static options => options.MaxBatchSize = 0));
     }
 
     private sealed record Row(string Email);

@@ -23,9 +23,9 @@ public sealed class WriteBehindTests : BackingStoreTest
     }
 
     [Fact]
-    public async Task A_full_batch_does_not_wait()
+    public async Task The_delay_ends_at_half_of_the_limit()
     {
-        Attach(configure: static options => options.MaxBatchSize = 10);
+        Attach(configure: static options => options.MaxUnsavedEntriesPerShard = 20);
         for (int i = 0; i < 10; i++)
             await Rows.SetAsync($"{{a}}{i}", "v");
         await Until.TrueAsync("the rows are stored", () => Database.Rows.Count == 10);
@@ -148,7 +148,9 @@ public sealed class WriteBehindTests : BackingStoreTest
     public async Task An_entry_with_an_unclassified_error_is_set_aside_only_while_others_succeed()
     {
         Attach(configure: static options => options.WriteDelay = TimeSpan.Zero);
-        Database.BeforeCommit = static batch => batch.Writes.Any(static write => write.Value == "bad") ? throw new IOException("Bad.") : Task.CompletedTask;
+        Database.BeforeCommit = static batch => batch.Writes.Any(static write => write.Value == "bad")
+            ? throw new IOException("Bad.")
+            : Task.CompletedTask;
         await Rows.SetAsync("{a}poison", "bad");
         await Until.AnswersAsync("it has failed often", () => AdvanceAsync(() => Database.Batches.Count > 5));
         Assert.True(await StatusAsync() is { SetAsideEntries: 0, IsFailing: true });

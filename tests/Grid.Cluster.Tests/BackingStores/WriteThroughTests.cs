@@ -61,7 +61,8 @@ public sealed class WriteThroughTests : BackingStoreTest
     {
         Attach(BackingStoreMode.WriteThrough, static options => options.Timeout = TimeSpan.FromMilliseconds(300));
         Database.Rows["k"] = "old";
-        await Until.AnswersAsync("the row is loaded", () => GetAsync("k").ContinueWith(static get => get.IsCompletedSuccessfully, TaskScheduler.Default));
+        await Until.AnswersAsync(
+            "the row is loaded", () => GetAsync("k").ContinueWith(static get => get.IsCompletedSuccessfully, TaskScheduler.Default));
         TaskCompletionSource release = Signal();
         Database.BeforeCommit = batch => batch.Writes[0].Value == "late" ? release.Task : Task.CompletedTask;
         await Assert.ThrowsAsync<GridUnavailableException>(() => Rows.SetAsync("k", "late").AsTask());

@@ -38,7 +38,8 @@ internal sealed partial class Oracle
         foreach (Keyspace keyspace in copy.Store.Keyspaces)
         {
             _leasedReply.Truncate(0);
-            if (LeasedRead.Execute(copy, keyspace, backed: null, OperationKind.Peek, bytes, KeyHash.Compute(bytes), now, _leasedReply) == DirectReadReader.Declined)
+            if (LeasedRead.Execute(copy, keyspace, backed: null, OperationKind.Peek, bytes, KeyHash.Compute(bytes), now, _leasedReply)
+                == DirectReadReader.Declined)
                 continue;
             world.Count("LeasedRead");
             Require(term.Model.Transactions.FindLock(keyspace.Name, key, isWrite: false) is null, $"T2: {copy.Name} serves the locked {keyspace.Name}/{key}");

@@ -18,7 +18,7 @@ namespace Grid.Replication.Primary.Execution;
 /// Executes a command in three steps: the engine evaluates it without changing the store, its net effect is logged as one compound
 /// mutation, and that mutation is applied.
 /// </summary>
-internal sealed class CommandExecutor(
+internal sealed partial class CommandExecutor(
     PrimaryTerm term, KeyspaceTable keyspaces, EntryWriter entries, Deduplicator sessions, MemoryLimits limits, LockGate gate,
     ShardStores stores) : IShardRules
 {
@@ -169,32 +169,6 @@ internal sealed class CommandExecutor(
         _written.Clear();
     }
 
-    int IShardRules.ShardOf(string keyspace, ReadOnlySpan<byte> key)
-    {
-        if (Coordinator is null)
-            return -1;
-        _usesOutdatedRemoteKey |= KeyCheck!.IsOutdated(_checkedRouting, keyspace);
-        return KeyCheck.ShardOf(keyspace, key);
-    }
-
-    void IShardRules.ReadLocalCopy(RemoteEntry entry) => Coordinator?.LocalReads.Read(entry, _now);
-
-    ShardRange IShardRules.ShardsOf(string keyspace) =>
-        KeyCheck is null ? ShardRange.Only : Coordinator is null ? default : KeyCheck.ShardsOf(keyspace);
-
-    bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => KeyCheck?.Owns(keyspace, key) ?? true;
-
-    long IShardRules.DefaultTimeToLiveMs(string keyspace) => term.Options.Keyspaces.GetValueOrDefault(keyspace)?.TimeToLiveMs ?? 0;
-
-    KeyspaceRouting IShardRules.Routing => KeyCheck?.Routing ?? KeyspaceRouting.Initial;
-
-    bool IShardRules.RecordsEvents => term.ValueWatches.CoversEvents(_now);
-
-    bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) =>
-        term.ValueWatches.Covers(keyspace, key, _now) || term.Stores?.Find(keyspace) is not null;
-
-    bool IShardRules.NeedsFetch(Entry entry) => stores.NeedsFetch(entry, _now);
-
     /// <summary>Returns the filter of the keys that a command opened besides its routing key, or null if there are none.</summary>
     private static long? OtherKeysOf(Transaction transaction, string keyspace, ulong routingHash)
     {
@@ -230,7 +204,8 @@ internal sealed class CommandExecutor(
     {
         if (term.Locks.IsInUse && !gate.TryPass(ref run, keyspace, operation, Context.Transaction))
             return;
-        stores.Requests.Execute(keyspace, request, new RespWriter(_reply.Buffer, isResp3: !operation.Flags.HasFlag(OperationFlags.Resp2)), run.Now);
+        stores.Requests.Execute(
+            keyspace, request, new RespWriter(_reply.Buffer, isResp3: !operation.Flags.HasFlag(OperationFlags.Resp2)), run.Now);
         run.Observe(term.LogEnd);
         run.AnswerCommand(_reply.Buffer.Span, version: 0);
     }

@@ -20,7 +20,9 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
     /// <summary>The events of a hash whose last field has expired.</summary>
     public static ReadOnlySpan<byte> LastFieldEvents => "hhexpired gdel "u8;
 
-    /// <summary>Appends a set to the log and applies it. If the key has yet to be marked for a backing store, the mutation marks it.</summary>
+    /// <summary>
+    /// Appends a set to the log and applies it. If the key has yet to be marked for a backing store, the mutation marks it.
+    /// </summary>
     /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>
     public long AppendSet(
         PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryUnixMs, in MutationOrigin origin,
@@ -160,7 +162,8 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
     /// <summary>Like <see cref="AppendUnmarked"/>, but the mutation also marks the keys that it changes for their backing stores.</summary>
     public long AppendCompound(
         PrimaryKeyspace keyspace, ulong hash, ReadOnlySpan<byte> changes, in MutationOrigin origin, long result, ReadOnlySpan<byte> reply) =>
-        term.Stores?.Marks.AppendMarked(keyspace, hash, changes, origin, result, reply) ?? AppendUnmarked(keyspace, hash, changes, origin, result, reply);
+        term.Stores?.Marks.AppendMarked(keyspace, hash, changes, origin, result, reply)
+            ?? AppendUnmarked(keyspace, hash, changes, origin, result, reply);
 
     /// <summary>Appends a compound mutation to the log and applies it as a replica would.</summary>
     /// <returns>The mutation's offset, or <see cref="PrimaryTerm.NoMemory"/>.</returns>

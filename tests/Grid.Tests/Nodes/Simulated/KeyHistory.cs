@@ -7,7 +7,8 @@ namespace Grid.Tests.Nodes.Simulated;
 /// <remarks>A value starts with its index, and null stands for a missing key.</remarks>
 internal sealed class KeyHistory(string key, int shard, int owner, bool exists)
 {
-    private readonly List<(string? Value, HistoryOutcome? Outcome, bool WasRead)> _states = [(exists ? "0" : null, HistoryOutcome.Done, false)];
+    private readonly List<(string? Value, HistoryOutcome? Outcome, bool WasRead)> _states =
+        [(exists ? "0" : null, HistoryOutcome.Done, false)];
 
     public string Key => key;
 

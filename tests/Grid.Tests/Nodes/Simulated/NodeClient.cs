@@ -39,7 +39,8 @@ internal sealed class NodeClient(NodeCluster cluster) : IShardTransport, ICluste
         byte[] bytes = request.Span.ToArray();
         cluster.Send(() =>
         {
-            ShardHost host = (_world.Happens(0.1) ? _world.Random.Pick(cluster.Nodes).Node.Primaries.Find(shard) : null) ?? cluster.PrimaryOf(shard).Host;
+            ShardHost host = (_world.Happens(0.1) ? _world.Random.Pick(cluster.Nodes).Node.Primaries.Find(shard) : null)
+                ?? cluster.PrimaryOf(shard).Host;
             host.Submit(new SimToken(_world.Random.Chance(0.8), Respond), SimFront.HandOver(bytes));
         });
         return new(response.Task);

@@ -33,7 +33,8 @@ internal sealed class SimDatabase(World world) : IRowStore
     {
         world.Count("StoreLoad");
         return Call(() => Array.ConvertAll(
-            keys, key => new LoadedRow(Rows.TryGetValue(Encoding.UTF8.GetString(key), out string? value) ? Encoding.UTF8.GetBytes(value) : null)));
+            keys, key =>
+                new LoadedRow(Rows.TryGetValue(Encoding.UTF8.GetString(key), out string? value) ? Encoding.UTF8.GetBytes(value) : null)));
     }
 
     public Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation)
@@ -80,7 +81,8 @@ internal sealed class SimDatabase(World world) : IRowStore
         }
 
         (string Key, string? Value)[] rows =
-            [.. batch.Changes.Select(static row => (Encoding.UTF8.GetString(row.Key), row.Value is null ? null : Encoding.UTF8.GetString(row.Value)))];
+            [.. batch.Changes.Select(static row =>
+                (Encoding.UTF8.GetString(row.Key), row.Value is null ? null : Encoding.UTF8.GetString(row.Value)))];
         if (rows.DistinctBy(static row => row.Key).Count() < rows.Length)
             world.Fail("A batch has a key twice.");
         if (world.Chaos && Array.Exists(rows, static row => row.Value?.EndsWith(InvalidSuffix, StringComparison.Ordinal) is true))

@@ -27,7 +27,8 @@ internal sealed class SimulatedNode : ISiloRoutes, IShardTransport, ILogger<Pair
         LeaseMs = 400,
         Keyspaces = new Dictionary<string, KeyspaceBounds>
         {
-            [StoreWorkload.Keyspace] = new() { EntriesMax = StoreWorkload.KeysPerShard - 3, Eviction = EvictionPolicy.LeastRecentlyUsed, TimeToLiveMs = 300 },
+            [StoreWorkload.Keyspace] =
+                new() { EntriesMax = StoreWorkload.KeysPerShard - 3, Eviction = EvictionPolicy.LeastRecentlyUsed, TimeToLiveMs = 300 },
         },
     };
 
@@ -48,7 +49,9 @@ internal sealed class SimulatedNode : ISiloRoutes, IShardTransport, ILogger<Pair
         if (cluster.Store is { } store)
         {
             StoreLimits limits = new(store.MaxBatchSize, MaxConcurrency: 2, TimeSpan.FromMilliseconds(SimDatabase.TimeoutMs));
-            stores.TryAdd(StoreWorkload.Keyspace, new(StoreWorkload.Keyspace, cluster.Database, limits, cluster.Scheduler, cluster.Scheduler, static _ => { }));
+            stores.TryAdd(
+                StoreWorkload.Keyspace,
+                new(StoreWorkload.Keyspace, cluster.Database, limits, cluster.Scheduler, cluster.Scheduler, static _ => { }));
             settings.Routing = KeyspaceRouting.Initial.With(FrozenDictionary.Create(KeyValuePair.Create(StoreWorkload.Keyspace, store)));
         }
 

@@ -241,7 +241,8 @@ internal sealed class StoreWorkload : INodeWorkload
     private void NoteOvertaken(GridException error)
     {
         _world.Count("Overtaken");
-        if (!IsWriteThrough && _cluster.MustKeepLinks(error.Shard!.Value) && error.Message.Contains("nothing was changed", StringComparison.Ordinal))
+        if (!IsWriteThrough && _cluster.MustKeepLinks(error.Shard!.Value)
+            && error.Message.Contains("nothing was changed", StringComparison.Ordinal))
             _world.Fail($"Invariant B6: {error.Message}");
     }
 
@@ -265,7 +266,8 @@ internal sealed class StoreWorkload : INodeWorkload
         }
 
         public bool Allows(string? value) =>
-            long.TryParse(value, CultureInfo.InvariantCulture, out long count) && count - FirstCount - _done is >= 0 and var extra && extra <= _unknown;
+            long.TryParse(value, CultureInfo.InvariantCulture, out long count) && count - FirstCount - _done is >= 0 and var extra
+                && extra <= _unknown;
 
         public override string ToString() => $"{key}, which began at {FirstCount} and had {_done} increments and {_unknown} unknown ones";
     }

@@ -143,7 +143,8 @@ internal sealed class ShardGroup : IShardMessenger
     {
         (PrimaryRig rig, byte[] bytes) = (this[key[0] - '0'], Encoding.UTF8.GetBytes(key));
         Assert.True(LeasedRead.TryBegin(rig.Copy, "ks", rig.Now, out Keyspace? keyspace));
-        return LeasedRead.Execute(rig.Copy, keyspace, backed: null, OperationKind.Get, bytes, KeyHash.Compute(bytes), rig.Now, PooledBuffer.Rent(64));
+        return LeasedRead.Execute(
+            rig.Copy, keyspace, backed: null, OperationKind.Get, bytes, KeyHash.Compute(bytes), rig.Now, PooledBuffer.Rent(64));
     }
 
     /// <summary>Asserts that no lock, intent or record outlives the transactions.</summary>

@@ -1,0 +1,44 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Mutations;
+using Xunit;
+
+namespace Grid.Tests.Formats;
+
+/// <summary>Fixes the bytes of the records of backing stores, which journals and snapshots keep across versions.</summary>
+public sealed class StoreRecordTests
+{
+    private const string MarkKey = "73746F72652D6D61726B3A0200000000100000";
+    private const string MarkValue = "014433221180D095FFBC3104726F7773016B";
+
+    [Fact]
+    public void A_mark_has_its_documented_bytes()
+    {
+        PooledBuffer value = PooledBuffer.Rent(64);
+        new UnsavedMark { Lineage = 0x11223344, SinceMs = 1_700_000_000_000, Keyspace = "rows"u8, Key = "k"u8 }.Write(value);
+        Assert.Equal(MarkValue, Convert.ToHexString(value.Span));
+        Assert.Equal(MarkKey, Convert.ToHexString(UnsavedMark.WriteKey(new byte[UnsavedMark.KeyLength], EntryVersion.Pack(1, 2))));
+        value.Release();
+
+        UnsavedMark read = UnsavedMark.Read(Convert.FromHexString(MarkValue));
+        Assert.Equal((0x11223344u, 1_700_000_000_000), (read.Lineage, read.SinceMs));
+        Assert.True(read.Keyspace.SequenceEqual("rows"u8) && read.Key.SequenceEqual("k"u8));
+        Assert.True(UnsavedMark.TryReadKey(Convert.FromHexString(MarkKey), out ulong id));
+        Assert.Equal(EntryVersion.Pack(1, 2), id);
+    }
+
+    [Fact]
+    public void A_mark_of_a_later_version_is_not_misread() =>
+        Assert.Throws<MalformedException>(static () => UnsavedMark.Read(Convert.FromHexString("02" + MarkValue[2..])));
+
+    [Fact]
+    public void A_fence_record_has_its_documented_bytes()
+    {
+        PooledBuffer value = PooledBuffer.Rent(8);
+        StoreFenceRecord.Write(value, 0x0102);
+        Assert.Equal("0201000000000000", Convert.ToHexString(value.Span));
+        Assert.Equal(0x0102, StoreFenceRecord.Read(value.Span));
+        Assert.Equal("store-fence:rows"u8.ToArray(), StoreFenceRecord.KeyOf("rows"));
+        value.Release();
+    }
+}
