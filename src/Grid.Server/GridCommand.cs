@@ -34,12 +34,15 @@ internal static class GridCommand
     public static async Task<int> RunAsync(string[] args)
     {
         Began = Stopwatch.GetTimestamp();
-        if (HarnessCommands.TryRunChild(args) is { } child)
+        bool isSilo = args is ["serve", ..];
+
+        // The call loads Grid.Harness, and with it the Orleans types of all commands.
+        if (!isSilo && HarnessCommands.TryRunChild(args) is { } child)
             return await child;
         Command serve = ServeCommand.Create();
 
         // A silo would keep the code and the options of all other commands in memory.
-        RootCommand root = args is ["serve", ..] ? new RootCommand(Description) { serve } : Create(serve);
+        RootCommand root = isSilo ? new RootCommand(Description) { serve } : Create(serve);
         if (!CommandLines.TryParse(root, args, Console.Error, out ParseResult? parsed))
             return ExitCode.Usage;
         InvocationConfiguration invocation = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };

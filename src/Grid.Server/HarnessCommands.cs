@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Grid.Harness.Bench;
 using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Streams;
@@ -30,6 +31,7 @@ internal static class HarnessCommands
     public static Command CreateChaos() => ChaosCommand.Create();
 
     /// <summary>Runs a benchmark's child process if the arguments name one of the hidden commands. Otherwise returns null.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public static Task<int>? TryRunChild(string[] args) => args switch
     {
         [StreamsBench.SiloCommand, .. string[] ports] => StreamsBench.RunSiloAsync(ports),

@@ -27,9 +27,8 @@ public sealed class GridProcessOptions
 
     /// <summary>
     /// Whether the silo returns the runtime's free memory to the operating system while the process uses less than 15% of a CPU. It then
-    /// collects the young generations early, unmaps the pages of assemblies until they are used again, and compacts the heap if that holds
-    /// at most 64 MiB besides the pages of the data. A compaction pauses the process for up to about 100 ms. The default is false, and
-    /// <c>grid serve</c> sets it.
+    /// collects the young generations early, and compacts the heap if that holds at most 64 MiB besides the pages of the data. A compaction
+    /// pauses the process for up to about 100 ms. The default is false, and <c>grid serve</c> sets it.
     /// </summary>
     public bool CompactHeapWhenIdle { get; set; }
 

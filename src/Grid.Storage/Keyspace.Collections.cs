@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Storage.Collections;
@@ -54,13 +55,12 @@ public sealed partial class Keyspace
                 contents.RewriteTree(place, collection.Stored, version);
             }
 
-            if (edits.Remaining == 0)
+            if (edits.Remaining == 0 && collection.IsSmallTree)
                 PackIfSmall(contents, key, hash, collection, expiryMs, version);
         }
         else
         {
-            while (edits.Remaining > 0 && !collection.IsTree)
-                applied += collection.ApplyNext(ref edits);
+            applied = ApplyPacked(collection, ref edits);
             Store(contents, key, hash, collection, expiryMs, version);
         }
 
@@ -131,6 +131,17 @@ public sealed partial class Keyspace
         }
     }
 
+    /// <summary>Applies edits until the collection becomes a tree, and returns their number.</summary>
+    /// <remarks>Inlined, this would enlarge the stack frame that each edit of a tree has to clear.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static int ApplyPacked(OpenCollection collection, ref SpanReader edits)
+    {
+        int applied = 0;
+        while (edits.Remaining > 0 && !collection.IsTree)
+            applied += collection.ApplyNext(ref edits);
+        return applied;
+    }
+
     /// <summary>Applies further edits to a tree, and returns their number.</summary>
     /// <remarks>It leaves an edit that lacks memory, or needs a longer record, to the next call.</remarks>
     private static int ApplyMore(OpenCollection tree, ref SpanReader edits)
@@ -171,6 +182,7 @@ public sealed partial class Keyspace
     }
 
     /// <summary>Replaces a stored tree that has become small with a packed collection.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private void PackIfSmall(
         KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, OpenCollection collection, long expiryMs, ulong version)
     {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Runtime.CompilerServices;
 using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Databases;
 using Grid.Server.Configuration;
@@ -56,10 +57,18 @@ internal static class ServeCommand
 
     private static async Task<int> RunAsync(ServerSettings settings, string? chaosConsumers, string? harnessDatabase)
     {
+        Action<ISiloBuilder>? extend = (chaosConsumers ?? harnessDatabase) is null ? null : HarnessExtension(chaosConsumers, harnessDatabase);
+        await new DefaultClustering(settings).ResolveAsync();
+        return await SiloProcess.RunAsync(settings, extend);
+    }
+
+    /// <summary>This is a separate method so that an ordinary silo does not load Grid.Harness.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static Action<ISiloBuilder>? HarnessExtension(string? chaosConsumers, string? harnessDatabase)
+    {
         Action<ISiloBuilder>? extend = chaosConsumers is null ? null : ConsumerSettings.Parse(chaosConsumers).AddTo;
         if (harnessDatabase is not null)
             extend += silo => HarnessDatabase.AddStores(silo.Services, harnessDatabase);
-        await new DefaultClustering(settings).ResolveAsync();
-        return await SiloProcess.RunAsync(settings, extend);
+        return extend;
     }
 }

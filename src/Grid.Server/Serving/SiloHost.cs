@@ -1,3 +1,4 @@
+using System.Reflection;
 using Grid.OrleansProviders;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
@@ -12,7 +13,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Serialization.Configuration;
+using Orleans.Storage;
 using StackExchange.Redis;
 
 namespace Grid.Server.Serving;
@@ -43,28 +44,39 @@ internal static class SiloHost
 
         // Registered before the silo so that HTTP is available from before the silo joins until after it leaves.
         builder.Services.AddHostedService<WebHost>();
+        LoadOrleansParts(settings);
         builder.UseOrleans(silo =>
         {
             Configure(silo, settings);
             extend?.Invoke(silo);
         });
-        if (extend is null)
-            RemoveHarnessTypes(builder.Services);
+        ReflectionActivators.AddTo(builder.Services);
+        if (extend is null && settings.Clustering.Stores is [{ Provider: ClusteringProvider.Embedded }])
+            builder.Services.AddSingleton<IGrainStorageSerializer>(CreateMetadataSerializer);
         builder.Services.AddSingleton(settings);
         builder.Services.AddHostedService<SettingsWatch>();
         return builder.Build();
     }
 
-    /// <summary>Orleans would otherwise load the grains and serializers that only benchmarks and chaos tests use.</summary>
-    private static void RemoveHarnessTypes(IServiceCollection services)
+    /// <summary>
+    /// Orleans scans the assemblies that are loaded when it is added. This program does not list its references for that scan, so that a
+    /// silo loads neither the benchmarks nor the providers that it does not use.
+    /// </summary>
+    private static void LoadOrleansParts(ServerSettings settings)
     {
-        for (int i = services.Count - 1; i >= 0; i--)
-        {
-            bool isManifest = services[i].ServiceType == typeof(IConfigureOptions<TypeManifestOptions>);
-            if (isManifest && services[i].ImplementationType?.Assembly.GetName().Name is "Grid.Harness" or "Orleans.Transactions")
-                services.RemoveAt(i);
-        }
+        List<string> names = ["Grid.Silo", "Grid.DurableStreams"];
+        if (settings.Silo.Reminders)
+            names.Add("Grid.OrleansProviders");
+        if (settings.Clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Redis))
+            names.AddRange(["Orleans.Clustering.Redis", "Orleans.Persistence.Redis"]);
+        if (settings.Clustering.Stores.Any(static store => store.Provider == ClusteringProvider.PostgreSql))
+            names.AddRange(["Orleans.Clustering.AdoNet", "Orleans.Persistence.AdoNet"]);
+        foreach (string name in names)
+            Assembly.Load(name);
     }
+
+    private static MetadataSerializer CreateMetadataSerializer(IServiceProvider services) =>
+        new(() => ActivatorUtilities.CreateInstance<JsonGrainStorageSerializer>(services));
 
     private static void Configure(ISiloBuilder silo, ServerSettings settings)
     {
@@ -90,8 +102,10 @@ internal static class SiloHost
         silo.Services.AddSingleton(Options.Create(settings.Security));
         silo.AddGrid(settings.ApplyTo);
         if (settings.Silo.Reminders)
-            silo.UseGridReminderService();
+            UseReminders(silo);
     }
+
+    private static void UseReminders(ISiloBuilder silo) => silo.UseGridReminderService();
 
     /// <summary>Configures membership and the storage for shard records.</summary>
     private static void Use(ISiloBuilder silo, StoreChoice store, string storage, ServerSettings settings)

@@ -9,14 +9,22 @@ namespace Grid.Server.Telemetry;
 /// </summary>
 internal static class SeriesLimits
 {
-    /// <summary>OpenTelemetry's default, for metrics by shard, silo or a name that users choose, and for any that is not listed.</summary>
+    /// <summary>OpenTelemetry's default, for metrics by several attributes or a name that users choose, and for any that is not listed.</summary>
     public const int Many = 2000;
+
+    /// <summary>For metrics with one series for each other silo: more than twice the largest supported cluster.</summary>
+    public const int BySilo = 512;
 
     /// <summary>For metrics by grain type, or by the at most 65 keyspace names and a role.</summary>
     public const int Some = 256;
 
     /// <summary>For metrics without attributes, or with a few fixed values.</summary>
     public const int Few = 48;
+
+    /// <summary>For metrics by shard and not by silo: a copy has one of two roles, and a few positions.</summary>
+    private const int SeriesPerShard = 8;
+
+    private static readonly string[] ByShard = ["grid.backlog.usage", "grid.copy.", "grid.replication.lag.time", "grid.shard."];
 
     /// <summary>The first prefix that matches applies.</summary>
     private static readonly (string Prefix, int Limit)[] Limits =
@@ -50,7 +58,7 @@ internal static class SeriesLimits
         ("orleans-app-requests-", Some),
         ("orleans-catalog-", Some),
         ("orleans-grains", Some),
-        ("orleans-messaging-pings-", Many),
+        ("orleans-messaging-pings-", BySilo),
         ("orleans-messaging-received-messages-size", Many),
         ("orleans-messaging-sent-messages-size", Many),
         ("orleans-system-targets", Some),
@@ -70,5 +78,9 @@ internal static class SeriesLimits
     }
 
     /// <summary>Returns the view that applies an instrument's limit.</summary>
-    public static MetricStreamConfiguration ViewOf(Instrument instrument) => new() { CardinalityLimit = Of(instrument.Name) };
+    public static MetricStreamConfiguration ViewOf(Instrument instrument, int shards)
+    {
+        bool isByShard = Array.Exists(ByShard, prefix => instrument.Name.StartsWith(prefix, StringComparison.Ordinal));
+        return new() { CardinalityLimit = isByShard ? Math.Max(Few, SeriesPerShard * shards) : Of(instrument.Name) };
+    }
 }

@@ -27,14 +27,15 @@ internal static class SiloTelemetry
         bool scraped = MetricsEndpoint.IsServed(settings.Telemetry, variables) && settings.HttpPort != 0;
         if (scraped || variables.Exports(OtelVariables.Signal.Metrics))
         {
+            int shards = settings.Grid.ShardCount;
             builder.Services.AddGridQueueMetrics();
             telemetry.WithMetrics(metrics =>
             {
-                metrics.AddGridInstrumentation().AddMeter(Meters).AddView(SeriesLimits.ViewOf);
+                metrics.AddGridInstrumentation().AddMeter(Meters).AddView(instrument => SeriesLimits.ViewOf(instrument, shards));
                 if (scraped)
                     metrics.AddPrometheusExporter();
                 if (variables.Exports(OtelVariables.Signal.Metrics))
-                    metrics.AddOtlpExporter(options => variables.ApplyTo(options, OtelVariables.Signal.Metrics));
+                    ExportMetrics(metrics, variables);
             });
         }
 
@@ -49,6 +50,10 @@ internal static class SiloTelemetry
             });
         }
     }
+
+    /// <summary>This is a separate method so that a silo that exports nothing does not load the exporter and the HTTP client.</summary>
+    private static void ExportMetrics(MeterProviderBuilder metrics, OtelVariables variables) =>
+        metrics.AddOtlpExporter(options => variables.ApplyTo(options, OtelVariables.Signal.Metrics));
 
     /// <summary>Sets the resource attributes. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence.</summary>
     private static void Describe(ResourceBuilder resource, ServerSettings settings)

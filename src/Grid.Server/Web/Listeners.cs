@@ -1,6 +1,6 @@
 using System.Net;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Hosting;
 
 namespace Grid.Server.Web;
 
@@ -20,9 +20,11 @@ internal static class Listeners
     /// <param name="more">The optional endpoint, or null.</param>
     /// <param name="cancellation">Cancels the startup.</param>
     /// <exception cref="IOException">The required endpoint is unavailable.</exception>
-    public static async Task<WebApplication> StartAsync(Func<IReadOnlyList<IPEndPoint>, WebApplication> build, IPEndPoint own, IPEndPoint? more, CancellationToken cancellation)
+    public static async Task<THost> StartAsync<THost>(
+        Func<IReadOnlyList<IPEndPoint>, THost> build, IPEndPoint own, IPEndPoint? more, CancellationToken cancellation)
+        where THost : IHost
     {
-        WebApplication web = build(more is null ? [own] : [own, more]);
+        THost web = build(more is null ? [own] : [own, more]);
         try
         {
             await web.StartAsync(cancellation);
@@ -30,7 +32,7 @@ internal static class Listeners
         }
         catch (Exception failure)
         {
-            await web.DisposeAsync();
+            web.Dispose();
             if (more is null || failure is not IOException { InnerException: AddressInUseException })
                 throw;
         }

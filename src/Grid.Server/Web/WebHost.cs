@@ -28,7 +28,7 @@ internal sealed partial class WebHost(ServerSettings settings, IServiceProvider 
     private const int RequestBytesMax = 64 << 10;
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(30);
 
-    private WebApplication? _web;
+    private IHost? _web;
 
     /// <inheritdoc/>
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -52,14 +52,16 @@ internal sealed partial class WebHost(ServerSettings settings, IServiceProvider 
     public Task StopAsync(CancellationToken cancellationToken) => _web?.StopAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _web?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask DisposeAsync() => (_web as IAsyncDisposable)?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private WebApplication Build(IReadOnlyList<IPEndPoint> endpoints)
+    /// <summary>A <see cref="WebApplication"/> would load the libraries for routing and authorization, which probes do not need.</summary>
+    private IHost Build(IReadOnlyList<IPEndPoint> endpoints) => new HostBuilder()
+        .ConfigureSlimWebHost(web => Configure(web, endpoints), static options => options.SuppressEnvironmentConfiguration = true)
+        .Build();
+
+    private void Configure(IWebHostBuilder builder, IReadOnlyList<IPEndPoint> endpoints)
     {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "grid" });
-        builder.Services.AddRoutingCore();
-        builder.Services.AddSingleton(services.GetRequiredService<ILoggerFactory>());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        builder.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = RequestBytesMax;
@@ -67,13 +69,18 @@ internal sealed partial class WebHost(ServerSettings settings, IServiceProvider 
             foreach (IPEndPoint endpoint in endpoints)
                 kestrel.Listen(endpoint, Listen);
         });
-        builder.Services.AddSingleton(services.GetRequiredService<PortGuards>());
-        builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory, GuardedSockets>());
-        WebApplication web = builder.Build();
-        HealthPages.Use(web, services.GetRequiredService<GridHealth>());
-        MetricsEndpoint.Use(web, settings.Telemetry, services);
-        AdminPages.Use(web, services);
-        return web;
+        builder.ConfigureServices(own =>
+        {
+            own.AddSingleton(services.GetRequiredService<ILoggerFactory>());
+            own.AddSingleton(services.GetRequiredService<PortGuards>());
+            own.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory, GuardedSockets>());
+        });
+        builder.Configure(web =>
+        {
+            HealthPages.Use(web, services.GetRequiredService<GridHealth>());
+            MetricsEndpoint.Use(web, settings.Telemetry, services);
+            AdminPages.Use(web, services);
+        });
     }
 
     /// <summary>

@@ -46,6 +46,9 @@ internal sealed partial class FreedMemory(
     /// <summary>Growth at this rate indicates that data is being loaded.</summary>
     private const long LoadBytesPerSecond = 16 << 20;
 
+    /// <summary>A silo with less data gains nothing from huge pages, which would commit the untouched parts of its pages.</summary>
+    private const long HugePagesFromBytes = 8 << 20;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
     private IdleCompaction? _compaction;
@@ -139,7 +142,7 @@ internal sealed partial class FreedMemory(
     private void UseHugePagesUnlessLoading()
     {
         (long before, _rentedBytes) = (_rentedBytes, pages.RentedBytes);
-        if (_rentedBytes - before < LoadBytesPerSecond)
+        if (_rentedBytes >= HugePagesFromBytes && _rentedBytes - before < LoadBytesPerSecond)
             pages.UseHugePages();
     }
 

@@ -30,9 +30,6 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     /// <summary>Trimming the native heap does not pause the process, and the JIT compiler uses that heap for minutes after the start.</summary>
     private const int SecondsPerNativeTrim = 10;
 
-    /// <summary>The JIT compiler also keeps reading the assemblies. Unmapping their pages takes a few milliseconds.</summary>
-    private const int SecondsPerAssemblyRelease = 30;
-
     /// <summary>Heartbeats allocate slowly, and would fill a budget that the garbage collector has sized for a busy process.</summary>
     private const long CollectYoungFromBytes = 1 << 20;
 
@@ -76,10 +73,8 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
             return null;
         }
 
-        if (_idleSeconds % SecondsPerNativeTrim == 0)
+        if (_idleSeconds++ % SecondsPerNativeTrim == 0)
             process.TrimNativeHeap();
-        if (_idleSeconds++ % SecondsPerAssemblyRelease == 0)
-            process.ReleaseAssemblyPages();
         long overheadBytes = OverheadBytes;
         long heapBytes = process.HeapBytes;
         _leastOverheadBytes = Math.Min(_leastOverheadBytes, overheadBytes);

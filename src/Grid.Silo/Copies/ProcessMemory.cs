@@ -35,9 +35,6 @@ internal interface IProcessMemory
 
     /// <summary>Returns the memory that the JIT compiler and TLS have freed, and that the C library keeps, to the OS.</summary>
     void TrimNativeHeap();
-
-    /// <inheritdoc cref="AssemblyPages"/>
-    void ReleaseAssemblyPages();
 }
 
 /// <summary>The memory of this process.</summary>
@@ -86,8 +83,6 @@ internal sealed partial class ProcessMemory : IProcessMemory
             _canTrimNativeHeap = false;
         }
     }
-
-    public void ReleaseAssemblyPages() => AssemblyPages.Release();
 
     private static TimeSpan Collect(int generation, GCCollectionMode mode, bool compacting)
     {

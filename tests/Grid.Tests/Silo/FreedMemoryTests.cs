@@ -85,7 +85,6 @@ public sealed class FreedMemoryTests : IDisposable
         Run(seconds: 600);
         Assert.Equal(1, _process.Compactions);
         Assert.Equal(60, _process.NativeTrims);
-        Assert.Equal(20, _process.AssemblyReleases);
 
         RemoveData(300 * MiB);
         Run(seconds: 10);
@@ -195,11 +194,7 @@ public sealed class FreedMemoryTests : IDisposable
 
         public int NativeTrims { get; private set; }
 
-        public int AssemblyReleases { get; private set; }
-
         public void TrimNativeHeap() => NativeTrims++;
-
-        public void ReleaseAssemblyPages() => AssemblyReleases++;
 
         public void CollectInBackground() => FullCollections++;
 

@@ -5,6 +5,7 @@ using Grid.Server.Configuration;
 using Grid.Silo;
 using Grid.Silo.Security;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -23,12 +24,23 @@ internal static class AdminPages
     /// </summary>
     public static void Use(IApplicationBuilder web, IServiceProvider silo)
     {
-        Lazy<RequestDelegate> pages = new(() => Build(web.New(), silo));
+        Lazy<RequestDelegate> pages = new(() => Build(silo));
         web.Run(context => pages.Value(context));
     }
 
-    private static RequestDelegate Build(IApplicationBuilder web, IServiceProvider silo)
+    /// <summary>Returns an empty pipeline that can route requests. Its application provides services, and is never started.</summary>
+    private static IApplicationBuilder CreatePipeline(IServiceProvider silo)
     {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "grid" });
+        builder.Services.AddRoutingCore();
+        builder.Services.AddSingleton(silo.GetRequiredService<ILoggerFactory>());
+        builder.WebHost.UseKestrelCore();
+        return ((IApplicationBuilder)builder.Build()).New();
+    }
+
+    private static RequestDelegate Build(IServiceProvider silo)
+    {
+        IApplicationBuilder web = CreatePipeline(silo);
         ServerSettings settings = silo.GetRequiredService<ServerSettings>();
         GridHealth health = silo.GetRequiredService<GridHealth>();
         AdminToken token = new(settings.Admin.Token, TimeProvider.System);

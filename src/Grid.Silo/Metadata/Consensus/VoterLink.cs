@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
 using Grid.Formats.Binary;
@@ -96,7 +97,7 @@ internal sealed class VoterLink(HostPort address) : IDisposable
         Stream? stream = null;
         try
         {
-            await socket.ConnectAsync(address.Host, address.Port, deadline.Token).ConfigureAwait(false);
+            await ReachAsync(socket, deadline.Token).ConfigureAwait(false);
             stream = Connector is null
                 ? new NetworkStream(socket, ownsSocket: true)
                 : await Connector.OpenAsync(socket, deadline.Token).ConfigureAwait(false);
@@ -112,6 +113,33 @@ internal sealed class VoterLink(HostPort address) : IDisposable
                 throw new IOException($"{address}: {unreachable.Message}", unreachable);
             throw;
         }
+    }
+
+    /// <summary>Connects a socket. A cancellation can dispose it.</summary>
+    /// <remarks>
+    /// Voters usually start at different times. If an address refuses at once, the socket's awaitable methods capture a stack trace with
+    /// line numbers, and the libraries and symbols for that stay loaded: 3 MiB.
+    /// </remarks>
+    private async Task ReachAsync(Socket socket, CancellationToken cancellation)
+    {
+        if (!IPAddress.TryParse(address.Host, out IPAddress? literal))
+        {
+            await socket.ConnectAsync(address.Host, address.Port, cancellation).ConfigureAwait(false);
+            return;
+        }
+
+        TaskCompletionSource completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using SocketAsyncEventArgs attempt = new() { RemoteEndPoint = new IPEndPoint(literal, address.Port) };
+        attempt.Completed += (_, _) => completed.SetResult();
+        if (socket.ConnectAsync(attempt))
+        {
+            using (cancellation.Register(socket.Dispose))
+                await completed.Task.ConfigureAwait(false);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        if (attempt.SocketError != SocketError.Success)
+            throw new SocketException((int)attempt.SocketError);
     }
 
     /// <summary>A connection and its pending calls.</summary>
