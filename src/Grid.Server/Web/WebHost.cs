@@ -75,7 +75,7 @@ internal sealed partial class WebHost(ServerSettings settings, IServiceProvider 
             own.AddSingleton(services.GetRequiredService<PortGuards>());
             own.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory, GuardedSockets>());
         });
-        builder.Configure(web =>
+        builder.Configure((_, web) =>
         {
             HealthPages.Use(web, services.GetRequiredService<GridHealth>());
             MetricsEndpoint.Use(web, settings.Telemetry, services);
