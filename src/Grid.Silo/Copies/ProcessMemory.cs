@@ -66,9 +66,9 @@ internal sealed partial class ProcessMemory : IProcessMemory
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
     }
 
-    public TimeSpan CollectYoung() => Collect(generation: 1, GCCollectionMode.Forced, compacting: false);
+    public TimeSpan CollectYoung() => Collect(generation: 1, GCCollectionMode.Forced);
 
-    public TimeSpan Compact() => Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, compacting: true);
+    public TimeSpan Compact() => Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
 
     public void TrimNativeHeap()
     {
@@ -84,10 +84,10 @@ internal sealed partial class ProcessMemory : IProcessMemory
         }
     }
 
-    private static TimeSpan Collect(int generation, GCCollectionMode mode, bool compacting)
+    private static TimeSpan Collect(int generation, GCCollectionMode mode)
     {
         long began = Stopwatch.GetTimestamp();
-        GC.Collect(generation, mode, blocking: true, compacting);
+        GC.Collect(generation, mode, blocking: true, compacting: true);
         return Stopwatch.GetElapsedTime(began);
     }
 
