@@ -42,7 +42,8 @@ internal struct PackedColumnPlan(bool allowsNumerals, bool isSorted, bool isInde
     /// <summary>Returns whether to plan a growing column of plain text again before a text is added. That is rarely the case.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool IsDue(int rows, ReadOnlySpan<byte> text) =>
-        (rows == MinNumericRows || (rows is 3 or 7 && rows * (text.Length / 2) >= MinSavedBytes)) && !text.IsEmpty && Numerals.Fits(text);
+        (rows == MinNumericRows || (rows is 2 or 3 or 7 && rows * (text.Length / 2) >= MinSavedBytes))
+        && !text.IsEmpty && Numerals.Fits(text);
 
     /// <summary>Returns the width of a numeral in a column with a table of lengths.</summary>
     public static int OwnWidthOf(int length) => Math.Max(1, Numerals.WidthOf(length));
