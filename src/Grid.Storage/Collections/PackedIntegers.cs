@@ -28,7 +28,7 @@ internal static class PackedIntegers
     /// <summary>Fills <paramref name="destination"/> with a text that <see cref="Fits"/> it, and returns it.</summary>
     public static ReadOnlySpan<byte> Encode(scoped ReadOnlySpan<byte> text, Span<byte> destination)
     {
-        TryParse(text, out long number);
+        _ = TryParse(text, out long number);
         for (int i = 0; i < destination.Length; i++)
             destination[i] = (byte)(number >> (8 * i));
         return destination;
