@@ -79,6 +79,15 @@ internal sealed class BackedShard
     public Predicate<ulong>? Spare(Predicate<ulong>? others) =>
         Unsaved.Count == 0 ? others : hash => Unsaved.Contains(hash) || others?.Invoke(hash) is true;
 
+    /// <summary>Records a write of a key that is marked. Returns false if the key has no mark.</summary>
+    public bool TryRewrite(ReadOnlySpan<byte> key, ulong hash, UnsavedWrite write)
+    {
+        if (Unsaved.Find(key, hash) is not { } known)
+            return false;
+        Unsaved.NoteRewritten(known, write);
+        return true;
+    }
+
     public void AddUnsaved(UnsavedEntry entry, bool hasWriter)
     {
         Unsaved.Add(entry, hasWriter);

@@ -45,10 +45,7 @@ internal sealed class MarkLog(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
     public bool NoteWrite(BackedShard backing, ReadOnlySpan<byte> key, ulong hash)
     {
         backing.Fetches.Void(key, hash);
-        if (backing.Unsaved.Find(key, hash) is not { } known)
-            return backing.Settings.MarksWrites;
-        backing.Unsaved.NoteRewritten(known, NextWrite);
-        return false;
+        return !backing.TryRewrite(key, hash, NextWrite) && backing.Settings.MarksWrites;
     }
 
     /// <summary>Appends the set or delete of a key that has no mark, together with its mark.</summary>

@@ -209,7 +209,7 @@ internal sealed partial class BatchExecutor
     private bool TryExecutePlainSets(ref BatchRun run, ref OperationReader reader, out OperationRun executed)
     {
         executed = reader.IsAtSet(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> operations)
-            && Keyspaces.Find(name) is { Backing: null } keyspace && _term.Stores?.Gate.Deferred.Concern(run.Header) is not true
+            && Keyspaces.Find(name) is { } keyspace && _term.Stores?.Gate.Deferred.Concern(run.Header) is not true
             ? new OperationRun(keyspace.Data, OperationKind.Set, OperationStatus.Ok, _plainSets.Execute(ref run, ref reader, keyspace, operations))
             : default;
         return executed.Count > 0;

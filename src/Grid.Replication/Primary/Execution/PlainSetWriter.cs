@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Sessions;
+using Grid.Replication.Stores;
 using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
@@ -41,7 +42,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         Stored stored = default;
         try
         {
-            Store(run, keyspace.Data, operations, log, reader.NextNumber, count, ref stored);
+            Store(run, keyspace, operations, log, reader.NextNumber, count, ref stored);
         }
         catch (OutOfMemoryException)
         {
@@ -79,6 +80,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         && run.DiskProblem is null
         && run.Reply.Length <= BatchExecutor.ReplyBytesMax - (MaxSets * OperationResult.OverheadMax)
         && keyspace.Bounds is null
+        && keyspace.Backing is null or { Settings: { Mode: StoreMode.WriteBehind, IsPending: false, Problem: null } }
         && run.Following?.FindFollowed(keyspace.Data.Name) is null
         && run.Unique?.Of(keyspace.Data.Name) is null or []
         && !term.Locks.IsInUse
@@ -87,8 +89,10 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
 
     /// <summary>Writes sets to the store, and their mutations to reserved space of the log for as long as they fit.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Store(in BatchRun run, Keyspace data, ReadOnlySpan<byte> operations, Span<byte> log, long firstNumber, int count, ref Stored stored)
+    private void Store(
+        in BatchRun run, PrimaryKeyspace keyspace, ReadOnlySpan<byte> operations, Span<byte> log, long firstNumber, int count, ref Stored stored)
     {
+        (Keyspace data, BackedShard? backing) = (keyspace.Data, keyspace.Backing);
         ulong firstVersion = EntryVersion.Pack(term.Epoch, term.LogEnd + 1);
         while (stored.Count < count
             && TryRead(operations, stored.RequestBytes, term.Options, out PlainSet set)
@@ -98,6 +102,10 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
             ReadOnlySpan<byte> value = operations.Slice(set.ValueStart, set.ValueLength);
             long expiry = set.TimeToLiveMs == 0 ? 0 : run.Now.UnixMs + set.TimeToLiveMs;
             ulong hash = KeyHash.Compute(key);
+
+            // The executor writes a key that has yet to be marked for its backing store.
+            if (backing?.TryRewrite(key, hash, new UnsavedWrite(firstVersion + (uint)stored.Count, run.Now.UnixMs)) is false)
+                return;
             MutationOrigin origin = new(run.Session!.Id, firstNumber + stored.Count, run.Header.SettledBelow);
             int length = Mutation.WriteSet(log[stored.LogBytes..], data.Id, key, value, expiry, origin);
             data.Set(key, hash, value, expiry, firstVersion + (uint)stored.Count);

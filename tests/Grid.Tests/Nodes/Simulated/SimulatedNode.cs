@@ -32,6 +32,9 @@ internal sealed class SimulatedNode : ISiloRoutes, IShardTransport, ILogger<Pair
         },
     };
 
+    /// <summary>Only a keyspace without bounds uses the short path for plain sets.</summary>
+    private static readonly PrimaryOptions UnboundedStoreOptions = PrimaryOptions with { LeaseMs = 400 };
+
     private static readonly ReplicaOptions ReplicaOptions = new();
     private static readonly ReplicationInstruments Instruments = new(new Meters());
 
@@ -45,7 +48,8 @@ internal sealed class SimulatedNode : ISiloRoutes, IShardTransport, ILogger<Pair
         Index = index;
         Name = $"n{index}";
         NodeStores stores = new();
-        SimSettings settings = new(NodeCluster.Shards, () => (cluster.Store is null ? PrimaryOptions : StoreOptions, ReplicaOptions));
+        PrimaryOptions options = cluster.Store is null ? PrimaryOptions : cluster.World.Seed % 4 == 0 ? UnboundedStoreOptions : StoreOptions;
+        SimSettings settings = new(NodeCluster.Shards, () => (options, ReplicaOptions));
         if (cluster.Store is { } store)
         {
             StoreLimits limits = new(store.MaxBatchSize, MaxConcurrency: 2, TimeSpan.FromMilliseconds(SimDatabase.TimeoutMs));
