@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Replication.Stores;
 
 namespace Grid.Node.Stores;
@@ -7,6 +8,7 @@ internal sealed record CallFailure(SaveOutcome Outcome, string Error, Exception?
 
 /// <summary>Runs the calls of one store, and ends each within the timeout, even if it blocks its thread or ignores its token.</summary>
 /// <remarks>Thread-safe.</remarks>
+[SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle, and calls may still use its token.")]
 internal sealed class StoreCaller(StoreLimits limits, TimeProvider time)
 {
     private const int MinAbandoned = 64;

@@ -1,6 +1,6 @@
 using Grid.Client;
-using Grid.Node.Primaries;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Primaries;
 using Grid.Silo.Events;
 using Microsoft.Extensions.Logging;
 

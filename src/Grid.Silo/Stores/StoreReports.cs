@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Grid.Client;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
@@ -10,6 +11,9 @@ namespace Grid.Silo.Stores;
 /// <summary>Provides the state of the backing stores on this silo's primaries. Thread-safe.</summary>
 internal sealed class StoreReports(GridSettings settings, LocalShards shards, RegisteredStores stores, TimeProvider time)
 {
+    /// <summary>The reasons why the cluster has not recorded stores for a long time, by keyspace.</summary>
+    public ConcurrentDictionary<string, string> Delays { get; } = new();
+
     /// <summary>Returns one status for each keyspace that has a store in the cluster or is registered here. It takes no lock.</summary>
     public BackingStoreStatus[] Read()
     {
@@ -38,7 +42,7 @@ internal sealed class StoreReports(GridSettings settings, LocalShards shards, Re
             FullShards = status.IsFull ? 1 : 0,
             LastError = status.LastError,
             LastErrorAt = status.LastError is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(status.LastErrorAtMs),
-            Problem = served.Problem,
+            Problem = served.Problem ?? (served.IsPending ? Delays.GetValueOrDefault(status.Keyspace) : null),
             IsPreloading = isPreloading,
             PreloadedKeys = preloadedKeys,
         };

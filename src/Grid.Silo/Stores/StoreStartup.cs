@@ -22,6 +22,12 @@ internal sealed partial class StoreStartup(
     /// <summary>The interval of the checks that find nothing to do, and of the attempts that need an operator.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
 
+    /// <summary>A delay is reported each time that it has lasted this much longer.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(15);
+
+    /// <summary>For each delayed keyspace, the timestamp of its first delay or its latest report.</summary>
+    private readonly Dictionary<string, long> _delayedAt = [];
+
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
@@ -43,11 +49,19 @@ internal sealed partial class StoreStartup(
         while (true)
         {
             bool isDelayed = false;
-            foreach (StoreRegistration store in registrations.Where(store => Served(store).IsPending))
+            foreach (IGrouping<RoutingSetting, StoreRegistration> alike in
+                registrations.Where(store => Served(store).IsPending).GroupBy(static store => (RoutingSetting)store.Setting))
             {
-                RoutingRefusal? refusal = await TryAttachAsync(store).WaitAsync(stopping);
-                isDelayed |= refusal is { IsTransient: true };
-                Report(store, refusal);
+                // Each change asks all silos and shards, so the stores share one unless a keyspace is unsuitable.
+                RoutingRefusal? shared = await TryAttachAsync([.. alike.Select(static store => store.Keyspace)], alike.Key).WaitAsync(stopping);
+                foreach (StoreRegistration store in alike)
+                {
+                    RoutingRefusal? refusal = shared is { IsTransient: false }
+                        ? await TryAttachAsync([store.Keyspace], alike.Key).WaitAsync(stopping)
+                        : shared;
+                    isDelayed |= refusal is { IsTransient: true };
+                    Report(store, refusal);
+                }
             }
 
             await Task.Delay(isDelayed ? RetryDelay : CheckInterval, time, stopping);
@@ -56,11 +70,11 @@ internal sealed partial class StoreStartup(
 
     private BackedKeyspace Served(StoreRegistration store) => settings.Current.Routing.FindBacked(store.Keyspace)!;
 
-    private async Task<RoutingRefusal?> TryAttachAsync(StoreRegistration store)
+    private async Task<RoutingRefusal?> TryAttachAsync(string[] keyspaces, RoutingSetting setting)
     {
         try
         {
-            return await changes.SetAsync([store.Keyspace], store.Setting);
+            return await changes.SetAsync(keyspaces, setting);
         }
         catch (Exception failure)
         {
@@ -73,16 +87,29 @@ internal sealed partial class StoreStartup(
     {
         if (refusal is { IsTransient: true })
         {
-            LogDelayed(store.Keyspace, refusal.Reason);
+            ReportDelay(store.Keyspace, refusal.Reason);
             return;
         }
 
+        _delayedAt.Remove(store.Keyspace);
+        reports.Delays.TryRemove(store.Keyspace, out _);
         string? problem = refusal is null ? null : $"keyspace '{store.Keyspace}' cannot get its backing store, because {refusal.Reason}";
         if (problem is not null && problem == Served(store).Problem)
             return;
         if (problem is not null)
             LogRefused(problem);
         settings.Register(store.Keyspace, store.ToSettings() with { Problem = problem });
+    }
+
+    /// <summary>Misses and writes keep waiting, because the cluster may only be starting.</summary>
+    private void ReportDelay(string keyspace, string reason)
+    {
+        bool isLong = !_delayedAt.TryAdd(keyspace, time.GetTimestamp()) && time.GetElapsedTime(_delayedAt[keyspace]) >= ReportInterval;
+        LogDelayed(isLong ? LogLevel.Warning : LogLevel.Debug, keyspace, reason);
+        if (!isLong)
+            return;
+        _delayedAt[keyspace] = time.GetTimestamp();
+        reports.Delays[keyspace] = $"the cluster has yet to record the backing store of keyspace '{keyspace}', because {reason}";
     }
 
     private async Task PreloadAsync(StoreRegistration store, CancellationToken stopping)
@@ -93,11 +120,8 @@ internal sealed partial class StoreStartup(
         LogPreloaded(store.Keyspace, totals.Found);
     }
 
-    [LoggerMessage(
-        EventId = 3702,
-        Level = LogLevel.Debug,
-        Message = "Recording the backing store of keyspace {Keyspace} is delayed: {Reason}")]
-    private partial void LogDelayed(string keyspace, string reason);
+    [LoggerMessage(EventId = 3702, Message = "Recording the backing store of keyspace {Keyspace} is delayed: {Reason}")]
+    private partial void LogDelayed(LogLevel level, string keyspace, string reason);
 
     [LoggerMessage(EventId = 3703, Level = LogLevel.Error, Message = "Misses and writes are refused: {Problem}")]
     private partial void LogRefused(string problem);
