@@ -27,6 +27,7 @@ internal static class ChangingCommands
         ["store retry"] = "Check with 'grid store set-aside'",
         ["store discard"] = "Check with 'grid store set-aside'",
         ["store evict"] = "Run it again",
+        ["store remove"] = "Check with 'grid store list'",
         ["user add"] = "Check with 'grid user list'",
         ["user grant"] = "Check with 'grid user list'",
         ["user remove"] = "Check with 'grid user list'",

@@ -10,6 +10,10 @@ import { clock, plural, seconds } from "./text.js";
 
 const root = document.getElementById("root");
 
+// The icon's address is relative, and the browser would resolve it again after each navigation.
+const icon = document.querySelector("link[rel=icon]");
+icon.setAttribute("href", icon.href);
+
 function route() {
   const [kind, name] = location.pathname.slice(home.length).split("/").filter(Boolean).map(decodeURIComponent);
   if (kind === "shards") return { kind: "shard", shard: Number(name) };

@@ -16,8 +16,8 @@ public sealed class DatabaseChaosTests
 {
     private const string Plan = """
         [
-          { "faults": ["Kill", "Restart", "Freeze", "LongFreeze", "Isolate", "DatabaseRestart", "DatabaseFreeze"], "count": 20, "seed": 1 },
-          { "faults": ["Kill", "Restart", "Freeze", "LongFreeze", "DatabaseRestart", "DatabaseFreeze"], "count": 80, "overlap": true }
+          { "faults": ["Kill", "Restart", "Freeze", "LongFreeze", "Isolate", "DatabaseRestart", "DatabaseFreeze"], "count": 10, "seed": 1 },
+          { "faults": ["Kill", "Restart", "Freeze", "LongFreeze", "DatabaseRestart", "DatabaseFreeze"], "count": 90, "overlap": true }
         ]
         """;
 

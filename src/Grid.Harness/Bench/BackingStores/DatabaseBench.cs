@@ -55,6 +55,10 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
         GridItems behindItems = new(behind, firstKey: 0);
         GridItems throughItems = new(backed.Grid.GetKeyspace<long, Item>(HarnessDatabase.WriteThrough), firstKey: SkewedItems.Keys);
         DatabaseItems directItems = new(database, firstKey: 2 * SkewedItems.Keys);
+
+        // A miss waits until the new cluster has recorded the keyspace's store.
+        foreach (string keyspace in (string[])[HarnessDatabase.WriteBehind, HarnessDatabase.WriteThrough])
+            await backed.Grid.GetKeyspace<long, Item>(keyspace).GetAsync(-1, cancellationToken: cancellation);
         progress("loading");
         foreach (ILoadStore items in (ILoadStore[])[bareItems, plainItems, behindItems, directItems])
             await new LoadBench(items, new LoadBenchOptions { Keys = SkewedItems.Keys, Outstanding = 4 }).PreloadAsync(cancellation);

@@ -15,7 +15,7 @@ internal static class StoreCommand
 
     public static Command Create() => new("store", "Inspect and flush the backing stores of keyspaces, and manage rejected entries.")
     {
-        List(), Flush(), SetAside(), Retry(), Discard(), Evict(),
+        List(), Flush(), SetAside(), Retry(), Discard(), Evict(), Remove(),
     };
 
     private static Command List()
@@ -91,6 +91,32 @@ internal static class StoreCommand
         "evicted",
         "stays in memory because it is unsaved",
         static (keyspace, key, cancellation) => keyspace.EvictAsync(key, cancellation));
+
+    private static Command Remove()
+    {
+        Argument<string?> keyspace = KeyspaceArgument();
+        Command command = new("remove", "Empty a keyspace and forget its store, which the silos no longer register. Rows are kept.")
+        {
+            keyspace,
+        };
+        return WithStores(command, keyspace, async (_, grid, stores, cancellation) =>
+        {
+            string name = stores[0].Keyspace;
+            if (stores[0].Problem is null)
+                throw new CommandException(ExitCode.No, $"the silos still use the store of '{name}'. Flush it, and unregister it first.");
+            if (stores[0].UnsavedEntries > 0)
+                throw new CommandException(ExitCode.No, $"'{name}' has unsaved entries. Register its store again, and flush it first.");
+            await grid.GetKeyspace(name).ClearAsync(cancellationToken: cancellation);
+            KeyspaceSettings settings = await grid.GetKeyspaceSettingsAsync(name, cancellation);
+            await grid.ConfigureKeyspaceAsync(name, settings with { HasBackingStore = false, PrefixRules = null }, cancellation);
+
+            // Settings that came from the silos' configuration must not become stored ones.
+            if (settings.Version == 0)
+                await grid.ConfigureKeyspaceAsync(name, null, cancellation);
+            Console.WriteLine($"The backing store of '{name}' is removed.");
+            return ExitCode.Done;
+        });
+    }
 
     private static Command ForEachKey(
         Command command, string done, string refused, Func<IKeyspace, GridKey, CancellationToken, ValueTask<bool>> change)
