@@ -186,10 +186,10 @@ public static partial class GridClientExtensions
     {
         GridClientOptions options = provider.GetRequiredService<IOptions<GridClientOptions>>().Value;
         TimeProvider time = provider.GetService<TimeProvider>() ?? TimeProvider.System;
-        ThreadPoolWorkQueue work = new();
         OwnClient? own = ClientStart.NeedsOwnClient(provider) ? provider.GetRequiredService<OwnClient>() : null;
         IServiceProvider orleans = own?.Services ?? provider;
         IGridTransport? local = provider.GetService<IGridTransport>();
+        IWorkQueue work = local?.Work ?? new ThreadPoolWorkQueue();
         GatewayWatch? watch = local is null ? GatewayWatch.Find(orleans) : null;
         IGridTransport transport = local ?? Through(provider, own, options.BundlesInFlightMax, work, time);
         ILogger? logger = provider.GetService<ILogger<IGrid>>();

@@ -15,6 +15,9 @@ internal interface IWorkQueue
     /// <summary>Queues a write to the network. It runs after the pending short work, so that it includes the output of that work.</summary>
     void QueueSending(IThreadPoolWorkItem work) => Queue(work);
 
+    /// <summary>Gets the short work, if it can be postponed.</summary>
+    ShortWork? ShortWork => null;
+
     /// <summary>Lets the current thread run the pending short work and writes now. Call this only from queued work, without a lock.</summary>
     void RunShort()
     {
@@ -44,6 +47,8 @@ internal sealed class ThreadPoolWorkQueue : IWorkQueue
 
     public ThreadPoolWorkQueue() => _short = new ShortWork(this);
 
+    public ShortWork ShortWork => _short;
+
     public void Queue(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
 
     public void QueueNext(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: true);
@@ -52,7 +57,7 @@ internal sealed class ThreadPoolWorkQueue : IWorkQueue
 
     public void QueueSending(IThreadPoolWorkItem work) => _short.Add(work, isSending: true);
 
-    public void RunShort() => _short.Execute();
+    public void RunShort() => _short.RunNow();
 
     public bool ShouldYield() => ++_calls % CallsPerYield == 0 && (_calls % MaxCallsPerYield == 0 || ThreadPool.PendingWorkItemCount > 0);
 }

@@ -1,22 +1,42 @@
+using Grid.Transport.Sockets;
+
 namespace Grid.Transport;
 
 /// <summary>
 /// Runs any number of short work items as one thread pool item. Sixty-four shards with a batch to send cost one thread switch, and the
 /// write that carries their batches runs after all of them.
 /// </summary>
-/// <remarks>Thread-safe.</remarks>
-internal sealed class ShortWork(IWorkQueue queue) : IThreadPoolWorkItem
+/// <remarks>
+/// A <see cref="Hold"/> postpones the work while callers are being resumed, because their next operations then join the batches. Thread-safe.
+/// </remarks>
+/// <param name="queue">Runs this item.</param>
+/// <param name="time">The clock that limits holds, or null for the system's.</param>
+internal sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : IThreadPoolWorkItem, IFlushable
 {
+    /// <summary>The time after which work runs in spite of holds. On a busy machine, it includes the holder's wait for a CPU.</summary>
+    public static readonly TimeSpan MaxHold = TimeSpan.FromMilliseconds(2);
+
     /// <summary>The number of rounds of other work that may run before a pending write.</summary>
     private const int MaxDelays = 64;
 
+    private const long NotHeld = long.MinValue;
+
+    private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly Lock _lock = new();
     private readonly List<IThreadPoolWorkItem> _sending = [];
     private List<IThreadPoolWorkItem> _waiting = [];
     private List<IThreadPoolWorkItem> _running = [];
     private int _delays;
+    private int _holds;
+
+    /// <summary>The time when a hold first postponed the pending work.</summary>
+    private long _heldSince = NotHeld;
     private bool _isScheduled;
     private bool _isRunning;
+
+    private bool HasWork => _waiting.Count + _sending.Count > 0;
+
+    private bool IsOverdue => Volatile.Read(ref _heldSince) is not NotHeld and var since && _time.GetElapsedTime(since) >= MaxHold;
 
     /// <summary>Queues <paramref name="work"/> after the items added before it.</summary>
     /// <param name="work">The work.</param>
@@ -26,37 +46,120 @@ internal sealed class ShortWork(IWorkQueue queue) : IThreadPoolWorkItem
         lock (_lock)
         {
             (isSending ? _sending : _waiting).Add(work);
-            if (_isScheduled)
+            if (!TrySchedule())
                 return;
-            _isScheduled = true;
+        }
+
+        // A socket loop first finishes its read, and so starts to resume the callers of the replies that it has read.
+        if (!SocketLoop.IsCurrentThread || !FlushScope.TryDefer(this))
+            queue.QueueNext(this);
+    }
+
+    /// <summary>Postpones the work until <see cref="Release"/>. The holder must call <see cref="ScheduleIfOverdue"/> in the meantime.</summary>
+    public void Hold()
+    {
+        lock (_lock)
+            _holds++;
+    }
+
+    /// <summary>Ends a <see cref="Hold"/>.</summary>
+    public void Release()
+    {
+        lock (_lock)
+        {
+            _holds--;
+            if (!TrySchedule())
+                return;
         }
 
         queue.QueueNext(this);
     }
 
-    /// <summary>Runs the pending work on this thread, unless another thread is already running it.</summary>
-    public void Execute()
+    /// <summary>Queues the work if it has been postponed for <see cref="MaxHold"/>.</summary>
+    public void ScheduleIfOverdue()
+    {
+        if (!IsOverdue)
+            return;
+        lock (_lock)
+        {
+            if (!TrySchedule())
+                return;
+        }
+
+        queue.QueueNext(this);
+    }
+
+    /// <summary>Runs the pending work on this thread in spite of holds, unless another thread is already running it.</summary>
+    public void RunNow() => Run(ignoresHolds: true);
+
+    public void Execute() => Run(ignoresHolds: false);
+
+    void IFlushable.Flush() => queue.QueueNext(this);
+
+    private bool TrySchedule()
+    {
+        if (_isScheduled || !HasWork || IsHeld())
+            return false;
+        _isScheduled = true;
+        return true;
+    }
+
+    /// <summary>Returns whether the pending work must wait, and starts to measure that time.</summary>
+    private bool IsHeld()
+    {
+        if (_holds == 0)
+            return false;
+        if (_heldSince == NotHeld)
+            Volatile.Write(ref _heldSince, _time.GetTimestamp());
+        return !IsOverdue;
+    }
+
+    private void Run(bool ignoresHolds)
     {
         lock (_lock)
         {
-            if (_isRunning || !_isScheduled)
+            if (_isRunning)
                 return;
             _isRunning = true;
+            _isScheduled = true;
         }
 
-        while (TakeRound())
+        bool hasMore = true;
+        while (hasMore)
+            hasMore = RunRounds(ignoresHolds);
+    }
+
+    /// <summary>Runs rounds in one scope, so that requests and the mutations of local primaries share a write to each silo.</summary>
+    /// <returns>False if this thread is no longer the one that runs the work.</returns>
+    private bool RunRounds(bool ignoresHolds)
+    {
+        using FlushScope scope = FlushScope.Begin();
+        for (int round = 0; round < MaxDelays; round++)
         {
+            if (!TakeRound(ignoresHolds))
+                return false;
             foreach (IThreadPoolWorkItem work in _running)
                 work.Execute();
             _running.Clear();
         }
+
+        return true;
     }
 
-    /// <returns>False if no work is left; the next <see cref="Add"/> schedules this item again.</returns>
-    private bool TakeRound()
+    /// <returns>False if no work is left or it must wait. This item is then no longer scheduled.</returns>
+    private bool TakeRound(bool ignoresHolds)
     {
         lock (_lock)
         {
+            if (!HasWork)
+                Volatile.Write(ref _heldSince, NotHeld);
+            if (!HasWork || (!ignoresHolds && IsHeld()))
+            {
+                _isScheduled = false;
+                _isRunning = false;
+                return false;
+            }
+
             (_waiting, _running) = (_running, _waiting);
             if (_sending.Count > 0 && (_running.Count == 0 || ++_delays == MaxDelays))
             {
@@ -65,7 +168,7 @@ internal sealed class ShortWork(IWorkQueue queue) : IThreadPoolWorkItem
                 _delays = 0;
             }
 
-            return _isScheduled = _isRunning = _running.Count > 0;
+            return true;
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Transport;
@@ -7,21 +8,22 @@ namespace Grid.Client.Local;
 
 /// <summary>Carries batches to the primaries in this process, and their replies back. It takes the place of a connection. Thread-safe.</summary>
 /// <remarks>
-/// One work item executes all batches that are ready, so that they share a message to each replica and a disk flush. It then delivers all
-/// replies that have arrived, and resumes their callers together. Replies arrive under a shard's lock or on a socket thread, where the
-/// application's code must not run.
+/// One short work item executes all batches that are ready, so that they share a message to each replica and a disk flush.
 /// </remarks>
 /// <param name="shards">The primaries.</param>
 /// <param name="work">Runs the work item.</param>
 /// <param name="lanes">The number of channels that the shards are divided among, and so of threads that can execute batches at once.</param>
-internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1) : ILocalReplies, IThreadPoolWorkItem
+internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1) : IThreadPoolWorkItem
 {
     private readonly Lock _lock = new();
     private readonly LocalChannel[] _otherLanes = [.. Enumerable.Range(1, lanes - 1).Select(_ => new LocalChannel(shards, work))];
-    private Round _waiting = new();
+    private readonly LocalReplies _replies = new(work);
+    private List<LocalBatch> _waiting = [];
 
-    /// <summary>Used only by the thread that runs the work item.</summary>
-    private Round _running = new();
+    // Used only by the thread that runs the work item.
+    private readonly List<(IReplyReceiver Receiver, PooledBuffer Reply)> _answered = [];
+    private List<LocalBatch> _running = [];
+
     private bool _isScheduled;
 
     public ILocalShards Shards => shards;
@@ -36,7 +38,7 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
         LocalBatch batch = new(shard, request, receiver, IsShort: true);
         IContinuations? continuations = null;
         if ((AmbientContext.IsEmpty ? Submit(batch, Stopwatch.GetTimestamp()) : SubmitWithoutContext(batch)) is { } reply)
-            Deliver(receiver, reply, ref continuations);
+            LocalReplies.Deliver(receiver, reply, ref continuations);
         return continuations;
     }
 
@@ -45,24 +47,13 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
     {
         lock (_lock)
         {
-            _waiting.Batches.Add(new LocalBatch(shard, request, receiver, isShort));
-            if (!TrySchedule())
+            _waiting.Add(new LocalBatch(shard, request, receiver, isShort));
+            if (_isScheduled)
                 return;
+            _isScheduled = true;
         }
 
-        work.Queue(this);
-    }
-
-    void ILocalReplies.Add(IReplyReceiver receiver, PooledBuffer reply)
-    {
-        lock (_lock)
-        {
-            _waiting.Replies.Add((receiver, reply));
-            if (!TrySchedule())
-                return;
-        }
-
-        work.Queue(this);
+        work.QueueShort(this);
     }
 
     void IThreadPoolWorkItem.Execute()
@@ -72,49 +63,30 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
         using (FlushScope.Begin())
         {
             long startedAt = Stopwatch.GetTimestamp();
-            foreach (LocalBatch batch in _running.Batches)
+            foreach (LocalBatch batch in _running)
             {
                 if (Submit(batch, startedAt) is { } reply)
-                    _running.Replies.Add((batch.Receiver, reply));
+                    _answered.Add((batch.Receiver, reply));
             }
         }
 
-        IContinuations? continuations = null;
-        foreach ((IReplyReceiver receiver, PooledBuffer reply) in _running.Replies)
-            Deliver(receiver, reply, ref continuations);
-        _running.Batches.Clear();
-        _running.Replies.Clear();
+        _replies.Add(CollectionsMarshal.AsSpan(_answered));
+        _answered.Clear();
+        _running.Clear();
 
-        // The callers may block, so the next round must not depend on this thread.
         bool hasMore;
         lock (_lock)
-            hasMore = _isScheduled = _waiting.Batches.Count + _waiting.Replies.Count > 0;
+            hasMore = _isScheduled = _waiting.Count > 0;
         if (hasMore)
-            work.Queue(this);
-        continuations?.Start();
+            work.QueueShort(this);
     }
-
-    private static void Deliver(IReplyReceiver receiver, PooledBuffer reply, ref IContinuations? continuations)
-    {
-        receiver.OnReply(reply.Span, ref continuations);
-        reply.ReleaseReceived();
-    }
-
-    private bool TrySchedule() => !_isScheduled && (_isScheduled = true);
 
     private PooledBuffer? Submit(in LocalBatch batch, long sentAt) =>
-        shards.TrySend(batch.Shard, batch.Request, batch.Receiver, this, batch.IsShort, sentAt, out PooledBuffer? reply)
+        shards.TrySend(batch.Shard, batch.Request, batch.Receiver, _replies, batch.IsShort, sentAt, out PooledBuffer? reply)
             ? reply
             : ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, "The shard's primary has just left this silo.").HandOver();
 
     private PooledBuffer? SubmitWithoutContext(LocalBatch batch) => AmbientContext.RunWithout(() => Submit(batch, Stopwatch.GetTimestamp()));
 
     private readonly record struct LocalBatch(int Shard, PooledBuffer Request, IReplyReceiver Receiver, bool IsShort);
-
-    private sealed class Round
-    {
-        public List<LocalBatch> Batches { get; } = [];
-
-        public List<(IReplyReceiver Receiver, PooledBuffer Reply)> Replies { get; } = [];
-    }
 }

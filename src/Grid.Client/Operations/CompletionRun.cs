@@ -21,6 +21,9 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     /// <summary>The same for commands on collections and procedures. They keep the silo busy for longer, so smaller batches pay off.</summary>
     internal const int CommandsPerSend = 64;
 
+    /// <summary>The silos count as busy if at least one other operation is outstanding for this many resumed callers.</summary>
+    private const int MaxCallersPerOutstanding = 4;
+
     private const int MaxPooled = 64;
     private static readonly ConcurrentQueue<CompletionRun> Pool = new();
 
@@ -36,6 +39,12 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     private int _count;
     private int _next;
     private int _threads;
+
+    /// <summary>The number of the client's operations that were outstanding after the run's last batch.</summary>
+    private int _othersOutstanding;
+
+    /// <summary>The sends that wait until the last caller is resumed, or null.</summary>
+    private ShortWork? _held;
 
     /// <summary>Gets whether this thread is resuming one of several callers, which are likely to start further operations.</summary>
     public static bool IsResumingSeveral => _isResumingSeveral;
@@ -75,19 +84,20 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         _operations[_count++] = operation;
     }
 
+    /// <summary>Records how many other operations the client has outstanding after the results of a batch were added.</summary>
+    public void NoteOutstanding(int operations) => _othersOutstanding = operations;
+
     /// <summary>Completes the calls on pool threads. Do not use the run afterwards.</summary>
     public void StartElsewhere()
     {
-        _threads = 1;
-        _next = 0;
+        Prepare();
         _queue.Queue(this);
     }
 
     /// <summary>Completes the calls on pool threads, and on this thread unless it serves sockets. Do not use the run afterwards.</summary>
     public void Start()
     {
-        _threads = 1;
-        _next = 0;
+        Prepare();
         if (SocketLoop.IsCurrentThread)
             _queue.Queue(this);
         else
@@ -129,6 +139,12 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
             PendingOperation operation = _operations[i]!;
             _operations[i] = null;
             resumed += WeightOf(operation);
+
+            // Before the caller runs, because it may block until its next request is answered.
+            if (i == _count - 1)
+                _held?.Release();
+            else
+                _held?.ScheduleIfOverdue();
             operation.Signal();
             if (resumed < OperationsPerSend || Volatile.Read(ref _next) >= _count)
                 continue;
@@ -141,9 +157,24 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
             Return();
     }
 
+    /// <summary>
+    /// Holds back the client's batches until the callers have added their next operations, which makes the batches larger. That pays off
+    /// only while the silos have other operations to work on.
+    /// </summary>
+    private void Prepare()
+    {
+        _threads = 1;
+        _next = 0;
+        bool areSilosBusy = _othersOutstanding * MaxCallersPerOutstanding >= _count;
+        _held = _count > 1 && areSilosBusy ? _queue.ShortWork : null;
+        _held?.Hold();
+    }
+
     private void Return()
     {
         _count = 0;
+        _othersOutstanding = 0;
+        _held = null;
         if (_spare is null)
             _spare = this;
         else if (Pool.Count < MaxPooled)

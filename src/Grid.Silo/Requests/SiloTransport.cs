@@ -39,7 +39,7 @@ internal sealed class SiloTransport : IGridTransport
         int maxBundles = options.Value.BundlesInFlightMax;
         _own = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, maxBundles));
         _relayed = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, MaxRelayedBundles));
-        Router = CreateRouter(ThreadPoolWorkQueue.Instance);
+        Router = CreateRouter(Work);
         Relay = new ShardRouter(_grains, _relayed.Table);
 
         SiloRoute CreateRoute(string silo, int maxInFlight)
@@ -52,6 +52,8 @@ internal sealed class SiloTransport : IGridTransport
 
     /// <summary>The router of the application's client.</summary>
     public ShardRouter Router { get; }
+
+    public IWorkQueue Work { get; } = new ThreadPoolWorkQueue();
 
     /// <summary>Forwards the batches of external clients to other silos.</summary>
     public IShardTransport Relay { get; }

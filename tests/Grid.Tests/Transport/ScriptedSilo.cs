@@ -38,7 +38,9 @@ internal sealed class StepQueue : IWorkQueue
     private readonly Queue<IThreadPoolWorkItem> _items = new();
     private readonly ShortWork _short;
 
-    public StepQueue() => _short = new ShortWork(this);
+    public StepQueue(TimeProvider? time = null) => _short = new ShortWork(this, time);
+
+    public ShortWork ShortWork => _short;
 
     /// <summary>Gets the number of items that would have gone to the thread pool.</summary>
     public int Queued { get; private set; }
@@ -53,7 +55,7 @@ internal sealed class StepQueue : IWorkQueue
 
     public void QueueSending(IThreadPoolWorkItem work) => _short.Add(work, isSending: true);
 
-    public void RunShort() => _short.Execute();
+    public void RunShort() => _short.RunNow();
 
     public void RunAll()
     {

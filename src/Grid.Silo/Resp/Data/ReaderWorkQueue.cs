@@ -21,7 +21,7 @@ internal sealed class ReaderWorkQueue : IWorkQueue
 
     public void Queue(IThreadPoolWorkItem work)
     {
-        if (work is IContinuations or LocalChannel)
+        if (work is IContinuations or LocalReplies)
             QueueShort(work);
         else
             ThreadPoolWorkQueue.Instance.Queue(work);

@@ -1,0 +1,58 @@
+using Grid.Formats.Buffers;
+using Grid.Transport;
+
+namespace Grid.Client.Local;
+
+/// <summary>Delivers the replies of the primaries in this process, and resumes their callers together. Thread-safe.</summary>
+/// <remarks>Replies arrive under a shard's lock or on a socket thread, where the application's code must not run.</remarks>
+/// <param name="work">Runs the work item.</param>
+internal sealed class LocalReplies(IWorkQueue work) : ILocalReplies, IThreadPoolWorkItem
+{
+    private readonly Lock _lock = new();
+    private List<(IReplyReceiver Receiver, PooledBuffer Reply)> _waiting = [];
+
+    /// <summary>Used only by the thread that runs the work item.</summary>
+    private List<(IReplyReceiver Receiver, PooledBuffer Reply)> _running = [];
+    private bool _isScheduled;
+
+    /// <summary>Passes a reply to its receiver on the calling thread, and releases it.</summary>
+    public static void Deliver(IReplyReceiver receiver, PooledBuffer reply, ref IContinuations? continuations)
+    {
+        receiver.OnReply(reply.Span, ref continuations);
+        reply.ReleaseReceived();
+    }
+
+    public void Add(IReplyReceiver receiver, PooledBuffer reply) => Add([(receiver, reply)]);
+
+    /// <summary>Queues replies for delivery.</summary>
+    public void Add(ReadOnlySpan<(IReplyReceiver Receiver, PooledBuffer Reply)> replies)
+    {
+        lock (_lock)
+        {
+            _waiting.AddRange(replies);
+            if (_isScheduled || replies.IsEmpty)
+                return;
+            _isScheduled = true;
+        }
+
+        work.Queue(this);
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        lock (_lock)
+            (_running, _waiting) = (_waiting, _running);
+        IContinuations? continuations = null;
+        foreach ((IReplyReceiver receiver, PooledBuffer reply) in _running)
+            Deliver(receiver, reply, ref continuations);
+        _running.Clear();
+
+        // The callers may block, so the next round must not depend on this thread.
+        bool hasMore;
+        lock (_lock)
+            hasMore = _isScheduled = _waiting.Count > 0;
+        if (hasMore)
+            work.Queue(this);
+        continuations?.Start();
+    }
+}
