@@ -129,8 +129,8 @@ public sealed class BackingStoreClusterTests : IAsyncLifetime
             },
             [
                 $"Silo:SiloPort={siloPort}", $"Silo:GatewayPort={gatewayPort}", "Silo:Address=127.0.0.1",
-                $"Clustering:Silos=127.0.0.1:{_ports[0]}",
-                "Clustering:Voters=1", "Grid:ShardCount=4", "Grid:Replicas=1", "Grid:MinInSync=0", EmbeddedHost.LongTimeout, .. settings,
+                $"ConnectionStrings:grid=127.0.0.1:{_ports[0]}",
+                "Grid:ShardCount=4", "Grid:Replicas=1", "Grid:MinInSync=0", EmbeddedHost.LongTimeout, .. settings,
             ]);
         _hosts.Add(silo);
         await silo.StartAsync();
