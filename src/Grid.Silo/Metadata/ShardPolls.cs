@@ -31,11 +31,14 @@ internal sealed partial class ShardPolls(
     public async Task<(TakeoverPlan Plan, StoredRecord? Stored)> DecideAsync(int shard, bool ignoreLocalPrimary = false)
     {
         StoredRecord? stored = await records.ReadAsync(shard);
+
+        // A primary that started before the last step of bootstrap would make the other silos conclude that the store has lost its data.
+        bool hadPrimary = stored is { Record.Epoch: > 0 };
+        if (!hadPrimary && await bootstrap.WhyNotYetAsync() is { } notYet)
+            return (TakeoverPlan.Unavailable(0, notYet), null);
+
         if (stored is null)
         {
-            if (await bootstrap.WhyNotYetAsync() is { } notYet)
-                return (TakeoverPlan.Unavailable(0, notYet), null);
-
             // The record was either created since the first read or lost.
             stored = await records.ReadAsync(shard);
             if (stored is null)

@@ -99,6 +99,21 @@ public sealed class NewClusterTests
     }
 
     [Fact]
+    public async Task An_early_call_starts_no_primary_before_the_bootstrap_has_ended()
+    {
+        await using GridCluster cluster = await GridCluster.StartAsync(1, Small, claimTime: TimeSpan.FromDays(1));
+        IServiceProvider services = cluster.ServicesOf(cluster.Silos[0]);
+        ShardRecordStore records = services.GetRequiredService<ShardRecordStore>();
+        await records.CreateAsync(ShardRecord.Fresh(1, Guid.NewGuid(), Guid.NewGuid()));
+
+        Assert.Equal(BatchStatus.Unavailable, (await new RawClient(cluster.Client, Shards).TryGetAsync(1)).Batch);
+        Assert.Equal(0, (await records.ReadAsync(1))?.Record.Epoch);
+
+        services.GetRequiredService<ClusterBootstrap>().ClaimTime = TimeSpan.Zero;
+        await cluster.UntilHealthyAsync(copies: 1);
+    }
+
+    [Fact]
     public async Task A_record_that_is_lost_makes_no_new_shard_out_of_one_that_has_data()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(2, Small, probeMs: GridCluster.QuickProbeMs);
