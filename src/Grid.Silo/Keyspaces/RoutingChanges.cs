@@ -1,5 +1,8 @@
 using Grid.Client;
 using Grid.Client.Contracts;
+using Grid.Client.Feeds;
+using Grid.Client.Keyspaces;
+using Grid.Client.Pipelines;
 using Grid.Silo.Contracts;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.DependencyInjection;
@@ -137,6 +140,11 @@ internal sealed class RoutingParticipants(ClusterFormat format, ISiloRoster rost
     public async Task<long> CountAsync(string keyspace)
     {
         CallOptions options = new() { ReadMode = ReadMode.Linearizable, Timeout = Timeout };
-        return (await services.GetRequiredService<IGrid>().GetKeyspace(keyspace).GetStatisticsAsync(options)).Entries;
+        Keyspace own = Keyspace.Of(services.GetRequiredService<IGrid>().GetKeyspace(keyspace));
+
+        // The application's client can be held up by operations that wait for this very change.
+        await using OperationDispatcher session = own.Calls.Dispatcher.CreateSession();
+        Keyspace counted = new(new KeyspaceCalls(session, new ChangeFeeds(session), keyspace, options: null), own.Serializer);
+        return (await counted.GetStatisticsAsync(options, CancellationToken.None)).Entries;
     }
 }
