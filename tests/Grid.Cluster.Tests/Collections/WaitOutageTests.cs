@@ -9,6 +9,7 @@ using Grid.Client.Serialization;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Node.Stores;
 using Grid.Silo;
 using Grid.Testing;
 using Grid.Transport;
@@ -48,7 +49,8 @@ public sealed class WaitOutageTests : IShardTransport, IAsyncLifetime
     public WaitOutageTests()
     {
         GridSettings settings = new(Options.Create(new GridOptions { ShardCount = 1 }));
-        _shard = new InProcessTransport(settings, TimeProvider.System, new CommandHost { Commands = static () => CommandTable.Standard });
+        CommandHost commands = new() { Commands = static () => CommandTable.Standard };
+        _shard = new InProcessTransport(settings, TimeProvider.System, commands, new NodeStores());
         _worker = Connect(this, TimeSpan.FromMilliseconds(100));
         _healthy = Connect(_shard, Until.Limit);
     }
