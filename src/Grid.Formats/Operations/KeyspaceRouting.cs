@@ -154,15 +154,15 @@ internal sealed class KeyspaceRouting
         FrozenDictionary<string, FollowedKeyspace>? followed,
         UniqueIndexes? unique,
         FrozenDictionary<string, BackedKeyspace>? backed) => new(BaseVersion, _routes)
-    {
-        Floor = Floor,
-        Frozen = Frozen,
-        Relocation = Relocation,
-        Conversions = Conversions,
-        Followed = followed,
-        Unique = unique,
-        Backed = backed,
-    };
+        {
+            Floor = Floor,
+            Frozen = Frozen,
+            Relocation = Relocation,
+            Conversions = Conversions,
+            Followed = followed,
+            Unique = unique,
+            Backed = backed,
+        };
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ReadOnlySpan<byte> ApplyRules(string keyspace, ReadOnlySpan<byte> key) =>

@@ -14,11 +14,11 @@ internal static class StoreRules
     /// <summary>Returns how a silo without a registration serves a keyspace that has a store in the cluster.</summary>
     public static BackedKeyspace Unregistered(string keyspace, bool storesWrites) =>
         new(storesWrites ? StoreMode.WriteBehind : StoreMode.ReadOnly)
-    {
-        Problem =
+        {
+            Problem =
             $"keyspace '{keyspace}' has a backing store, but the silo of the key's shard has not registered it. Call AddGridBackingStore "
             + $"on every silo, or {Detach}",
-    };
+        };
 
     /// <summary>Returns the routing that a silo applies.</summary>
     /// <param name="cluster">The cluster's routing, in which each store is <see cref="Unregistered"/>.</param>

@@ -66,7 +66,7 @@ internal sealed class PrimaryKeyspace(Keyspace data, byte[] name)
     public KeyspaceUsage UsageWith(VictimRank? nominee) => new(Data.Name, Bounds!.Eviction, Used, nominee, Data.Uses?.Writes ?? 0);
 
     /// <summary>Returns the rank of the entry that this shard would evict next, or null if it finds none.</summary>
-    public VictimRank? FindNominee(long nowMs) =>         Bounds!.Eviction != EvictionPolicy.None
+    public VictimRank? FindNominee(long nowMs) => Bounds!.Eviction != EvictionPolicy.None
         && Data.TryFindVictim(Bounds.Eviction, except: 0, Backing?.Spare(null), nowMs, out _, out _, out VictimRank rank) ? rank : null;
 
     /// <summary>Records that the ledger has counted a write in advance.</summary>
