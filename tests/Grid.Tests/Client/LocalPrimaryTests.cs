@@ -101,8 +101,9 @@ public sealed class LocalPrimaryTests
         await using Rig rig = new();
         KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> entry = new("a"u8.ToArray(), "new"u8.ToArray());
         Task<ulong[]> set = rig.Keyspace.SetManyAsync([entry, entry]).AsTask();
-        rig.Work.RunShort();
-        rig.Hosts.Remove(rig.Shard.Host);
+
+        // This runs after the pipeline has passed the batch to the local channel, and before that executes it.
+        rig.Work.QueueShort(new ActionWork(() => rig.Hosts.Remove(rig.Shard.Host)));
         rig.RunAll();
         Assert.Equal((2, 1), (Done(set).Length, rig.GrainCalls));
     }
