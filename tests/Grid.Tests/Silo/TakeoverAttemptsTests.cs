@@ -4,6 +4,7 @@ using Grid.Replication.Records;
 using Grid.Silo;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
+using Grid.Silo.Records;
 using Grid.Silo.Shards;
 using Grid.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -28,7 +29,10 @@ public sealed class TakeoverAttemptsTests : IDisposable
     public TakeoverAttemptsTests()
     {
         SiloMembership membership = new(_members, new FakeSilo());
-        ClusterBootstrap bootstrap = new(_services.Provider, _services.Records, membership, _host, new GridSettings(_services.Options), _services.Events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System);
+        ClusterBootstrap bootstrap = new(_services.Provider, _services.Records, membership, _host, new GridSettings(_services.Options), _services.Events, NullLogger<ClusterBootstrap>.Instance, TimeProvider.System)
+        {
+            Known = new ClusterState { Bootstrapped = true },
+        };
 
         // Only this silo is alive, and it polls itself without a call.
         ShardPolls polls = new(_services.Records, bootstrap, null!, membership, _host, _services.Options, NullLogger<ShardPolls>.Instance);
