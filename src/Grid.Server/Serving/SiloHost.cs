@@ -44,7 +44,7 @@ internal static class SiloHost
 
         // Registered before the silo so that HTTP is available from before the silo joins until after it leaves.
         builder.Services.AddHostedService<WebHost>();
-        LoadOrleansParts(settings);
+        LoadOrleansParts(settings, hasHarness: extend is not null);
         builder.UseOrleans(silo =>
         {
             Configure(silo, settings);
@@ -62,9 +62,11 @@ internal static class SiloHost
     /// Orleans scans the assemblies that are loaded when it is added. This program does not list its references for that scan, so that a
     /// silo loads neither the benchmarks nor the providers that it does not use.
     /// </summary>
-    private static void LoadOrleansParts(ServerSettings settings)
+    private static void LoadOrleansParts(ServerSettings settings, bool hasHarness)
     {
         List<string> names = ["Grid.Silo", "Grid.DurableStreams"];
+        if (hasHarness)
+            names.Add("Grid.Harness");
         if (settings.Silo.Reminders)
             names.Add("Grid.OrleansProviders");
         if (settings.Clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Redis))
