@@ -200,7 +200,7 @@ internal sealed class ShardStores
         Problem = $"keyspace '{keyspace}' has unsaved entries, but the cluster has no backing store for it. Register the store on every silo",
     };
 
-    /// <summary>No load survives a change, because the keyspace may have been frozen, emptied and routed anew in between.</summary>
+    /// <summary>A change voids all loads, because the keyspace may have been frozen, emptied and rerouted in between.</summary>
     private void Apply(KeyspaceRouting routing)
     {
         _routing = routing;

@@ -29,7 +29,7 @@ public sealed class UpgradeTests
         await clients.StopAsync();
         await cluster.ExpectEqualCopiesAsync(GridBinary.Path);
 
-        // Nobody has used a new feature, so a rollback must still be possible.
+        // No client has used a new feature, so a rollback must still be possible.
         ClusterStatus status = await cluster.UntilHealthyAsync();
         Assert.Equal(FormatLevels.Extended, status.FormatLevel);
     }
