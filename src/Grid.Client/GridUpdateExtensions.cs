@@ -1,9 +1,11 @@
+using Grid.Formats;
+
 namespace Grid.Client;
 
 /// <summary>Provides read-modify-write updates of single entries.</summary>
 public static class GridUpdateExtensions
 {
-    private const int MaxBackoffMs = 64;
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(2, 64);
 
     /// <summary>
     /// Replaces a value with one that is computed from it, by compare-and-set. After a conflict, it reads the value again and retries with
@@ -39,7 +41,7 @@ public static class GridUpdateExtensions
         {
             // The first retry is immediate. Random delays then separate the writers that keep colliding.
             if (attempt > 1)
-                await Task.Delay(Random.Shared.Next(Math.Min(1 << Math.Min(attempt, 16), MaxBackoffMs)), cancellationToken);
+                await Task.Delay(Backoff.GetDelay(attempt) * Random.Shared.NextDouble(), cancellationToken);
             GridEntry<TValue> old = await keyspace.GetEntryAsync(key, linearizable, cancellationToken);
             TValue value = update(new GridValue<TValue>(old.Found, old.Value));
             SetOptions unchanged = old.Found ? SetOptions.IfVersion(old.Version) with { KeepTimeToLive = true } : SetOptions.IfAbsent;

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Formats;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Journaling;
@@ -14,8 +15,7 @@ namespace Grid.Journaling;
 /// <param name="stopping">Ends all retries.</param>
 internal sealed partial class RetryPolicy(TimeSpan timeout, TimeProvider time, ILogger logger, CancellationToken stopping)
 {
-    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(2);
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(50, 2000);
 
     public TimeSpan Timeout => timeout;
 
@@ -36,7 +36,7 @@ internal sealed partial class RetryPolicy(TimeSpan timeout, TimeProvider time, I
                     LogRetrying(logger, journal, timeout, error.Message);
             }
 
-            await Task.Delay(GridBackoff.GetDelay(attempt, FirstDelay, MaxDelay), time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Backoff.GetDelay(attempt, Random.Shared.NextDouble()), time, cancellationToken).ConfigureAwait(false);
         }
     }
 

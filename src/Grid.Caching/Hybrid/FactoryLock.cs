@@ -1,12 +1,12 @@
 using Grid.Client;
+using Grid.Formats;
 
 namespace Grid.Caching.Hybrid;
 
 /// <summary>Lets one node at a time run the factory for a key.</summary>
 internal static class FactoryLock
 {
-    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly Backoff Polling = Backoff.FromMilliseconds(10, 200);
 
     /// <summary>
     /// Waits until the entry exists or this node has the lock. A waiter does not need the lock to use another node's result.
@@ -27,9 +27,10 @@ internal static class FactoryLock
         HeldLock? held = null;
         try
         {
-            for (TimeSpan interval = MinPollInterval; ; interval = interval * 2 < MaxPollInterval ? interval * 2 : MaxPollInterval)
+            for (int polls = 1; ; polls++)
             {
-                if (await Task.WhenAny(acquisition, Task.Delay(interval, time, waiting.Token)).ConfigureAwait(false) == acquisition)
+                Task delay = Task.Delay(Polling.GetDelay(polls), time, waiting.Token);
+                if (await Task.WhenAny(acquisition, delay).ConfigureAwait(false) == acquisition)
                     return (null, held = await acquisition.ConfigureAwait(false));
                 if (await find().ConfigureAwait(false) is { } created)
                     return (created, null);

@@ -1,5 +1,6 @@
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
+using Grid.Formats;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -281,8 +282,8 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     {
         // Back off further in a long outage, because every shard has its own loop and each failure has a cost.
         double most = Math.Max(dispatcher.Options.RetryDelayMax.TotalMilliseconds, failures > OutageFailures ? WaitMs : 0);
-        TimeSpan first = dispatcher.Options.RetryDelayMin * 2;
-        TimeSpan pause = GridBackoff.GetDelay(failures, first, TimeSpan.FromMilliseconds(most), dispatcher.NextJitter());
+        Backoff backoff = new(dispatcher.Options.RetryDelayMin * 2, TimeSpan.FromMilliseconds(most));
+        TimeSpan pause = backoff.GetDelay(failures, dispatcher.NextJitter());
         return TimeSpan.FromMilliseconds(Math.Max(1, pause.TotalMilliseconds));
     }
 }

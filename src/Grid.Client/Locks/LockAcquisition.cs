@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Grid.Formats;
 
 namespace Grid.Client.Locks;
 
@@ -9,8 +10,7 @@ internal sealed class LockAcquisition(LockTable table, string name, TimeSpan lea
     /// <summary>A waiter allows for the holder's clock running a tenth slower than its own.</summary>
     private const double LeaseFactor = 1.1;
 
-    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly Backoff Polling = Backoff.FromMilliseconds(10, 250);
 
     private readonly long _startedAt = table.Time.GetTimestamp();
     private readonly TakeoverTimer _takeoverTimer = new(table, name);
@@ -73,7 +73,7 @@ internal sealed class LockAcquisition(LockTable table, string name, TimeSpan lea
 
     private async Task<LockLease?> PollAsync(LockWaiter waiter, LockQueue queue, CancellationToken token)
     {
-        for (TimeSpan interval = MinPollInterval; ; interval = interval * 2 < MaxPollInterval ? interval * 2 : MaxPollInterval)
+        for (int polls = 1; ; polls++)
         {
             Task<GridEntry<string>> read = ReadAsync(token);
             await Task.WhenAll(read, queue.RefreshAsync(token)).ConfigureAwait(false);
@@ -84,6 +84,7 @@ internal sealed class LockAcquisition(LockTable table, string name, TimeSpan lea
             bool isWatched = table.EnsureWatched(name);
             await queue.JoinAsync(token).ConfigureAwait(false);
             TimeSpan quiet = isWatched && !isFree ? TimeUntilOverdue(entry) : TimeSpan.Zero;
+            TimeSpan interval = Polling.GetDelay(polls);
             if (!await TrySleepAsync(waiter, quiet > interval ? quiet : interval, token).ConfigureAwait(false))
                 return null;
         }

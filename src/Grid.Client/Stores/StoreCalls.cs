@@ -4,6 +4,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Client.Queries;
+using Grid.Formats;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
@@ -13,8 +14,8 @@ namespace Grid.Client.Stores;
 internal sealed class StoreCalls(IKeyspace keyspace)
 {
     private const int PreloadBatchSize = 1000;
-    private const int MaxPollDelayMs = 100;
 
+    private static readonly Backoff Polling = Backoff.FromMilliseconds(2, 100);
     private static readonly ResultReader<long> ReadNumber = static (operation, in result) => Open(operation, result).Read().Number;
 
     private static readonly ResultReader<FlushState> ReadFlush = static (operation, in result) =>
@@ -115,7 +116,7 @@ internal sealed class StoreCalls(IKeyspace keyspace)
     public async ValueTask<bool> DiscardAsync(byte[] key, CancellationToken token)
     {
         long version = await WriteAsync(key, Encode("GRID.STORE.DISCARD"u8, key, 0), token).ConfigureAwait(false);
-        for (int polls = 0; version != 0; polls++)
+        for (int polls = 1; version != 0; polls++)
         {
             await DelayAsync(polls, token).ConfigureAwait(false);
             if (await WriteAsync(key, Encode("GRID.STORE.DISCARD"u8, key, version), token).ConfigureAwait(false) == 0)
@@ -144,7 +145,7 @@ internal sealed class StoreCalls(IKeyspace keyspace)
     private async Task<string?> FlushAsync(ShardPipeline shard, CancellationToken token)
     {
         FlushState state = default;
-        for (int polls = 0; ; polls++)
+        for (int polls = 1; ; polls++)
         {
             state = await _calls.ReadShard(shard, Encode("GRID.STORE.FLUSH"u8, number: state.Target), ReadFlush, Settings, token)
                 .ConfigureAwait(false);
@@ -166,8 +167,7 @@ internal sealed class StoreCalls(IKeyspace keyspace)
         return _calls.Command(key, operation, ReadNumber, null, default, token, FormatLevels.Fourth);
     }
 
-    private Task DelayAsync(int polls, CancellationToken token) =>
-        Task.Delay(TimeSpan.FromMilliseconds(Math.Min(2 * (polls + 1L), MaxPollDelayMs)), _calls.Dispatcher.Clock.Time, token);
+    private Task DelayAsync(int polls, CancellationToken token) => Task.Delay(Polling.GetDelay(polls), _calls.Dispatcher.Clock.Time, token);
 
     /// <param name="Target">The version up to which the shard's writes must be stored.</param>
     /// <param name="IsPending">Whether one of those is neither stored nor set aside.</param>

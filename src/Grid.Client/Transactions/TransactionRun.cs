@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using Grid.Client.Pipelines;
+using Grid.Formats;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Transactions;
@@ -13,7 +14,7 @@ namespace Grid.Client.Transactions;
 /// </remarks>
 internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOptions options, Activity? span, CancellationToken token) : IDisposable
 {
-    private const int MaxBackoffMs = 64;
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(1, 64);
 
     /// <summary>A rival's delegate may be slow, or may even wait for this transaction.</summary>
     private static readonly TimeSpan MaxRivalWait = TimeSpan.FromSeconds(1);
@@ -115,11 +116,9 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
             await BackOffAsync(_conflicts);
     }
 
-    private Task BackOffAsync(int failures)
-    {
-        double delayMs = _dispatcher.NextJitter() * Math.Min(1 << Math.Min(failures - 1, 16), MaxBackoffMs);
-        return Task.Delay(TimeSpan.FromMilliseconds(delayMs), _dispatcher.Clock.Time, token);
-    }
+    /// <summary>Waits for any part of the delay, not at least half of it, so that one of the rivals retries soon.</summary>
+    private Task BackOffAsync(int failures) =>
+        Task.Delay(Backoff.GetDelay(failures) * _dispatcher.NextJitter(), _dispatcher.Clock.Time, token);
 
     private GridConflictException GaveUp(EntryName conflict) => new(
         $"A transaction was not applied, because other callers changed the entries that it read in each of {_attempts} attempts, last in " +

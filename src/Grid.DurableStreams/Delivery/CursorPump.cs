@@ -3,6 +3,7 @@ using Grid.DurableStreams.Consumers;
 using Grid.DurableStreams.Provider;
 using Grid.DurableStreams.Storage;
 using Grid.DurableStreams.Telemetry;
+using Grid.Formats;
 using Orleans.Streams;
 
 namespace Grid.DurableStreams.Delivery;
@@ -203,7 +204,7 @@ internal sealed class CursorPump(
         }
 
         context.Telemetry.OnRetried();
-        TimeSpan delay = GridBackoff.GetDelay(_attempts, options.RetryDelay, options.MaxRetryDelay);
+        TimeSpan delay = new Backoff(options.RetryDelay, options.MaxRetryDelay).GetDelay(_attempts, Random.Shared.NextDouble());
         await WaitAsync(work, delay, context.Time, token).ConfigureAwait(false);
     }
 

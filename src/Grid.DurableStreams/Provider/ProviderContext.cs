@@ -3,6 +3,7 @@ using Grid.Client;
 using Grid.DurableStreams.Producers;
 using Grid.DurableStreams.Storage;
 using Grid.DurableStreams.Telemetry;
+using Grid.Formats;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
@@ -21,8 +22,7 @@ internal sealed class ProviderContext
 
     private const int FailuresPerLogMessage = 32;
 
-    private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(2);
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(20, 2000);
 
     private volatile bool _arePartitionsChecked;
 
@@ -55,7 +55,7 @@ internal sealed class ProviderContext
     public ILogger Logger { get; }
 
     /// <summary>Returns the delay after consecutive failures of I/O.</summary>
-    public static TimeSpan BackoffAfter(int failures) => GridBackoff.GetDelay(failures, FirstBackoff, MaxBackoff);
+    public static TimeSpan BackoffAfter(int failures) => Backoff.GetDelay(failures, Random.Shared.NextDouble());
 
     /// <summary>Limits the log messages of a lasting failure to about one a minute.</summary>
     public static bool ShouldLog(int failures) => failures % FailuresPerLogMessage == 1;

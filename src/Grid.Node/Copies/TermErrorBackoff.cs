@@ -1,3 +1,5 @@
+using Grid.Formats;
+
 namespace Grid.Node.Copies;
 
 /// <summary>
@@ -7,9 +9,9 @@ namespace Grid.Node.Copies;
 /// <remarks>Thread-safe with a single writer.</remarks>
 internal sealed class TermErrorBackoff
 {
-    private const long PauseMinMs = 100;
-    private const long PauseMaxMs = 30_000;
     private const long ForgottenAfterMs = 10 * 60_000;
+
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(100, 30_000);
 
     private long _lastAtMs = long.MinValue / 2;
     private long _nextTermAtMs;
@@ -21,8 +23,8 @@ internal sealed class TermErrorBackoff
     /// <summary>Records that an internal error ended a term.</summary>
     public void Note(long nowMs)
     {
-        _inRow = nowMs - _lastAtMs < ForgottenAfterMs ? _inRow + 1 : 0;
+        _inRow = nowMs - _lastAtMs < ForgottenAfterMs ? _inRow + 1 : 1;
         _lastAtMs = nowMs;
-        Volatile.Write(ref _nextTermAtMs, nowMs + Math.Min(PauseMaxMs, PauseMinMs << Math.Min(_inRow, 16)));
+        Volatile.Write(ref _nextTermAtMs, nowMs + Backoff.GetDelayMs(_inRow));
     }
 }

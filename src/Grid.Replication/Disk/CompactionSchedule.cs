@@ -1,3 +1,5 @@
+using Grid.Formats;
+
 namespace Grid.Replication.Disk;
 
 /// <summary>
@@ -24,7 +26,7 @@ internal sealed class CompactionSchedule
     /// <summary>The number of periods after which a silo compacts although it is busy with reads.</summary>
     private const int MaxPostponements = 30;
 
-    private const long MaxBackoffMs = 3_600_000;
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(2 * PeriodMs, 3_600_000);
 
     private long? _checkedAtMs;
     private long _writtenBefore;
@@ -32,7 +34,7 @@ internal sealed class CompactionSchedule
     private int _postponements;
     private long _storedAtCompaction;
     private long _compactedAtMs;
-    private long _backoffMs;
+    private int _attempts;
 
     /// <summary>Returns whether it is time to call <see cref="ShouldCompact"/>.</summary>
     public bool IsDue(long nowMs) => nowMs - (_checkedAtMs ??= nowMs) >= PeriodMs;
@@ -52,14 +54,14 @@ internal sealed class CompactionSchedule
         _writtenBefore = writtenBytes;
         _requestsBefore = requests;
         if (!isWasteful || storedBytes * 2 <= _storedAtCompaction)
-            _backoffMs = 0;
-        if (isBusy || !isWasteful || (_backoffMs > 0 && nowMs - _compactedAtMs < _backoffMs))
+            _attempts = 0;
+        if (isBusy || !isWasteful || (_attempts > 0 && nowMs - _compactedAtMs < Backoff.GetDelayMs(_attempts)))
             return false;
         if (isServing && ++_postponements <= MaxPostponements)
             return false;
 
         // A compaction can fail to free the files, for example if a corrupt copy pins them. Back off until one succeeds.
-        _backoffMs = Math.Clamp(_backoffMs * 2, 2 * PeriodMs, MaxBackoffMs);
+        _attempts++;
         _compactedAtMs = nowMs;
         _postponements = 0;
         _storedAtCompaction = storedBytes;

@@ -1,3 +1,4 @@
+using Grid.Formats;
 using Grid.Formats.Links;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
@@ -268,9 +269,8 @@ public sealed partial class ShardReplica : IDisposable
     private void DetachAndRetry(Instant now)
     {
         Phase = ReplicaPhase.Detached;
-        long pause = Math.Min((long)_options.BackoffMs << Math.Min(_failures, 16), _options.BackoffMaxMs);
-        _failures++;
-        _attachAtMs = now.MonotonicMs + (pause / 2) + (long)(pause * _entropy.NextFraction() / 2);
+        Backoff backoff = Backoff.FromMilliseconds(_options.BackoffMs, _options.BackoffMaxMs);
+        _attachAtMs = now.MonotonicMs + backoff.GetDelayMs(++_failures, _entropy.NextFraction());
     }
 
     private void Reattach(ReplicaEvent kind, string reason, Instant now)

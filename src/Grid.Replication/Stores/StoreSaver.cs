@@ -1,3 +1,4 @@
+using Grid.Formats;
 using Grid.Formats.Buffers;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
@@ -26,11 +27,10 @@ internal interface IBatchSource
 /// </remarks>
 internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
 {
-    private const int MinBackoffMs = 50;
-    private const int MaxBackoffMs = 2000;
-
     /// <summary>From this many in a row, a refused fence counts as a failure. Another cluster is then using the same table.</summary>
     private const int MaxRefusedFences = 3;
+
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(50, 2000);
 
     private StoreBatch? _batch;
     private IBatchSource? _source;
@@ -84,7 +84,7 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
         if (outcome is SaveOutcome.Stored or SaveOutcome.Rejected)
             _failures = 0;
         else if (outcome != SaveOutcome.Fenced)
-            _retryAtMs = now.MonotonicMs + Math.Min(MinBackoffMs << Math.Min(_failures++, 10), MaxBackoffMs);
+            _retryAtMs = now.MonotonicMs + Backoff.GetDelayMs(++_failures);
         _source!.End(outcome, error, now);
 
         // Otherwise a call could wait for two timeouts, and its caller would give up without the reason.

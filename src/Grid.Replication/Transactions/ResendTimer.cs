@@ -1,3 +1,4 @@
+using Grid.Formats;
 using Grid.Replication.Time;
 
 namespace Grid.Replication.Transactions;
@@ -5,19 +6,21 @@ namespace Grid.Replication.Transactions;
 /// <summary>Decides when to repeat a message that has no answer: with backoff from 100 ms to 1 s, and later for a large one.</summary>
 internal struct ResendTimer(Instant now, int bytes = 0)
 {
-    private const int MinIntervalMs = 100, MaxIntervalMs = 1000;
     private const int BytesPerMs = 16 << 10;
 
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(100, 1000);
+
     private readonly int _transferMs = bytes / BytesPerMs;
-    private int _intervalMs = MinIntervalMs;
+    private int _resends;
     private long _sentAtMs = now.MonotonicMs;
 
     /// <summary>Returns whether the message is due, and if so restarts the timer.</summary>
     public bool TryFire(Instant time)
     {
-        if (time.MonotonicMs - _sentAtMs < _intervalMs + _transferMs)
+        if (time.MonotonicMs - _sentAtMs < Backoff.GetDelayMs(_resends + 1) + _transferMs)
             return false;
-        (_sentAtMs, _intervalMs) = (time.MonotonicMs, Math.Min(2 * _intervalMs, MaxIntervalMs));
+        _sentAtMs = time.MonotonicMs;
+        _resends++;
         return true;
     }
 }

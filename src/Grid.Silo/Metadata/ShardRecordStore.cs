@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Records;
@@ -31,6 +32,8 @@ internal sealed partial class ShardRecordStore(
     private const string Reads = "record store, reads";
     private const string Writes = "record store, writes";
     private const string Memory = "record store, memory";
+
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(50, 1000);
 
     private readonly MovingStorage _storage = RecordStorages.Open(services, options.Value.RecordStorage);
     private readonly IRecordWitness _witness = services.GetService<IRecordWitness>() ?? new LocalPrimaries(services, time);
@@ -102,7 +105,7 @@ internal sealed partial class ShardRecordStore(
                     return outcome;
             }
 
-            await Task.Delay(Math.Min(50 << Math.Min(attempt, 5), 1000), cancellation);
+            await Task.Delay(Backoff.GetDelay(attempt + 1), cancellation);
         }
     }
 

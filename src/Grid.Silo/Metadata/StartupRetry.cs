@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Formats;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Metadata;
@@ -9,15 +10,14 @@ internal static partial class StartupRetry
     /// <summary>The time after which no further attempt starts.</summary>
     public static readonly TimeSpan MaxTime = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(2);
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(100, 2000);
 
     /// <summary>Runs a step until it succeeds, and logs one warning if it has to be repeated.</summary>
     /// <exception cref="GridUnavailableException">The step failed for <see cref="MaxTime"/>.</exception>
     public static async Task RunAsync(Func<Task> step, ILogger logger, TimeProvider time, CancellationToken cancellation)
     {
         long began = time.GetTimestamp();
-        for (TimeSpan delay = MinDelay; ; delay = 2 * delay < MaxDelay ? 2 * delay : MaxDelay)
+        for (int attempt = 1; ; attempt++)
         {
             try
             {
@@ -34,11 +34,11 @@ internal static partial class StartupRetry
                         "quorum of voters is running and that this machine is not overloaded, and then start the silo again.", failure);
                 }
 
-                if (delay == MinDelay)
+                if (attempt == 1)
                     LogRetrying(logger, MaxTime.TotalSeconds, reason);
             }
 
-            await Task.Delay(delay, time, cancellation);
+            await Task.Delay(Backoff.GetDelay(attempt), time, cancellation);
         }
     }
 

@@ -1,3 +1,5 @@
+using Grid.Formats;
+
 namespace Grid.Silo.Rebalancing;
 
 /// <summary>
@@ -7,16 +9,12 @@ namespace Grid.Silo.Rebalancing;
 /// <remarks>Thread-safe. Old entries are removed when the table is full.</remarks>
 internal sealed class HandOverBackoff(TimeProvider time)
 {
-    /// <summary>The delay after the first failure.</summary>
-    public static readonly TimeSpan First = TimeSpan.FromSeconds(2);
-
-    /// <summary>The maximum delay.</summary>
-    public static readonly TimeSpan Longest = TimeSpan.FromMinutes(2);
-
     /// <summary>The maximum delay during a drain, which has a deadline after which unmoved shards may be lost.</summary>
     public static readonly TimeSpan LongestWhenDraining = TimeSpan.FromSeconds(2);
 
     private const int PairsMax = 1024;
+
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(2000, 120_000);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(int Shard, string Silo), (int Failures, long LastAt)> _failed = [];
@@ -28,7 +26,7 @@ internal sealed class HandOverBackoff(TimeProvider time)
         {
             if (!_failed.TryGetValue((shard, silo), out (int Failures, long LastAt) failed))
                 return TimeSpan.Zero;
-            TimeSpan pause = PauseAfter(failed.Failures);
+            TimeSpan pause = Backoff.GetDelay(failed.Failures);
             if (drains && pause > LongestWhenDraining)
                 pause = LongestWhenDraining;
             TimeSpan left = pause - time.GetElapsedTime(failed.LastAt);
@@ -54,12 +52,10 @@ internal sealed class HandOverBackoff(TimeProvider time)
             _failed.Remove((shard, silo));
     }
 
-    private static TimeSpan PauseAfter(int failures) => failures > 6 ? Longest : TimeSpan.FromTicks(Math.Min(First.Ticks << (failures - 1), Longest.Ticks));
-
     private void ForgetOld()
     {
-        foreach ((int, string) pair in _failed.Where(failed => time.GetElapsedTime(failed.Value.LastAt) > Longest).Select(static failed => failed.Key).ToArray())
-            _failed.Remove(pair);
+        foreach (var old in _failed.Where(failed => time.GetElapsedTime(failed.Value.LastAt) > Backoff.Max).ToArray())
+            _failed.Remove(old.Key);
         if (_failed.Count >= PairsMax)
             _failed.Remove(_failed.MinBy(static failed => failed.Value.LastAt).Key);
     }

@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Keyspaces;
 using Grid.Client.Stores;
+using Grid.Formats;
 using Grid.Node.Stores;
 using Grid.Transport;
 
@@ -15,7 +16,7 @@ namespace Grid.Silo.Stores;
 internal sealed class RegisteredStores(
     GridSettings settings, IServiceProvider services, Func<IGrid> grid, TimeProvider time, Action<StoreCallReport> report) : IDisposable
 {
-    private static readonly TimeSpan MaxPreloadDelay = TimeSpan.FromMinutes(1);
+    private static readonly Backoff PreloadBackoff = Backoff.FromMilliseconds(1000, 60_000);
 
     public NodeStores Node { get; } = new();
 
@@ -41,7 +42,7 @@ internal sealed class RegisteredStores(
     public async Task<PreloadProgress> PreloadAsync(StoreRegistration registration, Action<Exception> onFailure, CancellationToken stopping)
     {
         StoreConnection connection = Node.Find(registration.Keyspace)!;
-        for (TimeSpan delay = TimeSpan.FromSeconds(1); ; delay = 2 * delay < MaxPreloadDelay ? 2 * delay : MaxPreloadDelay)
+        for (int attempt = 1; ; attempt++)
         {
             try
             {
@@ -56,7 +57,7 @@ internal sealed class RegisteredStores(
                 onFailure(failure);
             }
 
-            await Task.Delay(delay, time, stopping).ConfigureAwait(false);
+            await Task.Delay(PreloadBackoff.GetDelay(attempt), time, stopping).ConfigureAwait(false);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Grid.Formats;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Time;
@@ -9,9 +10,6 @@ namespace Grid.Silo.Time;
 /// </summary>
 internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
-    /// <summary>The maximum backoff. The backoff resets if the loop ran for longer than this.</summary>
-    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(30);
-
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
 
@@ -24,8 +22,8 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
     /// <summary>An additional receiver of failures.</summary>
     internal ILoopFailures? Failures { get; set; }
 
-    /// <summary>The delay after the first failure. Each further failure doubles it.</summary>
-    internal TimeSpan PauseMin { get; init; } = TimeSpan.FromSeconds(1);
+    /// <summary>The delays before restarts. They start over if the loop ran for longer than their limit.</summary>
+    internal Backoff Backoff { get; init; } = Backoff.FromMilliseconds(1000, 30_000);
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(GetType().Name, ServiceLifecycleStage.Active, StartAsync, StopAsync);
 
@@ -73,7 +71,7 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
     private async Task WatchOverAsync(CancellationToken stopping)
     {
         string name = GetType().Name;
-        TimeSpan pause = PauseMin;
+        int failures = 0;
         while (true)
         {
             long began = Stopwatch.GetTimestamp();
@@ -86,16 +84,14 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
             {
                 if (stopping.IsCancellationRequested)
                     return;
-                if (Stopwatch.GetElapsedTime(began) > PauseMax)
-                    pause = PauseMin;
-                LogFailed(Logger, failure, name, pause.TotalSeconds);
+                failures = Stopwatch.GetElapsedTime(began) > Backoff.Max ? 1 : failures + 1;
+                LogFailed(Logger, failure, name, Backoff.GetDelay(failures).TotalSeconds);
                 Failures?.Failed(name, failure);
             }
 
-            await Task.Delay(pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Backoff.GetDelay(failures), stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stopping.IsCancellationRequested)
                 return;
-            pause = pause * 2 < PauseMax ? pause * 2 : PauseMax;
             Failures?.GoesOn(name);
         }
     }

@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Security;
 using Grid.Client.Topics;
+using Grid.Formats;
 using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
 
@@ -24,8 +25,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
     internal const int MaxSurplusUpdates = 10_000;
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(20, 1000);
 
     private readonly Lock _lock = new();
     private readonly TopicRoutes _routes = new();
@@ -343,7 +343,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
     /// <summary>Sends a link's queue, one batch at a time. Retries until the silo responds or is excluded.</summary>
     private async Task SendQueueAsync(TopicLink link)
     {
-        TimeSpan delay = MinRetryDelay;
+        int failures = 0;
         while (NextBatch(link) is { } batch)
         {
             Task sent = network!.SendAsync(link.Silo, batch);
@@ -351,15 +351,14 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
             if (sent.IsCompletedSuccessfully)
             {
                 Acknowledge(link, batch);
-                delay = MinRetryDelay;
+                failures = 0;
                 continue;
             }
 
             lock (_lock)
                 link.StopWaiting();
             OnMembershipChanged();
-            await Task.Delay(delay, time).ConfigureAwait(false);
-            delay = delay * 2 < MaxRetryDelay ? delay * 2 : MaxRetryDelay;
+            await Task.Delay(Backoff.GetDelay(++failures), time).ConfigureAwait(false);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Formats;
 using Grid.WorkQueues.Storage;
 using Grid.WorkQueues.Telemetry;
 
@@ -88,7 +89,8 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
             return new Settlement(entry, JobOutcome.DeadLettered, failed);
         }
 
-        TimeSpan delay = GridBackoff.GetDelay(failed.Attempts, context.Options.RetryDelay, context.Options.MaxRetryDelay);
+        Backoff backoff = new(context.Options.RetryDelay, context.Options.MaxRetryDelay);
+        TimeSpan delay = backoff.GetDelay(failed.Attempts, Random.Shared.NextDouble());
         context.Logger.AttemptFailed(error, failed.Attempts, job.Id, context.Store.Name, delay);
         return new Settlement(entry, JobOutcome.Retried, failed, context.Time.GetUtcNow() + delay);
     }

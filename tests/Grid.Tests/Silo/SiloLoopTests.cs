@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats;
 using Grid.Silo.Events;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
@@ -37,7 +38,7 @@ public sealed class SiloLoopTests
             return Task.Delay(Timeout.Infinite, stopping);
         })
         {
-            PauseMin = TimeSpan.FromMilliseconds(1),
+            Backoff = Backoff.FromMilliseconds(1, 30_000),
             Failures = new LoopFailures(new FailureReporter(ring, time), meters),
         };
         await loop.StartAsync();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Grid.Formats;
 using Grid.Replication.Consensus;
 using Grid.Replication.Time;
 
@@ -12,12 +13,12 @@ namespace Grid.Silo.Metadata.Consensus;
 /// <param name="entropy">The source of proposer IDs and backoff jitter.</param>
 internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, Task<VoterSet?>> findVoters, IEntropy entropy)
 {
-    private const int PauseMsMax = 200;
-
     /// <summary>The number of retries on a halted voter set before this silo completes the change that another silo started.</summary>
     private const int SlowAttempts = 4;
 
     private const int SearchInterval = 4;
+
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(4, 200);
 
     private readonly long _proposer = entropy.NextId();
     private readonly ConcurrentDictionary<string, Prepared> _prepared = new(StringComparer.Ordinal);
@@ -125,7 +126,8 @@ internal sealed class RegisterClient(VoterPeers peers, Func<CancellationToken, T
         if (failed.End == ConversationEnd.Moved && await TakeAsync(failed.Newer!, waitsForAll: false, cancellation).ConfigureAwait(false))
             return;
 
-        await Task.Delay((int)(entropy.NextFraction() * Math.Min(4 << Math.Min(attempt, 6), PauseMsMax)) + 1, cancellation).ConfigureAwait(false);
+        int delayMs = (int)(Backoff.GetDelayMs(attempt + 1) * entropy.NextFraction()) + 1;
+        await Task.Delay(delayMs, cancellation).ConfigureAwait(false);
         if (failed.End == ConversationEnd.Halted && attempt >= SlowAttempts)
             await ChangeVotersAsync(set, set.Voters, cancellation).ConfigureAwait(false);
         else if (failed.End == ConversationEnd.Behind)
