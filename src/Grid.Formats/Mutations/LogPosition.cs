@@ -9,6 +9,12 @@ public readonly record struct LogPosition(long Epoch, long Offset) : IComparable
     /// <summary>The position before the first mutation.</summary>
     public static LogPosition Start => default;
 
+    /// <summary>The <see cref="EntryVersion"/> of the mutation at this position.</summary>
+    internal ulong Version => EntryVersion.Pack(Epoch, Offset);
+
+    /// <summary>Returns the position of the mutation with an <see cref="EntryVersion"/>.</summary>
+    internal static LogPosition Of(ulong version) => new(EntryVersion.Epoch(version), EntryVersion.Offset(version));
+
     /// <summary>
     /// Compares by epoch, then by offset. Of two copies, the one with the higher position holds every committed mutation.
     /// </summary>

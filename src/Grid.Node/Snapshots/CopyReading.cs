@@ -44,7 +44,7 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
             if (at.What is not null && Use(copy => copy.CommittedSeen >= at.Offset))
                 return at.What;
             if (Stopwatch.GetElapsedTime(began) > CommitTime)
-                throw new InvalidOperationException($"Shard {shard} on silo {host.Silo} {(at.What is null ? "was behind its primary or an earlier read" : "had uncommitted data")} for {CommitTime.TotalSeconds} s. Try again; an in-sync replica is read instead if there is one.");
+                throw TimedOut(at.What is null ? "was behind its primary or an earlier read" : "had uncommitted data");
             await Task.Delay(CommitPause);
         }
     }
@@ -55,10 +55,15 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
     /// <summary>Starts a full snapshot for a <see cref="SnapshotProducer"/>. Call this only while fixing the read point.</summary>
     public SnapshotPlan Plan(ShardCopy copy, SnapshotCodec codec)
     {
-        LogPosition at = new(copy.History.EpochAt(copy.Applied), copy.Applied);
+        LogPosition at = copy.PositionAt(copy.Applied);
         EpochStart[] history = [.. copy.History.Starts.TakeWhile(start => start.FirstOffset <= at.Offset)];
-        SyncAnnouncement announcement = new(0, at.Offset, codec != SnapshotCodec.None, copy.Lineage, history) { Codec = codec == SnapshotCodec.Zstd ? VcsCodec.Zstd : VcsCodec.Lz4 };
-        return new SnapshotPlan(announcement, at.Epoch, copy.Sessions.Freeze(), Scan(copy), [], SyncTransport.Disk, Checksums: true, CodecReason.EveryMemberDecodes);
+        SyncAnnouncement announcement = new(0, at.Offset, codec != SnapshotCodec.None, copy.Lineage, history)
+        {
+            Codec = codec == SnapshotCodec.Zstd ? VcsCodec.Zstd : VcsCodec.Lz4,
+        };
+        return new SnapshotPlan(
+            announcement, at.Epoch, copy.Sessions.Freeze(), Scan(copy), [], SyncTransport.Disk,
+            Checksums: true, CodecReason.EveryMemberDecodes);
     }
 
     /// <summary>Runs a step under the copy's lock.</summary>
@@ -68,7 +73,7 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
         if (current != _copy || _hosted.IsFreed)
             throw Gone();
         if (_scan?.KeptBytes > keptBytesMax())
-            throw new InvalidOperationException($"Reading shard {shard} was aborted: preserving the entries written during the read needs more than Grid:SnapshotKeptBytesMax = {keptBytesMax()} bytes. Read faster, or raise that setting.");
+            throw TooMuchKept();
         return step(current);
     });
 
@@ -99,6 +104,14 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
         return (copy.Applied < minOffset ? null : fix(copy), copy.Applied);
     }
 
-    private InvalidOperationException Gone() =>
-        new($"Silo {host.Silo} no longer has the complete copy of shard {shard} that was being read: it was dropped or replaced. Start again.");
+    private InvalidOperationException Gone() => new(
+        $"Silo {host.Silo} no longer has the complete copy of shard {shard} that was being read: it was dropped or replaced. Start again.");
+
+    private InvalidOperationException TimedOut(string state) => new(
+        $"Shard {shard} on silo {host.Silo} {state} for {CommitTime.TotalSeconds} s. Try again; an in-sync replica is read instead if " +
+        "there is one.");
+
+    private InvalidOperationException TooMuchKept() => new(
+        $"Reading shard {shard} was aborted: preserving the entries written during the read needs more than Grid:SnapshotKeptBytesMax = " +
+        $"{keptBytesMax()} bytes. Read faster, or raise that setting.");
 }

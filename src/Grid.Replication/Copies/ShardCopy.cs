@@ -85,7 +85,7 @@ public sealed class ShardCopy : IDisposable
         set => Volatile.Write(ref _applied, value);
     }
 
-    /// <summary>The last offset that has changed <see cref="Store"/>: <see cref="Applied"/>, or the next one if it is partly applied.</summary>
+    /// <summary>The last offset that has changed the store: <see cref="Applied"/>, or the next one if it is partly applied.</summary>
     internal long Changed => Applied + (Store.UnfinishedSteps > 0 ? 1 : 0);
 
     /// <summary>The highest committed offset known to this copy. Thread-safe.</summary>
@@ -140,13 +140,31 @@ public sealed class ShardCopy : IDisposable
     public long RecordVersionSeen { get; private set; }
 
     /// <summary>The position of the end of the log, which determines the best copy.</summary>
-    public LogPosition Position => new(History.EpochAt(Log.EndOffset), Log.EndOffset);
+    public LogPosition Position => PositionAt(Log.EndOffset);
 
     /// <summary>Whether a call has released the lock with its transaction open. The store may then be read, but not changed.</summary>
     internal bool HasOpenCall => AbortOpenCall is not null;
 
     /// <summary>Aborts the open call, so that the store can change. Null if there is none.</summary>
     internal Action? AbortOpenCall { get; set; }
+
+    /// <summary>Returns the position of an offset in this copy's history.</summary>
+    internal LogPosition PositionAt(long offset) => new(History.EpochAt(offset), offset);
+
+    /// <summary>Returns a position for a reader that may come back with it, and makes the log keep a backlog for that reader.</summary>
+    internal LogPosition IssuePosition(long offset)
+    {
+        Log.Readers.NotePosition(offset);
+        return PositionAt(offset);
+    }
+
+    /// <summary>
+    /// Returns whether a watcher, a backup or a follower can continue after a position: the position is in this copy's history up to
+    /// <paramref name="lastOffset"/>, and the log has everything after it. The caller checks the lineage and the branch.
+    /// </summary>
+    /// <remarks>A replica can discard a diverged tail, so it resumes from <see cref="ShardHistory.CommonEnd"/> instead.</remarks>
+    internal bool CanResume(LogPosition after, long lastOffset) =>
+        after.Offset <= lastOffset && PositionAt(after.Offset) == after && Log.Reaches(after.Offset + 1);
 
     /// <summary>Returns a new owner token and invalidates all earlier ones.</summary>
     public long TakeOwnership()
@@ -212,7 +230,7 @@ public sealed class ShardCopy : IDisposable
     public void CutTail(long offset)
     {
         if (offset < Changed)
-            throw new InvalidOperationException($"Shard {Shard}: cannot truncate the log at {offset}, because mutations up to {Changed} are applied.");
+            throw new InvalidOperationException($"Shard {Shard}: cannot truncate the log at {offset}, because {Changed} is applied.");
         Persisted = Math.Min(Persisted, offset);
         CommittedSeen = Math.Min(CommittedSeen, offset);
         Log.TruncateAfter(offset);

@@ -73,7 +73,7 @@ internal sealed class ChangePoll
     /// <summary>The result of <see cref="ShardKeyCheck.Check"/>.</summary>
     public OperationStatus Routed { get; init; }
 
-    /// <summary>Adds a proof to the result, unless the keyspace removes idle entries, because it would not notice a cache's reads.</summary>
+    /// <summary>Adds a proof to the result, unless the keyspace removes idle entries and so must see a cache's reads.</summary>
     public void OfferProof(FreshnessProof proof, PrimaryOptions options)
     {
         if (IsForCache && options.Keyspaces.GetValueOrDefault(_keyspace) is not { IdleMs: not 0 })
@@ -118,7 +118,7 @@ internal sealed class ChangePoll
         else
         {
             _hasMissed = _position != 0;
-            _position = EntryVersion.Pack(copy.History.EpochAt(committed), committed);
+            _position = copy.PositionAt(committed).Version;
         }
 
         _mark = record.Mark;
@@ -144,12 +144,8 @@ internal sealed class ChangePoll
     /// <summary>Returns whether the position is in this copy's history and the log still holds everything after it.</summary>
     private bool IsInReach(ShardCopy copy, long committed, ShardRecord record)
     {
-        long offset = EntryVersion.Offset(_position);
-        return record.HasEpoch(_mark, EntryVersion.Epoch(_position))
-            && offset > 0
-            && offset <= committed
-            && copy.History.EpochAt(offset) == EntryVersion.Epoch(_position)
-            && copy.Log.Reaches(offset + 1);
+        LogPosition after = LogPosition.Of(_position);
+        return after.Offset > 0 && record.HasEpoch(_mark, after.Epoch) && copy.CanResume(after, committed);
     }
 
     /// <summary>Advances to the first matching change or, if a page is given, over all changes that fit in it.</summary>
@@ -157,38 +153,24 @@ internal sealed class ChangePoll
     private bool Walk(ShardCopy copy, long committed, Instant now, ChangePageWriter? page)
     {
         int keyspace = copy.Store.Find(_keyspace)?.Id ?? copy.Store.FormerIdOf(_keyspace) ?? -1;
-        int examined = 0;
-        while (EntryVersion.Offset(_position) < committed)
+        MutationCursor cursor = new(copy.Log, _position, committed, MaxExamined);
+        for (; cursor.TryRead(out Mutation mutation); _position = cursor.Version)
         {
-            if (examined >= MaxExamined)
+            if (!Concerns(mutation, keyspace))
+                continue;
+            if (page is null || (page.Count > 0 && (page.Count >= _entriesMax || page.Length + mutation.Length > _bytesMax)))
                 return true;
-            LogSlice slice = copy.Log.Read(EntryVersion.Offset(_position) + 1, MaxExamined - examined, committed);
-            examined += slice.Bytes.Length;
-            ReadOnlySpan<byte> rest = slice.Bytes;
-            for (int i = 0; i < slice.Count; i++)
-            {
-                Mutation mutation = Mutation.Read(rest);
-                rest = rest[mutation.Length..];
-                ulong version = EntryVersion.Pack(slice.Epoch, slice.FirstOffset + i);
-                if (Concerns(mutation, keyspace))
-                {
-                    if (page is null || (page.Count > 0 && (page.Count >= _entriesMax || page.Length + mutation.Length > _bytesMax)))
-                        return true;
 
-                    // Keys that moved to or from this shard count as missed. A page reports that first, so it has no earlier changes.
-                    bool isMove = mutation.Kind == MutationKind.Compound && RelocationMarker.IsIn(mutation, copy.Store);
-                    if (isMove && page.Count > 0)
-                        return true;
-                    _hasMissed |= isMove;
-                    if (!isMove)
-                        Add(page, copy.Store, mutation, keyspace, version, now);
-                }
-
-                _position = version;
-            }
+            // Keys that moved to or from this shard count as missed. A page reports that first, so it has no earlier changes.
+            bool isMove = mutation.Kind == MutationKind.Compound && RelocationMarker.IsIn(mutation, copy.Store);
+            if (isMove && page.Count > 0)
+                return true;
+            _hasMissed |= isMove;
+            if (!isMove)
+                Add(page, copy.Store, mutation, keyspace, cursor.Version, now);
         }
 
-        return false;
+        return !cursor.IsAtEnd;
     }
 
     private bool Concerns(in Mutation mutation, int keyspace)

@@ -19,13 +19,14 @@ internal sealed partial class FullSyncs
     {
         (CodecReason reason, VcsCodec codec, string why) = Cohort.DecideCodec([link], Options);
         LogPosition at = copy.Position;
-        LogPosition shared = new(copy.History.EpochAt(link.SharedOffset), link.SharedOffset);
+        LogPosition shared = copy.PositionAt(link.SharedOffset);
+        bool isCompressed = reason == CodecReason.EveryMemberDecodes;
         SyncAnnouncement announcement =
-            new(entropy.NextId(), at.Offset, reason == CodecReason.EveryMemberDecodes, copy.Lineage, [.. copy.History.Starts]) { Codec = codec, IsDelta = true };
+            new(entropy.NextId(), at.Offset, isCompressed, copy.Lineage, [.. copy.History.Starts]) { Codec = codec, IsDelta = true };
         DeltaSource source = new(
-            new RandomAccessSnapshot(copy.Store, EntryVersion.Pack(at.Epoch, at.Offset)),
+            new RandomAccessSnapshot(copy.Store, at.Version),
             copy.Sessions.Freeze().Pack,
-            EntryVersion.Pack(shared.Epoch, shared.Offset),
+            shared.Version,
             new DeltaHasher((ulong)announcement.SnapshotId),
             Options.Delta ?? DeltaOptions.Default);
         _delta = (link, new OutgoingDelta(link.Attach, at.Epoch, announcement, source));

@@ -41,22 +41,23 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
     /// <summary>Appends the run after a cursor, unless the primary cannot judge the cursor yet.</summary>
     public void Read(ShardCopy copy, in PrimaryState primary, in LogCursor cursor, PooledBuffer runs)
     {
-        (long epoch, long offset) = (EntryVersion.Epoch(cursor.After), EntryVersion.Offset(cursor.After));
+        LogPosition after = LogPosition.Of(cursor.After);
 
         // Until its barrier is committed, a primary's committed offset can be lower than its predecessor's.
         if (copy.History.EpochAt(primary.Committed) != primary.Epoch)
             return;
-        if (cursor.Mark == primary.Mark && epoch == primary.Epoch && offset > primary.Committed)
+        if (cursor.Mark == primary.Mark && after.Epoch == primary.Epoch && after.Offset > primary.Committed)
             return;
         copy.Log.Readers.NotePosition(primary.Committed);
-        long oldest = cursor.Prepares.Length == 0 ? offset + 1 : EntryVersion.Offset(cursor.Prepares.Min());
-        bool isInHistory = cursor.Mark == primary.Mark && offset <= primary.Committed && copy.History.EpochAt(offset) == epoch;
-        (_store, _isLost) = (copy.Store, !isInHistory || !copy.Log.Reaches(oldest));
+        bool canResume = cursor.Mark == primary.Mark && copy.CanResume(after, primary.Committed);
+        _isLost = !canResume || (cursor.Prepares.Length > 0 && !copy.Log.Reaches(EntryVersion.Offset(cursor.Prepares.Min())));
+        _store = copy.Store;
         ulong last = _isLost ? 0 : Export(copy.Log, cursor, primary.Committed);
         long end = EntryVersion.Offset(last);
+        long completeAtMs = end == primary.Committed ? primary.NowMs : 0;
         ChangeRun run = _isLost
             ? ChangeRun.Lost(cursor)
-            : new(cursor.Shard, cursor.After, last, end == primary.Committed ? primary.NowMs : 0, copy.Log.BytesFrom(end + 1), _steps.Buffer.Memory);
+            : new(cursor.Shard, cursor.After, last, completeAtMs, copy.Log.BytesFrom(end + 1), _steps.Buffer.Memory);
         run.Write(runs);
         _names.Clear();
         _steps.Clear();
@@ -66,24 +67,11 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
     {
         foreach (ulong version in cursor.Prepares)
             Export(Mutation.Read(log.Read(EntryVersion.Offset(version), bytesMax: 1).Bytes), version, before: 0);
-        ulong last = cursor.After;
-        for (int examined = 0; examined < MaxRunBytes && EntryVersion.Offset(last) < committed;)
-        {
-            LogSlice slice = log.Read(EntryVersion.Offset(last) + 1, MaxRunBytes - examined, committed);
-            examined += slice.Bytes.Length;
-            ReadOnlySpan<byte> rest = slice.Bytes;
-            for (int i = 0; i < slice.Count; i++)
-            {
-                Mutation mutation = Mutation.Read(rest);
-                rest = rest[mutation.Length..];
-                ulong version = EntryVersion.Pack(slice.Epoch, slice.FirstOffset + i);
-                Export(mutation, version, last);
-                last = version;
-            }
-        }
-
-        EndOrdinary(last);
-        return last;
+        MutationCursor mutations = new(log, cursor.After, committed, MaxRunBytes);
+        for (ulong before = cursor.After; mutations.TryRead(out Mutation mutation); before = mutations.Version)
+            Export(mutation, mutations.Version, before);
+        EndOrdinary(mutations.Version);
+        return mutations.Version;
     }
 
     private void Export(in Mutation mutation, ulong version, ulong before)
@@ -95,7 +83,8 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
         else if (KeyspaceRemoval.Is(mutation))
         {
             // If another keyspace has the ID now, the earlier mutations were exported under the wrong name.
-            _isLost |= _store.Find(mutation.Keyspace) is { } current && _store.FormerNameOf(current.Id) is { } former && former != current.Name;
+            if (_store.Find(mutation.Keyspace) is { } current && _store.FormerNameOf(current.Id) is { } former)
+                _isLost |= former != current.Name;
         }
         else if (mutation.Kind == MutationKind.Clear && NameOf(mutation.Keyspace) is { } cleared)
         {
@@ -117,14 +106,16 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
 
     private void ExportCompound(in Mutation mutation, ulong version, ulong before)
     {
-        (ChangeStepKind kind, TransactionId id) = (ChangeStepKind.Changes, default);
+        ChangeStepKind kind = ChangeStepKind.Changes;
+        TransactionId id = default;
         ReadOnlySpan<byte> record = default;
         for (SpanReader changes = new(mutation.Changes); changes.Remaining > 0;)
         {
             KeyChange change = KeyChange.Read(ref changes);
             if (KindOf(change, out TransactionId found) is not ChangeStepKind.Changes and var step)
             {
-                (kind, id) = (step, found);
+                kind = step;
+                id = found;
                 record = change.Body;
             }
         }
@@ -152,7 +143,9 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
     /// <summary>Returns the step of a transaction that a change records, or <see cref="ChangeStepKind.Changes"/>.</summary>
     private ChangeStepKind KindOf(in KeyChange change, out TransactionId id)
     {
-        if (!TransactionId.TryReadKey(change.Key, out TransactionRecordKind kind, out id) || AnyNameOf(change.Keyspace) != StagingKeyspace.Name)
+        if (!TransactionId.TryReadKey(change.Key, out TransactionRecordKind kind, out id))
+            return ChangeStepKind.Changes;
+        if (AnyNameOf(change.Keyspace) != StagingKeyspace.Name)
             return ChangeStepKind.Changes;
         return (kind, change.Kind) switch
         {

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Grid.Formats.Buffers;
-using Grid.Formats.Mutations;
 using Grid.Formats.Vcs;
 using Grid.Node.Copies;
 using Grid.Node.Snapshots;
@@ -97,7 +96,10 @@ internal sealed class RegionReaderGrain(CopyHost host, IOptions<GridOptions> opt
         _reading?.Dispose();
         _packer?.Dispose();
         _changes.Clear(isReused: false);
-        (_reading, _reader, _sending, _packer) = (null, null, null, null);
+        _reading = null;
+        _reader = null;
+        _sending = null;
+        _packer = null;
         return default;
     }
 
@@ -134,11 +136,11 @@ internal sealed class RegionReaderGrain(CopyHost host, IOptions<GridOptions> opt
         // The staging keyspace has the tokens of this cluster's own links.
         ShardSnapshot scan = Reading.Scan(copy);
         scan.OmitStaging();
-        (_reader, _sending) = (new ContentReader(new RandomAccessSnapshot(copy.Store, scan), salt), null);
-        copy.Log.Readers.NotePosition(copy.Applied);
+        _reader = new ContentReader(new RandomAccessSnapshot(copy.Store, scan), salt);
+        _sending = null;
         return new OpenedSnapshot(
             primary.Record.Mark,
-            EntryVersion.Pack(copy.History.EpochAt(copy.Applied), copy.Applied),
+            copy.IssuePosition(copy.Applied).Version,
             now.ToWall(now.UnixMs),
             [.. keyspaces.Select(name => copy.Store.Find(name)?.Entries ?? 0)]);
     }

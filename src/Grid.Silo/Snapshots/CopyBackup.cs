@@ -110,9 +110,8 @@ internal sealed class CopyBackup(
     /// <summary>Chooses the content under the copy's lock. Returns null while the copy is behind the previous backup.</summary>
     private Moment? Fix(ShardCopy copy, BackupPoint? since, SnapshotCodec codec, bool omitsStaging)
     {
-        LogPosition at = new(copy.History.EpochAt(copy.Applied), copy.Applied);
+        LogPosition at = copy.IssuePosition(copy.Applied);
         BackupPoint point = new(copy.Lineage, at.Epoch, at.Offset);
-        copy.Log.Readers.NotePosition(at.Offset);
         if (since is not null && since.Lineage == copy.Lineage)
         {
             // A copy that is already in a later epoch never reaches that position: the shard resumed from disk without it.
@@ -120,7 +119,7 @@ internal sealed class CopyBackup(
                 return null;
             if (since == point)
                 return new Moment(BackupContent.Unchanged, point, copy.Store.Entries, null);
-            if (copy.History.EpochAt(since.Offset) == since.Epoch && copy.Log.Reaches(since.Offset + 1))
+            if (copy.CanResume(new LogPosition(since.Epoch, since.Offset), at.Offset))
                 return new Moment(BackupContent.Mutations, point, copy.Store.Entries, null);
         }
 

@@ -1,0 +1,51 @@
+using Grid.Formats.Mutations;
+
+namespace Grid.Replication.Log;
+
+/// <summary>Decodes the mutations of a log that follow a position, one at a time.</summary>
+/// <remarks>
+/// Valid until the log changes. Replicas, backups and the journal only copy mutations, so they take the slices of
+/// <see cref="MutationLog.Read"/> without decoding them.
+/// </remarks>
+/// <param name="log">The log, which must hold everything after the position.</param>
+/// <param name="after">The position, as an <see cref="EntryVersion"/>.</param>
+/// <param name="lastOffset">The last offset to read.</param>
+/// <param name="maxBytes">The cursor stops after this many bytes, which its last mutation can exceed.</param>
+internal ref struct MutationCursor(MutationLog log, ulong after, long lastOffset, int maxBytes)
+{
+    private ReadOnlySpan<byte> _unread;
+    private int _bytesLeft = maxBytes;
+
+    /// <summary>The version of the mutation that was read last, or the position at which the cursor started.</summary>
+    public ulong Version { get; private set; } = after;
+
+    /// <summary>Whether the cursor has reached the last offset.</summary>
+    public readonly bool IsAtEnd => EntryVersion.Offset(Version) >= lastOffset;
+
+    /// <summary>Reads the next mutation, or returns false at the last offset or the size limit.</summary>
+    public bool TryRead(out Mutation mutation)
+    {
+        if (_unread.IsEmpty && !TryReadSlice())
+        {
+            mutation = default;
+            return false;
+        }
+
+        mutation = Mutation.Read(_unread);
+        _unread = _unread[mutation.Length..];
+        Version++;
+        return true;
+    }
+
+    private bool TryReadSlice()
+    {
+        if (IsAtEnd || _bytesLeft <= 0)
+            return false;
+        long offset = EntryVersion.Offset(Version);
+        LogSlice slice = log.Read(offset + 1, _bytesLeft, lastOffset);
+        _unread = slice.Bytes;
+        _bytesLeft -= slice.Bytes.Length;
+        Version = EntryVersion.Pack(slice.Epoch, offset);
+        return true;
+    }
+}
