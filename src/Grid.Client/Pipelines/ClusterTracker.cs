@@ -155,7 +155,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     /// <summary>Queries the cluster, with backoff, until it responds or the client is disposed.</summary>
     private async Task KeepOpeningAsync()
     {
-        for (int attempt = 0; !dispatcher.IsClosed; attempt++)
+        for (int attempt = 1; !dispatcher.IsClosed; attempt++)
         {
             try
             {
@@ -170,7 +170,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
                 _lastFault = fault;
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(dispatcher.Settings.RetryDelayMs(attempt)), dispatcher.Clock.Time).ConfigureAwait(false);
+            await Task.Delay(dispatcher.Settings.Backoff.GetDelay(attempt), dispatcher.Clock.Time).ConfigureAwait(false);
         }
     }
 

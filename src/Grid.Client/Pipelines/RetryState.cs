@@ -27,11 +27,7 @@ internal sealed class RetryState(PipelineSettings settings)
     /// <summary>Begins a pause with exponential backoff.</summary>
     /// <param name="now">The current time.</param>
     /// <param name="jitter">A random number from 0 to 1.</param>
-    public void Pause(long now, double jitter)
-    {
-        long half = settings.RetryDelayMs(Pauses++) / 2;
-        _resumeAtMs = now + Math.Max(half + (long)(jitter * (half + 1)), 1);
-    }
+    public void Pause(long now, double jitter) => _resumeAtMs = now + Math.Max(settings.Backoff.GetDelayMs(++Pauses, jitter), 1);
 
     /// <summary>Ends a pause that has elapsed.</summary>
     public void Tick(long now)

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Client.Operations;
 using Grid.Client.Routes;
+using Grid.Formats;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
@@ -18,7 +19,8 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
 {
     /// <summary>After this long without a new version, rejected operations are resent, because their shard may have been behind.</summary>
     private const int ResendMisroutedMs = 1000;
-    private const int MaxPollMs = 200;
+
+    private static readonly Backoff Polling = Backoff.FromMilliseconds(5, 200);
 
     private readonly List<(QueuedCall Call, OperationScope Scope, long Number, bool IsClaimed)> _misrouted = [];
     private volatile KeyspaceRouting _current = KeyspaceRouting.Initial;
@@ -115,7 +117,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     private async Task KeepRefreshingAsync()
     {
         long sentAtMs = dispatcher.Clock.NowMs;
-        for (int attempt = 0; ; attempt++)
+        for (int polls = 1; ; polls++)
         {
             if (await TrySwitchAsync(resends: dispatcher.Clock.NowMs - sentAtMs >= ResendMisroutedMs).ConfigureAwait(false))
                 sentAtMs = dispatcher.Clock.NowMs;
@@ -126,8 +128,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
                     return;
             }
 
-            TimeSpan pause = TimeSpan.FromMilliseconds(Math.Min(5 << Math.Min(attempt, 10), MaxPollMs));
-            await Task.Delay(pause, dispatcher.Clock.Time).ConfigureAwait(false);
+            await Task.Delay(Polling.GetDelay(polls), dispatcher.Clock.Time).ConfigureAwait(false);
         }
     }
 

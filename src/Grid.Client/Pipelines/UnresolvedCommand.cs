@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Client.Operations;
 using Grid.Client.Routes;
+using Grid.Formats;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
@@ -22,8 +23,8 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     private const int MaxClaimedMs = 5000;
 
     private const int LookupTimeoutMs = 2000;
-    private const int MinPauseMs = 50;
-    private const int MaxPauseMs = 1000;
+
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(50, 1000);
 
     private readonly OperationDispatcher _dispatcher;
     private readonly ShardPipeline _pipeline;
@@ -34,7 +35,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     private PendingOperation? _caller;
     private long _claimEndsAtMs = long.MaxValue;
     private long _endsAtMs;
-    private int _pauseMs = MinPauseMs;
+    private int _failures;
     private ITimer? _pause;
 
     /// <summary>Takes over a call from its batch. The pipeline must not settle the operation's number before this object does.</summary>
@@ -88,9 +89,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     {
         _pause = _dispatcher.Clock.Time.CreateTimer(
             static self => ((UnresolvedCommand)self!).Execute(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        TimeSpan pause = TimeSpan.FromMilliseconds(_pauseMs);
-        _pauseMs = Math.Min(2 * _pauseMs, MaxPauseMs);
-        _pause.Change(pause, Timeout.InfiniteTimeSpan);
+        _pause.Change(Backoff.GetDelay(++_failures), Timeout.InfiniteTimeSpan);
     }
 
     private void OnResult(in OperationResult result)
@@ -149,7 +148,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     private async Task PutBackAsync(PutBackCommand command)
     {
         PutBackRecipient recipient = new(_dispatcher.Clock, _dispatcher.Clock.NowMs + MaxOverdueMs);
-        for (int pauseMs = MinPauseMs; ; pauseMs = Math.Min(2 * pauseMs, MaxPauseMs))
+        for (int attempt = 1; ; attempt++)
         {
             (string? Text, bool IsTransient) error;
             try
@@ -170,7 +169,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
                 return;
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _dispatcher.Clock.Time).ConfigureAwait(false);
+            await Task.Delay(Backoff.GetDelay(attempt), _dispatcher.Clock.Time).ConfigureAwait(false);
         }
     }
 

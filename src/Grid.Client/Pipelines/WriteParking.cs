@@ -85,7 +85,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         if (!_parked.IsEmpty && _deferral is not null)
             StartTimer(batch, Math.Clamp(Math.Max(retryMs, _parked.Count / OperationsPerMs), 1, MaxDeferralMs));
         else if (!_parked.IsEmpty && _retryAtMs == 0)
-            _retryAtMs = state.Dispatcher.Clock.NowMs + Math.Max(state.Settings.RetryDelayMs(_retries++), 1);
+            _retryAtMs = state.Dispatcher.Clock.NowMs + state.Settings.Backoff.GetDelayMs(++_retries);
     }
 
     /// <summary>Orders a new operation after the parked ones. Returns true if it was parked.</summary>

@@ -1,3 +1,4 @@
+using Grid.Formats;
 using Grid.Formats.Buffers;
 
 namespace Grid.Replication.Pairs;
@@ -108,9 +109,8 @@ internal sealed class PairQueue
             link.OnFailed();
         if (call.IsAbandoned)
             return null;
-        TimeSpan pause = _bounds.PauseMin * (1 << Math.Min(_failuresInRow, 16));
         _failuresInRow++;
-        return pause < _bounds.PauseMax ? pause : _bounds.PauseMax;
+        return new Backoff(_bounds.PauseMin, _bounds.PauseMax).GetDelay(_failuresInRow);
     }
 
     /// <summary>Requeues the items of a failed call after its retry delay.</summary>

@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Following.Links;
+using Grid.Formats;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.Logging;
 
@@ -10,12 +11,11 @@ namespace Grid.Silo.Following;
 internal sealed partial class LinkRunner(
     FollowLink first, FollowLinks links, FollowSources sources, IShardCaller shards, TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(10);
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(100, 10_000);
 
     private readonly TaskCompletionSource<string[]> _writable = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile RunningSession? _session;
-    private TimeSpan _backoff = MinBackoff;
+    private int _failures;
 
     public LinkProgress Progress { get; } = new(time);
 
@@ -47,7 +47,8 @@ internal sealed partial class LinkRunner(
     private async Task RunOnceAsync(FollowLink link, CancellationToken stopping)
     {
         using CancellationTokenSource run = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        (long began, Task watch) = (time.GetTimestamp(), Task.CompletedTask);
+        long began = time.GetTimestamp();
+        Task watch = Task.CompletedTask;
         try
         {
             link = await links.BeginRunAsync(link).WaitAsync(stopping).ConfigureAwait(false);
@@ -59,9 +60,10 @@ internal sealed partial class LinkRunner(
             string reason = FollowSources.Describe(failure, link);
             if (Progress.OnRunEnded(reason))
                 LogRetrying(link.Name, reason);
-            _backoff = time.GetElapsedTime(began) > MaxBackoff ? MinBackoff : _backoff;
-            await Task.Delay(_backoff, time, run.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _backoff = run.IsCancellationRequested ? MinBackoff : TimeSpan.FromTicks(Math.Min(2 * _backoff.Ticks, MaxBackoff.Ticks));
+            _failures = time.GetElapsedTime(began) > Backoff.Max ? 1 : _failures + 1;
+            await Task.Delay(Backoff.GetDelay(_failures), time, run.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (run.IsCancellationRequested)
+                _failures = 0;
         }
         catch (Exception)
         {

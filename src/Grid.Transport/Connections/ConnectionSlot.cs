@@ -1,3 +1,5 @@
+using Grid.Formats;
+
 namespace Grid.Transport.Connections;
 
 /// <summary>Holds the connection to one silo, and reconnects with backoff from 1 s to 60 s.</summary>
@@ -7,13 +9,12 @@ internal sealed class ConnectionSlot(TimeProvider time) : IDisposable
     /// <summary>The default time limit for connecting. It is generous because no request waits for it.</summary>
     public static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(1000, 60_000);
 
     private readonly CancellationTokenSource _closing = new();
     private RequestConnection? _connection;
     private TimeSpan _notBefore;
-    private TimeSpan _backoff = MinBackoff;
+    private int _attempts;
 
     public TimeSpan ConnectTimeout { get; init; } = DefaultConnectTimeout;
 
@@ -32,12 +33,11 @@ internal sealed class ConnectionSlot(TimeProvider time) : IDisposable
             return;
         if (Current is { IsOpen: true })
         {
-            _backoff = MinBackoff;
+            _attempts = 0;
             return;
         }
 
-        _notBefore = now + _backoff;
-        _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
+        _notBefore = now + Backoff.GetDelay(++_attempts);
         Attempt = ConnectAsync(connect);
     }
 

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Grid.Formats;
 
 namespace Grid.Transport.Sockets;
 
@@ -13,7 +14,7 @@ namespace Grid.Transport.Sockets;
 /// <param name="onShortage">Receives the reason why connections are not accepted, once until the port has had a minute without one.</param>
 internal sealed partial class AcceptGuard(int reserveDivisor, Action<string> onShortage)
 {
-    private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(10), MaxDelay = TimeSpan.FromSeconds(1);
+    private static readonly Backoff Backoff = Backoff.FromMilliseconds(10, 1000);
     private static readonly TimeSpan QuietTime = TimeSpan.FromMinutes(1);
 
     private long? _lastShortageAt;
@@ -31,7 +32,7 @@ internal sealed partial class AcceptGuard(int reserveDivisor, Action<string> onS
     /// <param name="cancellation">Cancels the wait.</param>
     public async ValueTask<Socket?> AcceptAsync(Func<CancellationToken, ValueTask<Socket>> accept, CancellationToken cancellation)
     {
-        TimeSpan delay = MinDelay;
+        int failures = 0;
         while (true)
         {
             try
@@ -55,8 +56,7 @@ internal sealed partial class AcceptGuard(int reserveDivisor, Action<string> onS
             {
                 // The connection stays in the system's queue, so the next attempt would fail at once.
                 Report(fault.SocketErrorCode == SocketError.TooManyOpenSockets ? "no file descriptors are left" : fault.Message);
-                await Task.Delay(delay, Time, cancellation).ConfigureAwait(false);
-                delay = delay * 2 < MaxDelay ? delay * 2 : MaxDelay;
+                await Task.Delay(Backoff.GetDelay(++failures), Time, cancellation).ConfigureAwait(false);
             }
         }
     }
