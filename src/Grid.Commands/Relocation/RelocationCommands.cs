@@ -11,7 +11,10 @@ using Grid.Storage;
 namespace Grid.Commands.Relocation;
 
 /// <summary>The commands that move the keys of a frozen keyspace between shards. See src/docs/internals/metadata.md.</summary>
-/// <remarks>They need no permission, because their first argument is the token of the run, which only silos know.</remarks>
+/// <remarks>
+/// They need no permission, because their first argument is the token of the run, which only silos know. Unlike <c>GRID.LOAD</c>, they can
+/// therefore store a piece's items and expiry exactly as the other shard had them, without validating or rebuilding anything.
+/// </remarks>
 /// <param name="shardOf">Returns the shard of a key under a placement.</param>
 internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
 {
@@ -63,22 +66,22 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
         WriteMarker(context);
         for (int i = 2; i < arguments.Count; i++)
         {
-            EntryPiece piece = EntryPiece.Read(arguments[i]);
-            Entry? staged = piece is { Rank: 0, NextRank: 0 } ? null : transaction.OpenStaged(XxHash128.Hash(piece.Key));
+            CollectionPiece piece = CollectionPiece.ReadMoved(arguments[i]);
+            Entry? staged = piece is { IsFirst: true, IsLast: true } ? null : transaction.OpenStaged(XxHash128.Hash(piece.Key));
             if (staged is not null)
             {
                 Store(staged, piece);
                 staged.SetExpiry(context.NowMs + Transaction.StagedLifetimeMs);
             }
 
-            if (piece.NextRank != 0)
+            if (!piece.IsLast)
                 continue;
             Entry entry = transaction.OpenForRelocation(keyspace, piece.Key);
             if (staged is null)
                 Store(entry, piece);
             else
                 entry.TakeCollection(staged);
-            entry.SetExpiry(transaction.ToWall(piece.Expiry));
+            entry.SetExpiry(transaction.ToWall(piece.ExpiryUnixMs));
         }
 
         context.Reply.Ok();
@@ -101,20 +104,20 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
         marker.SetExpiry(context.NowMs + Transaction.StagedLifetimeMs);
     }
 
-    private static void Store(Entry entry, in EntryPiece piece)
+    private static void Store(Entry entry, in CollectionPiece piece)
     {
         if (piece.Type == EntryType.String)
         {
-            entry.SetString(piece.Body);
+            entry.SetString(piece.Items);
             return;
         }
 
-        if (piece.Rank == 0)
+        if (piece.IsFirst)
             entry.Delete();
         Collection collection = entry.FindOrCreate(piece.Type);
-        if (collection.Count != piece.Rank)
+        if (collection.Count != piece.TotalItems - piece.CountItems())
             throw new CommandException($"TRYAGAIN The earlier pieces of '{CommandException.Quote(piece.Key)}' have expired");
-        for (SpanReader items = new(piece.Body); items.Remaining > 0;)
+        for (SpanReader items = new(piece.Items); items.Remaining > 0;)
         {
             Item item = Item.Read(ref items);
             collection.Insert(collection.Count, item.Key, item.Value);
@@ -182,13 +185,20 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
     /// <returns>Whether the piece is the entry's last.</returns>
     private bool WritePiece(Entry entry, long rank, PooledBuffer buffer)
     {
-        EntryPiece piece = new() { Key = entry.Key, Type = entry.Type!.Value, Version = entry.Version, Expiry = entry.StoredExpiry };
+        CollectionPiece piece = new()
+        {
+            Key = entry.Key,
+            Type = entry.Type!.Value,
+            Version = entry.Version,
+            ExpiryUnixMs = entry.StoredExpiry,
+            IsFirst = rank == 0,
+        };
         if (piece.Type == EntryType.String)
         {
             entry.TryGetString(out ReadOnlySpan<byte> value);
             if (value.Length > MaxStringBytes)
                 throw CommandException.Limit($"the string '{CommandException.Quote(entry.Key)}' has more than {MaxStringBytes} bytes");
-            (piece with { Body = value }).Write(buffer);
+            (piece with { Items = value, IsLast = true }).Write(buffer);
             return true;
         }
 
@@ -197,8 +207,8 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
         for (long bytes = 0; end < collection.Count && bytes < ReadBytes; end++)
             bytes += collection[end].PackedLength;
 
-        // The body ends the piece, so the items can be appended to it.
-        (piece with { Rank = rank, NextRank = end < collection.Count ? end : 0 }).Write(buffer);
+        // The items end the piece, so they can be appended to it.
+        (piece with { TotalItems = end, IsLast = end >= collection.Count }).Write(buffer);
         for (; rank < end; rank++)
             collection[rank].Write(buffer);
         return end >= collection.Count;

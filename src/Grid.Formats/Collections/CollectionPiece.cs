@@ -7,6 +7,7 @@ namespace Grid.Formats.Collections;
 /// Consecutive items of a collection in a snapshot. The pieces of one entry follow each other without other entries between them. A small
 /// collection has one piece.
 /// </summary>
+/// <remarks>Loads and moves between shards also use it. Only a move sends a string this way, with its value as the items.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct CollectionPiece
 {
@@ -37,8 +38,18 @@ public readonly ref struct CollectionPiece
     /// <summary>One or more packed items. For the layout, see src/docs/reference/formats.md.</summary>
     public ReadOnlySpan<byte> Items { get; init; }
 
-    /// <exception cref="MalformedException">The piece's header is invalid.</exception>
+    /// <exception cref="MalformedException">The piece's header is invalid, or the piece has no items.</exception>
     internal static CollectionPiece Read(ReadOnlySpan<byte> bytes)
+    {
+        CollectionPiece piece = ReadMoved(bytes);
+        return piece.Type == EntryType.String || piece.Items.IsEmpty
+            ? throw new MalformedException($"A collection piece of type {(byte)piece.Type} has no items.")
+            : piece;
+    }
+
+    /// <summary>Reads a piece of an entry that moves between shards, which can be a string.</summary>
+    /// <exception cref="MalformedException">The piece's header is invalid.</exception>
+    internal static CollectionPiece ReadMoved(ReadOnlySpan<byte> bytes)
     {
         SpanReader reader = new(bytes);
         var type = (EntryType)reader.ReadByte();
@@ -54,8 +65,8 @@ public readonly ref struct CollectionPiece
             TotalItems = reader.ReadVarLong(),
             Items = reader.Read(reader.Remaining),
         };
-        return type is EntryType.String or > ExpiringHashLayout.Type || flags > (FirstBit | LastBit) || piece.Items.IsEmpty || piece.Key.IsEmpty
-            ? throw new MalformedException($"A collection piece of type {(byte)type} with flags {flags:x2} is empty or not known to this version.")
+        return type > ExpiringHashLayout.Type || flags > (FirstBit | LastBit) || piece.Key.IsEmpty
+            ? throw new MalformedException($"A piece of type {(byte)type} with flags {flags:x2} is empty or not known to this version.")
             : piece;
     }
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Grid.Client;
-using Grid.Commands.Relocation;
 using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Silo.Following;
 
@@ -65,11 +65,11 @@ internal sealed class KeyMover(IShardCaller shards, string token)
                 continue;
             }
 
-            EntryPiece piece = EntryPiece.Read(value.Text);
+            CollectionPiece piece = CollectionPiece.ReadMoved(value.Text);
             if (position.Rank != 0 && piece.Version != position.Version)
                 throw new GridUnavailableException("A collection changed while it was being moved.");
             pieces.Add((keys[position.Index].Target, value.Text.ToArray()));
-            position = piece.NextRank == 0 ? new Position(position.Index + 1) : new Position(position.Index, piece.NextRank, piece.Version);
+            position = piece.IsLast ? new Position(position.Index + 1) : new Position(position.Index, piece.TotalItems, piece.Version);
         }
 
         return pieces;

@@ -2,7 +2,7 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Routing;
-using Grid.Commands.Relocation;
+using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
@@ -211,12 +211,12 @@ public sealed class ConversionTests
     [Fact]
     public void The_first_format_of_a_piece_is_written_and_read()
     {
-        const string Golden = "01" + "016B" + "0200000000000000" + "0300000000000000" + "0400000000000000" + "0500000000000000" + "0607";
-        PooledBuffer bytes = PooledBuffer.Rent(64);
-        new EntryPiece { Type = (EntryType)1, Key = "k"u8, Version = 2, Expiry = 3, Rank = 4, NextRank = 5, Body = [6, 7] }.Write(bytes);
-        Assert.Equal(Golden, Convert.ToHexString(bytes.Span));
-        EntryPiece read = EntryPiece.Read(Convert.FromHexString(Golden));
-        Assert.Equal((2UL, 3, 4, 5, "0607"), (read.Version, read.Expiry, read.Rank, read.NextRank, Convert.ToHexString(read.Body)));
+        const string Golden = "00" + "02" + "016B" + "0200000000000000" + "03" + "05" + "0607";
+        CollectionPiece piece = new() { Key = "k"u8, Version = 2, ExpiryUnixMs = 3, TotalItems = 5, IsLast = true, Items = [6, 7] };
+        Assert.Equal(Golden, Convert.ToHexString(piece.ToArray()));
+        CollectionPiece read = CollectionPiece.ReadMoved(Convert.FromHexString(Golden));
+        Assert.Equal((2UL, 3, 5, "0607"), (read.Version, read.ExpiryUnixMs, read.TotalItems, Convert.ToHexString(read.Items)));
+        Assert.Throws<MalformedException>(static () => CollectionPiece.Read(Convert.FromHexString(Golden)));
     }
 
     private static int HashShard(string key) => ShardHash.Shard(Encoding.UTF8.GetBytes(key), ConversionRig.Shards);
