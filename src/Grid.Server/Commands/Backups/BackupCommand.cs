@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Disks;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
 using Grid.Silo.Cuts;
@@ -36,7 +35,7 @@ internal static class BackupCommand
             DefaultValueFactory = _ => Packing.Lz4,
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Option<bool> allowIncomplete = SyncGuard.CreateOption();
+        Option<bool> allowIncomplete = CaptureGuard.CreateOption();
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command backup = new("backup",
@@ -54,13 +53,14 @@ internal static class BackupCommand
             string path = GivenPath.Full(parsed.GetValue(folder)!, "DIRECTORY");
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            SyncGuard syncs = new(() => FollowCalls.GetLinksAsync(cluster, cancellation), [], parsed.GetValue(allowIncomplete));
-            await syncs.BeginAsync();
-            Func<Task> confirmPlacement = await perShard.GuardAsync(parsed, cluster, status, cancellation);
+            ICutSource? cutSource = perShard.SourceOf(parsed, cluster.Operator, status);
+            CaptureGuard guard = new(
+                () => CaptureGuard.ReadStateAsync(cluster, cutSource is not null, cancellation), [], parsed.GetValue(allowIncomplete));
+            await guard.BeginAsync();
             using FileFolder files = Open(path);
             ClusterSource source = new(cluster.Operator, cluster.Services.GetRequiredService<IGrainFactory>(), cluster.Services.GetRequiredService<IClusterManifestProvider>(), status)
             {
-                Cut = perShard.SourceOf(parsed, cluster.Operator, status),
+                Cut = cutSource,
             };
             BackupSettings settings = new()
             {
@@ -69,7 +69,7 @@ internal static class BackupCommand
                 Keep = parsed.GetValue(keep),
                 AcceptShrink = parsed.GetValue(acceptShrink),
                 Codec = parsed.GetValue(compression).ToCodec(),
-                ConfirmAsync = () => Task.WhenAll(syncs.ConfirmAsync(), confirmPlacement()),
+                ConfirmAsync = guard.ConfirmAsync,
             };
             BackupRun run = new(new BackupDirectory(files), source, settings, TimeProvider.System);
             long began = Stopwatch.GetTimestamp();

@@ -26,10 +26,6 @@ internal static class FollowCalls
             ? []
             : await OperatorCalls.ReadAsync(cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0).GetLinksAsync, cancellation);
 
-    /// <summary>Returns the links, also if the first of them has just raised the format level.</summary>
-    public static async Task<FollowStatus[]> GetLinksAsync(ClusterConnection cluster, CancellationToken cancellation) =>
-        await GetLinksAsync(cluster, await cluster.Operator.AskStatusAsync(cancellation), cancellation);
-
     public static string NamesOf(IReadOnlyList<string> keyspaces) =>
         $"{(keyspaces.Count == 1 ? "keyspace" : "keyspaces")} {string.Join(", ", keyspaces.Take(MaxNamedKeyspaces))}" +
         (keyspaces.Count > MaxNamedKeyspaces ? $" and {keyspaces.Count - MaxNamedKeyspaces} more" : "");

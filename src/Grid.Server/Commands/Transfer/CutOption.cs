@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
-using Grid.Server.Clusters;
 using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
@@ -19,14 +18,4 @@ internal sealed class CutOption : Option<bool>
     /// <summary>Returns the source of the cut, or null if the user wants none.</summary>
     public ICutSource? SourceOf(ParseResult parsed, IGridOperatorGrain grid, ClusterStatus status) =>
         parsed.GetValue(this) ? null : new OperatorCutSource(grid, status.FormatLevel);
-
-    /// <summary>Begins the checks that a cut would have made unnecessary.</summary>
-    /// <returns>The check to run after the last shard is captured.</returns>
-    public async Task<Func<Task>> GuardAsync(ParseResult parsed, ClusterConnection cluster, ClusterStatus status, CancellationToken cancellation)
-    {
-        if (!parsed.GetValue(this) || RelocationGuard.For(cluster, status, cancellation) is not { } guard)
-            return static () => Task.CompletedTask;
-        await guard.BeginAsync();
-        return guard.ConfirmAsync;
-    }
 }

@@ -4,7 +4,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
-using Grid.Server.Commands.Following;
 using Grid.Server.Terminals;
 using Grid.Silo;
 using Grid.Silo.Cuts;
@@ -47,7 +46,7 @@ internal static class ExportCommand
             DefaultValueFactory = _ => FieldExpiryEncoding.Redis,
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Option<bool> allowIncomplete = SyncGuard.CreateOption();
+        Option<bool> allowIncomplete = CaptureGuard.CreateOption();
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command export = new("export",
@@ -61,9 +60,10 @@ internal static class ExportCommand
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
             string[] chosen = parsed.GetValue(keyspace) ?? [];
-            SyncGuard syncs = new(() => FollowCalls.GetLinksAsync(cluster, cancellation), chosen, parsed.GetValue(allowIncomplete));
-            await syncs.BeginAsync();
-            Func<Task> confirmPlacement = await perShard.GuardAsync(parsed, cluster, status, cancellation);
+            ICutSource? cutSource = perShard.SourceOf(parsed, cluster.Operator, status);
+            CaptureGuard guard = new(
+                () => CaptureGuard.ReadStateAsync(cluster, cutSource is not null, cancellation), chosen, parsed.GetValue(allowIncomplete));
+            await guard.BeginAsync();
             KeyspacePage known = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
             ExpectKnown(known, chosen);
             ExportSettings settings = new(
@@ -77,14 +77,13 @@ internal static class ExportCommand
                     .ToDictionary(static one => one.Name, static one => one.ToJson(), StringComparer.Ordinal))
             { FieldExpiry = parsed.GetValue(fieldExpiry) };
             ConsistentCut<ExportRead> cut = new(
-                perShard.SourceOf(parsed, cluster.Operator, status),
+                cutSource,
                 status.Shards.Count,
                 async (shard, token) => new ExportRead(await cluster.Operator.OpenExportAsync(shard).WaitAsync(token)),
                 target.CanRestart ? new CutSettings() : new CutSettings { MaxRuns = 1 },
                 TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
-            Func<Task> confirm = () => Task.WhenAll(syncs.ConfirmAsync(), confirmPlacement());
-            ExportReport report = await WriteAsync(cut, settings, target, confirm, status.Shards.Count, cancellation);
+            ExportReport report = await WriteAsync(cut, settings, target, guard.ConfirmAsync, status.Shards.Count, cancellation);
             Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
             Warn(report, settings);
             return ExitCode.Done;
