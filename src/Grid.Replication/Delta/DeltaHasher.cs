@@ -5,6 +5,11 @@ using Grid.Storage;
 namespace Grid.Replication.Delta;
 
 /// <summary>The hash functions of one comparison. They are part of the protocol between copies.</summary>
+/// <remarks>
+/// Three other comparisons need fingerprints of their own. <see cref="ContentDigest"/> reads every value, to find corruption.
+/// <c>ContentReader</c> omits versions, which differ between clusters. <c>EntryDigest</c> has only the dumps of a Redis server, and
+/// tolerates its clock. Silos of different versions exchange all but the last, so their definitions cannot change.
+/// </remarks>
 /// <param name="salt">A random number, so that a collision neither repeats in the next comparison nor can be prepared by a client.</param>
 internal readonly struct DeltaHasher(ulong salt)
 {

@@ -26,10 +26,13 @@ internal sealed class RangeDigests(DeltaHasher hasher) : IRangeSink
     /// <exception cref="DeltaException">The group has too many entries.</exception>
     public Span<ulong> Compute(SnapshotKeyspace? keyspace, HashRanges ranges, long first, NewerEntries? newer = null)
     {
-        (_ranges, _first, _newer, Entries) = (ranges, first, newer, 0);
+        _ranges = ranges;
+        _first = first;
+        _newer = newer;
+        Entries = 0;
         Span<ulong> digests = _digests.AsSpan(0, ranges.GroupAt(first));
         digests.Clear();
-        keyspace?.Read(ranges.FirstHash(first), ranges.LastHash(first + digests.Length - 1), this);
+        ranges.Visit(keyspace, first, digests.Length, this);
         return digests;
     }
 
@@ -52,7 +55,7 @@ internal sealed class RangeVisitor(RangeVisitor.Visit visit) : IRangeSink
     public delegate void Visit(ReadOnlySpan<byte> key, in EntryView entry);
 
     public static void Read(SnapshotKeyspace? keyspace, HashRanges ranges, long range, Visit visit) =>
-        keyspace?.Read(ranges.FirstHash(range), ranges.LastHash(range), new RangeVisitor(visit));
+        ranges.Visit(keyspace, range, count: 1, new RangeVisitor(visit));
 
     void IRangeSink.OnEntry(ulong hash, ReadOnlySpan<byte> key, in EntryView entry) => visit(key, entry);
 }

@@ -17,7 +17,8 @@ namespace Grid.Replication.Regions;
 internal readonly record struct EntryPrint(byte[] Key, ulong Version, ulong Fingerprint);
 
 /// <summary>
-/// Reads a snapshot for a comparison with another cluster. Versions differ between clusters, so unlike a delta sync, it hashes the contents.
+/// Reads a snapshot for a sync or a comparison with another cluster. Versions differ between clusters, so unlike a delta sync, it
+/// hashes the contents.
 /// </summary>
 /// <remarks>
 /// Each method returns the steps of its work. The caller runs each step under the copy's lock, and none takes long. Expired entries count.
@@ -26,7 +27,6 @@ internal readonly record struct EntryPrint(byte[] Key, ulong Version, ulong Fing
 /// <param name="salt">A random number that both sides use.</param>
 internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
 {
-    private const int RangesPerStep = 16;
     private const int ItemsPerStep = 1024;
     private const int MaxPieceBytes = 64 << 10;
 
@@ -87,16 +87,17 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         if (Find(page) is not { } keyspace)
             yield break;
         Sink sink = new(this, page, selected, hashesContents, visit);
-        for (int first = 0; first < page.Count; first += RangesPerStep)
+        for (int first = 0; first < page.Count; first += HashRanges.GroupRanges)
         {
-            int count = Math.Min(RangesPerStep, page.Count - first);
+            int count = Math.Min(HashRanges.GroupRanges, page.Count - first);
             if (selected is not null && Array.IndexOf(selected, true, first, count) < 0)
                 continue;
-            keyspace.Read(page.FirstHashOf(first), page.FirstHashOf(first + count) - 1, sink);
+            page.Ranges.Visit(keyspace, page.First + first, count, sink);
             yield return true;
             while (sink.Large.TryDequeue(out byte[]? key))
             {
-                (long rank, ulong contents) = (0, 0);
+                long rank = 0;
+                ulong contents = 0;
                 while (!TryVisitLarge(keyspace, page, key, ref rank, ref contents, visit))
                     yield return true;
                 yield return true;
@@ -110,7 +111,7 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         keyspace.TryFind(key, hash, out EntryView entry);
         if (!TryHash(entry, ItemsPerStep, ref rank, ref contents))
             return false;
-        visit(page.RangeOf(hash), key, entry.Version, FingerprintOf(key, entry, contents));
+        visit(page.IndexOf(hash), key, entry.Version, FingerprintOf(key, entry, contents));
         return true;
     }
 
@@ -124,8 +125,11 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         return rank == count;
     }
 
-    private ulong FingerprintOf(ReadOnlySpan<byte> key, in EntryView entry, ulong contents) =>
-        XxHash3.HashToUInt64(key, (long)DeltaHasher.Mix(DeltaHasher.Mix((salt ^ contents) + (ulong)entry.ExpiryUnixMs) + (ulong)entry.Type));
+    private ulong FingerprintOf(ReadOnlySpan<byte> key, in EntryView entry, ulong contents)
+    {
+        ulong seed = DeltaHasher.Mix(DeltaHasher.Mix((salt ^ contents) + (ulong)entry.ExpiryUnixMs) + (ulong)entry.Type);
+        return XxHash3.HashToUInt64(key, (long)seed);
+    }
 
     /// <summary>Writes the bytes of a string or the items of a collection from a rank on. Returns the next rank, or -1 at the end.</summary>
     private long WritePiece(SnapshotKeyspace keyspace, byte[] name, byte[] key, long rank, PooledBuffer changes)
@@ -170,7 +174,7 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
 
         public void OnEntry(ulong hash, ReadOnlySpan<byte> key, in EntryView entry)
         {
-            int range = page.RangeOf(hash);
+            int range = page.IndexOf(hash);
             if (selected?[range] == false)
                 return;
             bool isTree = entry.Type != EntryType.String && new StoredCollection(entry.Stored).IsTree;
@@ -180,7 +184,8 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
                 return;
             }
 
-            (long rank, ulong contents) = (0, 0);
+            long rank = 0;
+            ulong contents = 0;
             reader.TryHash(entry, hashesContents ? long.MaxValue : 0, ref rank, ref contents);
             visit(range, key, entry.Version, reader.FingerprintOf(key, entry, contents));
         }
