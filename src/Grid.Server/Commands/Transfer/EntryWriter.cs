@@ -8,6 +8,10 @@ namespace Grid.Server.Commands.Transfer;
 /// Writes entries concurrently. Each entry is retained until its write is acknowledged so that it can be retried, which lets an import
 /// survive a failover. The caller must not have two writes of the same key in flight.
 /// </summary>
+/// <remarks>
+/// Imports and restores write as a user, so each entry is an ordinary call that the shard authorizes and validates. The bulk commands of
+/// links and conversions skip those checks, and need a token that only silos know.
+/// </remarks>
 internal sealed class EntryWriter(IImportTarget target, ImportSettings settings, ImportReport report) : IDisposable
 {
     // Redis accepts expiry times beyond the range of DateTimeOffset, so they are clamped.
