@@ -37,7 +37,13 @@ internal sealed partial class InSyncSet
     {
         if (!IsLeaseDue(now))
             return [];
-        CopyName[] asked = [.. Required.Union(_links.Where(link => link.Phase == LinkPhase.Online).Select(link => link.Copy))];
+        CopyName[] asked = Required;
+        foreach (PrimaryLink link in _links)
+        {
+            if (link.Phase == LinkPhase.Online && !IsRequired(link.Copy))
+                asked = [.. asked, link.Copy];
+        }
+
         _lease.Keep(asked);
         _lease.AskedAtMs = now.MonotonicMs;
         return asked;

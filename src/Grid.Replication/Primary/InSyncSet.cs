@@ -135,6 +135,9 @@ internal sealed partial class InSyncSet
     {
         if (Proposed is not null)
             return null;
+        Guid nonce = entropy.NextGuid();
+        if (IsSettled(now))
+            return null;
         List<CopyName> desired = [_own, .. MembersToKeep(mustHave, now)];
         foreach (PrimaryLink link in _links)
         {
@@ -142,12 +145,40 @@ internal sealed partial class InSyncSet
                 desired.Add(link.Copy);
         }
 
-        ShardRecord next = WithDisks(Record.WithInSync(desired, entropy.NextGuid()), now);
+        ShardRecord next = WithDisks(Record.WithInSync(desired, nonce), now);
         bool isSame = next.InSync.SequenceEqual(Record.InSync) && (Record.Unwritten || next.OnDisk.SequenceEqual(Record.OnDisk));
         if (isSame && !(Record.Unwritten && (_takesFirstWrite || hasWrites)))
             return null;
         Know(Record, proposed: next);
         return next;
+    }
+
+    /// <summary>
+    /// Returns whether the record certainly needs no change: its members are healthy and not too many, their disks are as it lists them,
+    /// and no other copy is linked. Every tick checks this, so it does not allocate.
+    /// </summary>
+    private bool IsSettled(Instant now)
+    {
+        int members = Record.InSync.Length - 1;
+        if (Record.Unwritten || members > Options.Replicas || CountWell(now) < members)
+            return false;
+        foreach (PrimaryLink link in _links)
+        {
+            if (!IsRequired(link.Copy))
+                return false;
+        }
+
+        int onDisk = 0;
+        foreach (CopyName copy in Record.InSync)
+        {
+            if (!IsKeptOnDisk(copy, now))
+                continue;
+            if (onDisk == Record.OnDisk.Length || Record.OnDisk[onDisk] != copy)
+                return false;
+            onDisk++;
+        }
+
+        return onDisk == Record.OnDisk.Length;
     }
 
     /// <summary>

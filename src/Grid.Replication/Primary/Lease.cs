@@ -57,10 +57,13 @@ internal sealed class Lease
     }
 
     /// <summary>Discards the grants of all copies except <paramref name="asked"/>.</summary>
-    public void Keep(IReadOnlyCollection<CopyName> asked)
+    public void Keep(ReadOnlySpan<CopyName> asked)
     {
-        foreach (CopyName copy in _grantedUntilMs.Keys.Where(copy => !asked.Contains(copy)).ToArray())
-            _grantedUntilMs.Remove(copy);
+        foreach (CopyName copy in _grantedUntilMs.Keys)
+        {
+            if (!asked.Contains(copy))
+                _grantedUntilMs.Remove(copy);
+        }
     }
 
     private static int Margin(int leaseMs) => Math.Max(1, leaseMs / 20);
