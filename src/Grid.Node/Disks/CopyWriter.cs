@@ -133,8 +133,10 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             // Use half the interval, because a mutation applied just after one round must wait for the next round and its flush.
             TimeSpan period = TimeSpan.FromMilliseconds(settings.Current.FlushMs / 2.0);
             TimeSpan left = period - Stopwatch.GetElapsedTime(_wroteAllAt);
+
+            // A wait drops fractions of a millisecond, and the loop would run empty rounds until the period has ended.
             if (left > TimeSpan.Zero)
-                _wake.Wait(left);
+                _wake.Wait((int)Math.Ceiling(left.TotalMilliseconds));
             _wake.Reset();
             disk.Poll();
 
