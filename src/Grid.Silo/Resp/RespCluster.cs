@@ -33,6 +33,9 @@ internal sealed class RespCluster(
     private readonly RespAddresses _own = RespAddresses.Of(settings.Current, local.SiloAddress.Endpoint.Address);
     private volatile Topology? _topology;
 
+    /// <summary>The last topology for which every silo had reported its addresses. It holds until its inputs change.</summary>
+    private volatile FinalTopology? _final;
+
     public Topology Topology => _topology ?? Refresh();
 
     public bool HasSuspendedSilos => membership.Current.Suspended.Count > 0;
@@ -43,9 +46,21 @@ internal sealed class RespCluster(
     public Topology Refresh()
     {
         SiloMembership.View view = membership.Current;
+        long changes = facts.Changes;
+        bool leaves = role.Leaves;
+        if (_final is { } final && ReferenceEquals(final.View, view) && final.Changes == changes && final.Leaves == leaves)
+            return _topology = final.Topology;
+        bool isFinal = Others.All(silo => AddressesOfAsync(silo) is { IsCompletedSuccessfully: true, Result: not null });
+        Topology topology = Build(view, leaves);
+        _final = isFinal ? new FinalTopology(view, changes, leaves, topology) : null;
+        return topology;
+    }
+
+    private Topology Build(SiloMembership.View view, bool leaves)
+    {
         foreach (string gone in _addresses.Keys.Except(view.Alive))
             _addresses.TryRemove(gone, out _);
-        RespNode own = _own.ToNode(membership.Local, role.Leaves || !view.Active.Contains(membership.Local));
+        RespNode own = _own.ToNode(membership.Local, leaves || !view.Active.Contains(membership.Local));
         RespNode[] nodes = [.. Others
             .Select(silo => AddressesOfAsync(silo) is { IsCompletedSuccessfully: true, Result: { Port: not 0 } addresses }
                 ? addresses.ToNode(silo, facts.Of(silo).Leaving || !view.Active.Contains(silo))
@@ -152,4 +167,6 @@ internal sealed class RespCluster(
     }
 
     private IRespPeerService At(string silo) => GetGrainService(SiloAddress.FromParsableString(silo));
+
+    private sealed record FinalTopology(SiloMembership.View View, long Changes, bool Leaves, Topology Topology);
 }

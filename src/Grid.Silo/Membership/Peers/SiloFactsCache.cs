@@ -55,22 +55,29 @@ internal sealed partial class SiloFactsCache(
     protected override ILogger Logger => logger;
 
     /// <summary>The facts about this silo.</summary>
-    public SiloFacts Own => new(
-        host.Silo,
-        zone.Value.Zone,
-        settings.Current.Weight,
-        role.IsDraining,
-        role.Leaves,
-        host.All.Count(static copy => copy.Primary is { IsDown: false }),
-        (long)stalls.Longest(SiloStalls.Remembered).TotalMilliseconds,
-        time.Now.UnixMs,
-        IsOnDisk && !role.DrainsByHand && settings.Current.NodeLeftDelayMs > 0,
-        host.All.Count(static copy => copy is { Copy.RestoredFrom: not null, Primary: null, IsSpare: false, Replica: not { Phase: ReplicaPhase.Following } }))
+    public SiloFacts Own
     {
-        Suspensions = SuspensionFacts.From(membership.Current.Suspensions),
-        IsDebugged = Debugger.IsAttached,
-        SupportedFormatLevel = FormatLevels.Supported,
-    };
+        get
+        {
+            (int primaries, int offered) = CountCopies();
+            return new SiloFacts(
+                host.Silo,
+                zone.Value.Zone,
+                settings.Current.Weight,
+                role.IsDraining,
+                role.Leaves,
+                primaries,
+                (long)stalls.Longest(SiloStalls.Remembered).TotalMilliseconds,
+                time.Now.UnixMs,
+                IsOnDisk && !role.DrainsByHand && settings.Current.NodeLeftDelayMs > 0,
+                offered)
+            {
+                Suspensions = SuspensionFacts.From(membership.Current.Suspensions),
+                IsDebugged = Debugger.IsAttached,
+                SupportedFormatLevel = FormatLevels.Supported,
+            };
+        }
+    }
 
     /// <summary>The placement of this silo's shards.</summary>
     public LocalPlacement Placement { get; } = new(host);
@@ -156,6 +163,22 @@ internal sealed partial class SiloFactsCache(
         silo == host.Silo ? Placement.Read() : await silos.AskAsync(silo, static there => there.GetPlacesAsync(), PlacesTime, LogNoAnswer);
 
     protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepPollingAsync, KeepSendingAsync);
+
+    /// <summary>Counts the primaries, and the restored copies that wait for one.</summary>
+    private (int Primaries, int Offered) CountCopies()
+    {
+        int primaries = 0;
+        int offered = 0;
+        foreach (HostedCopy copy in host.All)
+        {
+            if (copy.Primary is { } primary)
+                primaries += primary.IsDown ? 0 : 1;
+            else if (copy is { Replica: not { Phase: ReplicaPhase.Following }, Copy.RestoredFrom: not null, IsSpare: false })
+                offered++;
+        }
+
+        return (primaries, offered);
+    }
 
     /// <summary>One more silo is polled in turn. It knows the suspensions even if the silo that changed them could not send them.</summary>
     private async Task KeepPollingAsync(CancellationToken stopping)

@@ -36,6 +36,8 @@ internal sealed partial class VoterSupervisor(
     private readonly Dictionary<Guid, long> _missedSince = [];
     private MembershipVersion _planned;
     private VoterSet? _plannedFor;
+    private HostPort[]? _expected;
+    private VoterSet? _expectedFor;
     private string _duplicates = "";
     private bool _isSettled;
     private int _missed;
@@ -142,16 +144,29 @@ internal sealed partial class VoterSupervisor(
     /// <summary>Sends a handshake to the expected silos that are not connected.</summary>
     private Task ProbeAsync(CancellationToken stopping)
     {
-        HostPort[] missed = [.. (node.Set?.Voters ?? [])
+        VoterSet? set = node.Set;
+        if (_expected is null || !ReferenceEquals(set, _expectedFor))
+        {
+            _expected = FindExpected(set);
+            _expectedFor = set;
+        }
+
+        HostPort[] missed = Array.FindAll(_expected, address => !node.Peers.IsOpen(address));
+        (_probes, _missed) = (missed.Length > _missed ? 1 : _probes + 1, missed.Length);
+        return _probes > MaxProbes && _probes % SlowProbeInterval != 0 ? Task.CompletedTask : Task.WhenAll(missed.Select(address => node.Peers.HandshakeAsync(address, stopping)));
+    }
+
+    /// <summary>Returns the addresses of the other voters and seeds.</summary>
+    private HostPort[] FindExpected(VoterSet? set) =>
+    [
+        .. (set?.Voters ?? [])
             .Where(voter => voter.Id != node.Voter.Id)
             .Select(static voter => HostPort.Parse(voter.Address, ConnectionText.SiloPort))
             .OfType<HostPort>()
             .Concat(node.Settings.Silos)
             .Distinct()
-            .Where(address => address.ToString() != node.Settings.Address.ToString() && !node.Peers.IsOpen(address))];
-        (_probes, _missed) = (missed.Length > _missed ? 1 : _probes + 1, missed.Length);
-        return _probes > MaxProbes && _probes % SlowProbeInterval != 0 ? Task.CompletedTask : Task.WhenAll(missed.Select(address => node.Peers.HandshakeAsync(address, stopping)));
-    }
+            .Where(address => address.ToString() != node.Settings.Address.ToString()),
+    ];
 
     private static IEnumerable<VoterHandshake> Duplicates(IReadOnlyCollection<VoterHandshake> silos) =>
         silos.Where(silo => silos.Any(other => other.Voter.Id == silo.Voter.Id && other.Voter.Address != silo.Voter.Address));
