@@ -41,13 +41,18 @@ internal readonly ref struct FlushScope
     {
         if (_current is not { Depth: > 0 } pending)
             return false;
-        foreach (IFlushable known in pending.Outputs)
+        List<IFlushable> outputs = pending.Outputs;
+        foreach (IFlushable known in outputs)
         {
             if (ReferenceEquals(known, output))
                 return true;
         }
 
-        pending.Outputs.Insert(output.FeedsOthers ? 0 : pending.Outputs.Count, output);
+        // Outputs that feed others come first. Each of the two groups keeps the order of its calls.
+        int index = output.FeedsOthers ? 0 : outputs.Count;
+        while (index < outputs.Count && outputs[index].FeedsOthers)
+            index++;
+        outputs.Insert(index, output);
         return true;
     }
 

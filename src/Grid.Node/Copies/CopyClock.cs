@@ -53,6 +53,15 @@ internal sealed partial class CopyClock : IDisposable
     }
 
     /// <summary>
+    /// Occurs every <see cref="Ticks.RestMs"/> while <see cref="IsRunning"/>, before the ticks. The frames that a handler sends share their
+    /// writes with those of the copies. Handlers must not block.
+    /// </summary>
+    public event Action? RestPeriodElapsed;
+
+    /// <summary>Whether any copy is ticked.</summary>
+    public bool IsRunning => Volatile.Read(ref _wakers).Length > 0;
+
+    /// <summary>
     /// The current beat number. Scheduling by absolute beats keeps each copy's timing independent of the others, and aligns idle copies
     /// with the silo's other periodic work. Allows for the timer firing slightly early.
     /// </summary>
@@ -129,11 +138,25 @@ internal sealed partial class CopyClock : IDisposable
 
         // All heartbeats to one silo then share a call.
         using FlushScope scope = FlushScope.Begin();
+        if (NextFor(rests: true, part: 0, from) <= to)
+            RaiseRestPeriodElapsed();
         long began = _time.GetTimestamp();
         for (int i = 0; i < wakers.Length; i++)
         {
             if (NextFor(wakers[i].Rests, PartOf(i, wakers.Length), from) <= to)
                 wakers[i].Wake(mayRunInline: _time.GetElapsedTime(began) <= MaxInline);
+        }
+    }
+
+    private void RaiseRestPeriodElapsed()
+    {
+        try
+        {
+            RestPeriodElapsed?.Invoke();
+        }
+        catch (Exception failure)
+        {
+            LogTurnFailed(failure);
         }
     }
 

@@ -30,6 +30,9 @@ internal sealed partial class ServedSilo(
     /// <summary>Called when the other silo, which opened the connection, starts to accept requests on it. Null if this silo opened it.</summary>
     public Action<ServedSilo>? OnDuplex { get; init; }
 
+    /// <summary>Responds to heartbeats and lease requests. Null if the node's host sends none.</summary>
+    public IControlResponder? Control { get; init; }
+
     protected override void Handle(in Frame request)
     {
         if (request.Kind == FrameKind.Replicate && request.Payload.Length <= PairReceiver.MaxInlineBytes)
@@ -42,6 +45,8 @@ internal sealed partial class ServedSilo(
             routes.ReceiveMessage(request.Id, request.Payload);
         else if (request.Kind == FrameKind.Duplex && OnDuplex is not null)
             OnDuplex(this);
+        else if (request.Kind is FrameKind.Heartbeat or FrameKind.Leases && Control is not null)
+            Respond(request);
         else
             base.Handle(request);
     }
@@ -74,6 +79,40 @@ internal sealed partial class ServedSilo(
         payload.ReleaseReceived();
     });
 
+    private void Respond(in Frame request)
+    {
+        if (!TryRespond(request.Id, request.Kind, request.Payload, _answer, isOnPool: false))
+            RespondOnPool(request.Id, request.Kind, request.Keep());
+    }
+
+    /// <summary>The sender stops using the connection for such calls while one is late, so they need no limit here.</summary>
+    private void RespondOnPool(int id, FrameKind kind, PooledBuffer payload) => _ = Task.Run(() =>
+    {
+        PooledBuffer answer = PooledBuffer.Rent(AnswerBytes);
+        using (FlushScope.Begin())
+            TryRespond(id, kind, payload.Span, answer, isOnPool: true);
+        answer.Release();
+        payload.ReleaseReceived();
+    });
+
+    private bool TryRespond(int id, FrameKind kind, ReadOnlySpan<byte> payload, PooledBuffer answer, bool isOnPool)
+    {
+        try
+        {
+            answer.Truncate(0);
+            if (!Control!.TryRespond(kind, payload, answer, isOnPool))
+                return false;
+            Reply(id, answer.Span);
+        }
+        catch (Exception internalError)
+        {
+            LogControlFailed(logger, internalError, kind, silo);
+            Fail(id, internalError.Message);
+        }
+
+        return true;
+    }
+
     /// <summary>The sender limits the items in flight for each shard.</summary>
     private async Task TakeSnapshotItemAsync(int id, int shard, PooledBuffer payload)
     {
@@ -97,4 +136,8 @@ internal sealed partial class ServedSilo(
     [LoggerMessage(EventId = 2407, Level = LogLevel.Warning,
         Message = "An internal error occurred while applying replication items from silo {Silo}; they will be resent")]
     private static partial void LogInternalError(ILogger logger, Exception internalError, string silo);
+
+    [LoggerMessage(EventId = 2414, Level = LogLevel.Warning,
+        Message = "An internal error occurred while responding to a {Kind} frame from silo {Silo}")]
+    private static partial void LogControlFailed(ILogger logger, Exception internalError, FrameKind kind, string silo);
 }

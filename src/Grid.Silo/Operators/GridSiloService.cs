@@ -121,7 +121,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<string[]> FindSilentAsync(string[] silos, long version) => new(suspicions.FindSilent(silos, version));
 
-    public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(LeaseRenewals.Grant(host, requests, time));
+    public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(ControlResponder.Grant(host, requests, time));
 
     public ValueTask<SiloCopies> GetCopiesAsync() => OffTurn(() =>
     {

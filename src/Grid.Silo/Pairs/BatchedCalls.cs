@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Transport;
 
 namespace Grid.Silo.Pairs;
 
@@ -13,20 +14,27 @@ internal sealed class BatchedCalls<T>(Func<string, Func<T[], Task>> open, Action
 {
     private readonly ConcurrentDictionary<string, Line> _lines = new(StringComparer.Ordinal);
 
+    /// <summary>
+    /// Whether a call starts at the end of the current <see cref="FlushScope"/> instead of on the thread pool, so that it can share a write.
+    /// </summary>
+    public bool JoinsFlush { get; init; }
+
     /// <summary>Sends an item now or with the next call.</summary>
     public void Add(string silo, int shard, in T item) => _lines.GetOrAdd(silo, static (silo, calls) => calls.OpenLine(silo), this).Add(shard, item);
 
     /// <summary>Removes a silo's queue.</summary>
     public void Forget(string silo) => _lines.TryRemove(silo, out _);
 
-    private Line OpenLine(string silo) => new(open(silo), (items, failure) => onFailure(silo, items, failure));
+    private Line OpenLine(string silo) => new(open(silo), (items, failure) => onFailure(silo, items, failure), JoinsFlush);
 
     /// <summary>The queue for one silo.</summary>
-    private sealed class Line(Func<T[], Task> send, Action<T[], Exception> onFailure) : IThreadPoolWorkItem
+    private sealed class Line(Func<T[], Task> send, Action<T[], Exception> onFailure, bool joinsFlush) : IThreadPoolWorkItem, IFlushable
     {
         private readonly Lock _lock = new();
         private readonly Dictionary<int, T> _waiting = [];
         private bool _sending;
+
+        bool IFlushable.FeedsOthers => true;
 
         public void Add(int shard, in T item)
         {
@@ -38,10 +46,13 @@ internal sealed class BatchedCalls<T>(Func<string, Func<T[], Task>> open, Action
                 _sending = true;
             }
 
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            if (!joinsFlush || !FlushScope.TryDefer(this))
+                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
 
         void IThreadPoolWorkItem.Execute() => _ = SendAsync();
+
+        void IFlushable.Flush() => _ = SendAsync();
 
         private async Task SendAsync()
         {

@@ -59,7 +59,8 @@ internal sealed class PairConnections(
     }
 
     /// <summary>Sends this silo's requests on a connection that another silo has opened, for as long as it is open.</summary>
-    public void AcceptDuplex(string silo, ServedConnection connection) => _accepted[silo] = connection.MakeDuplex(time, isOpener: false);
+    public void AcceptDuplex(string silo, ServedConnection connection) =>
+        _accepted[silo] = connection.MakeDuplex(WatchdogTime.Of(time), isOpener: false);
 
     protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync);
 

@@ -18,7 +18,7 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 internal sealed partial class PairListener(
     PairReceiver replicas, SiloFront front, SiloTransport transport, ShardMessenger messenger, PairConnections connections,
-    SiloMembership membership, ILogger<PairListener> logger) : ISiloRoutes
+    SiloMembership membership, ILogger<PairListener> logger, ControlResponder? control = null) : ISiloRoutes
 {
     /// <summary>The handshake timeout.</summary>
     internal TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
@@ -29,6 +29,8 @@ internal sealed partial class PairListener(
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<PairListener>();
+        services.AddSingleton<ControlCalls>();
+        services.AddSingleton<ControlResponder>();
         services.HandleSilos<PairListener>(static (handler, next, context) => handler.RunAsync(next, context));
     }
 
@@ -57,7 +59,11 @@ internal sealed partial class PairListener(
 
     /// <summary>Creates the handler of a silo's requests on a connection whose handshake is complete.</summary>
     internal ServedSilo Serve(string silo, ConnectionContext context, Action<ServedSilo>? onDuplex = null) =>
-        new(silo, context, ThreadPoolWorkQueue.Instance, replicas, front.Batches, this, logger) { OnDuplex = onDuplex };
+        new(silo, context, ThreadPoolWorkQueue.Instance, replicas, front.Batches, this, logger)
+        {
+            OnDuplex = onDuplex,
+            Control = control,
+        };
 
     void ISiloRoutes.ReceiveMessage(int shard, ReadOnlySpan<byte> message) => messenger.Receive(shard, message);
 

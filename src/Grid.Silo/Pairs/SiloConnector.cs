@@ -2,6 +2,7 @@ using System.Net;
 using Grid.Node.Pairs;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
+using Grid.Silo.Time;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Sockets;
@@ -32,7 +33,8 @@ internal sealed class SiloConnector(
 
         // The listener's parts send on these connections, so it cannot be a constructor argument.
         PairListener? listener = !carriesSnapshots && OpensDuplex(silo) ? services.GetService<PairListener>() : null;
-        ConnectionOpener opener = new(PairFrames.NameSilos(silo, membership.Local), ThreadPoolWorkQueue.Instance, time, cancellation)
+        string names = PairFrames.NameSilos(silo, membership.Local);
+        ConnectionOpener opener = new(names, ThreadPoolWorkQueue.Instance, WatchdogTime.Of(time), cancellation)
         {
             Serve = listener is null ? null : opened => listener.Serve(silo, opened),
             IsFallback = !OpensDuplex(silo),

@@ -1,18 +1,19 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
-using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
+using Grid.Transport;
+using Grid.Transport.Frames;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Shards;
 
 /// <summary>
-/// Sends the lease requests of this silo's primaries to the silos of their copies and returns the grants, independently of the replication
-/// streams.
+/// Sends the lease requests of this silo's primaries to the silos of their copies and returns the grants. They use the direct connection
+/// while <see cref="ControlCalls"/> allows it, and otherwise Orleans calls, which replication data cannot delay.
 /// </summary>
 /// <remarks>Thread-safe. A failed call never blocks the next one, because primaries cannot serve without leases.</remarks>
 internal sealed partial class LeaseRenewals
@@ -22,11 +23,20 @@ internal sealed partial class LeaseRenewals
     private readonly FailureReporter _failureReports;
     private readonly ILogger<LeaseRenewals> _logger;
     private readonly BatchedCalls<Renewal> _calls;
+    private readonly BatchedCalls<Renewal> _directCalls;
+    private readonly ControlCalls? _direct;
 
-    public LeaseRenewals(IGridSiloServiceClient silos, CopyHost host, FailureReporter failureReporter, ILogger<LeaseRenewals> logger)
+    public LeaseRenewals(
+        IGridSiloServiceClient silos, CopyHost host, FailureReporter failureReporter, ILogger<LeaseRenewals> logger,
+        ControlCalls? direct = null)
     {
-        (_silos, _host, _failureReports, _logger) = (silos, host, failureReporter, logger);
-        _calls = new(silo => renewals => AskAsync(silo, renewals), OnFailure);
+        _silos = silos;
+        _host = host;
+        _failureReports = failureReporter;
+        _logger = logger;
+        _direct = direct;
+        _calls = new(silo => renewals => AskAsync(silo, renewals, CallServiceAsync), OnFailure);
+        _directCalls = new(silo => renewals => AskAsync(silo, renewals, direct!.RequestLeasesAsync), OnFailure) { JoinsFlush = true };
     }
 
     /// <summary>
@@ -35,29 +45,18 @@ internal sealed partial class LeaseRenewals
     /// </summary>
     public void Ask(LeaseRequest request, CopyName copy, Action<LeaseRequest, CopyName> granted)
     {
-        if (copy.Silo != _host.Silo)
-            _calls.Add(copy.Silo, request.Shard, new Renewal(request, copy, granted));
+        if (copy.Silo == _host.Silo)
+            return;
+        BatchedCalls<Renewal> calls = _direct?.IsAvailable(copy.Silo, FrameKind.Leases) == true ? _directCalls : _calls;
+        calls.Add(copy.Silo, request.Shard, new Renewal(request, copy, granted));
     }
 
-    /// <summary>Evaluates lease requests against this silo's copies.</summary>
-    public static bool[] Grant(CopyHost host, LeaseCall[] requests, TimeProvider time)
-    {
-        bool[] granted = new bool[requests.Length];
-        for (int i = 0; i < requests.Length; i++)
-        {
-            LeaseCall request = requests[i];
-            granted[i] = host.Find(request.Shard)?.Use(copy =>
-                copy.Name.CopyId == request.CopyId && copy.TryGrant(request.Epoch, request.RecordVersion, request.LeaseMs, time.NowMs)) ?? false;
-        }
+    private Task<bool[]> CallServiceAsync(string silo, LeaseCall[] calls) =>
+        _silos.At(silo).GrantAsync(calls).AsTask().WaitAsync(TimeSpan.FromMilliseconds(calls.Max(static call => call.LeaseMs)));
 
-        return granted;
-    }
-
-    private async Task AskAsync(string silo, Renewal[] renewals)
+    private async Task AskAsync(string silo, Renewal[] renewals, Func<string, LeaseCall[], Task<bool[]>> send)
     {
-        LeaseCall[] calls = [.. renewals.Select(planned => new LeaseCall(planned.Request.Shard, planned.Copy.CopyId, planned.Request.Epoch, planned.Request.LeaseMs, planned.Request.RecordVersion))];
-        bool[] granted = await _silos.At(silo).GrantAsync(calls).AsTask()
-            .WaitAsync(TimeSpan.FromMilliseconds(calls.Max(static call => call.LeaseMs)));
+        bool[] granted = await send(silo, Array.ConvertAll(renewals, static renewal => renewal.ToCall())).ConfigureAwait(false);
         if (granted.Length != renewals.Length)
             throw new InvalidOperationException($"received {granted.Length} responses for {renewals.Length} requests");
         bool reported = true;
@@ -69,7 +68,7 @@ internal sealed partial class LeaseRenewals
 
     private void OnFailure(string silo, Renewal[] renewals, Exception failure)
     {
-        if (failure is TimeoutException or OrleansException or OperationCanceledException)
+        if (failure is TimeoutException or OrleansException or OperationCanceledException or RequestLostException)
             LogNotGranted(silo, renewals.Length, failure.Message);
         else
             OnUnexpected(silo, renewals.Length, failure);
@@ -110,5 +109,8 @@ internal sealed partial class LeaseRenewals
         Message = "Failed to obtain leases for {Shards} shards from silo {Silo} because of an internal error on either silo; retrying")]
     private partial void LogUnexpected(Exception failure, string silo, int shards);
 
-    private sealed record Renewal(LeaseRequest Request, CopyName Copy, Action<LeaseRequest, CopyName> Granted);
+    private sealed record Renewal(LeaseRequest Request, CopyName Copy, Action<LeaseRequest, CopyName> Granted)
+    {
+        public LeaseCall ToCall() => new(Request.Shard, Copy.CopyId, Request.Epoch, Request.LeaseMs, Request.RecordVersion);
+    }
 }

@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Time;
@@ -13,7 +14,7 @@ internal sealed class PoolWatchTime(TimeProvider time) : TimeProvider
     private const string Membership = "Orleans.Membership";
 
     /// <summary>Identifies stall checks, because no other membership timer has such a short period.</summary>
-    private static readonly TimeSpan MaxPollPeriod = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan MaxPollPeriod = TimeSpan.FromMilliseconds(100);
 
     /// <inheritdoc/>
     public override long TimestampFrequency => time.TimestampFrequency;
@@ -26,6 +27,15 @@ internal sealed class PoolWatchTime(TimeProvider time) : TimeProvider
     {
         services.AddLoop<ThreadPoolGuard>();
         services.AddKeyedSingleton<TimeProvider>(Membership, static (provider, _) => new PoolWatchTime(provider.GetRequiredService<TimeProvider>()));
+    }
+
+    /// <summary>Queues a check behind the work that waits in the thread pool, or runs it on the calling thread if there is none.</summary>
+    public static void RunBehindPendingWork(IThreadPoolWorkItem check)
+    {
+        if (ThreadPool.PendingWorkItemCount > 0)
+            ThreadPool.UnsafeQueueUserWorkItem(check, preferLocal: false);
+        else
+            check.Execute();
     }
 
     /// <inheritdoc/>
@@ -49,12 +59,8 @@ internal sealed class PoolWatchTime(TimeProvider time) : TimeProvider
 
         public void Take()
         {
-            if (Interlocked.Exchange(ref _isTaken, 1) != 0)
-                return;
-            if (ThreadPool.PendingWorkItemCount > 0)
-                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-            else
-                Execute();
+            if (Interlocked.Exchange(ref _isTaken, 1) == 0)
+                RunBehindPendingWork(this);
         }
 
         public void Execute()

@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 

@@ -58,6 +58,9 @@ internal sealed class RequestConnection : IRequestChannel
     /// <summary>Gets whether the silo accepts <see cref="FrameKind.SnapshotItem"/>. One of version 0.2.0 would close the connection.</summary>
     public bool AcceptsSnapshots { get; init; }
 
+    /// <summary>Gets whether the connection is duplex, so that the silo accepts heartbeats and lease requests on it.</summary>
+    public bool IsDuplex { get; init; }
+
     /// <summary>Gets whether another connection to the same silo takes precedence as soon as it is open.</summary>
     public bool IsFallback { get; init; }
 

@@ -61,7 +61,7 @@ internal abstract class ServedConnection
     {
         if (_requests is not null)
             throw new InvalidDataException("The connection is already duplex.");
-        _requests = new RequestConnection(_pipe, _writer, _work, time) { AcceptsQueries = true };
+        _requests = new RequestConnection(_pipe, _writer, _work, time) { AcceptsQueries = true, IsDuplex = true };
         if (isOpener)
             Schedule(_writer.Append(FrameKind.Duplex, 0, []));
         return _requests;

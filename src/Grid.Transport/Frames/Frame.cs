@@ -44,6 +44,12 @@ internal enum FrameKind : byte
 
     /// <summary>The silo that opened the connection also accepts requests on it. Sent only if the handshake offered to use them.</summary>
     Duplex = 13,
+
+    /// <summary>A heartbeat of another silo, on a duplex connection.</summary>
+    Heartbeat = 14,
+
+    /// <summary>The lease requests of another silo's primaries, on a duplex connection.</summary>
+    Leases = 15,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -89,7 +95,7 @@ internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> pa
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Duplex)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Leases)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

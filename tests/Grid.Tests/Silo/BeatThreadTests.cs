@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Grid.Silo.Time;
 using Xunit;
 

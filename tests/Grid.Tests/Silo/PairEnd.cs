@@ -10,6 +10,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Configuration;
 
 namespace Grid.Tests.Silo;
@@ -30,8 +31,11 @@ internal sealed class PairEnd : IDisposable
             .AddKeyedSingleton<IConnectionFactory>("silos", Network)
             .AddSingleton(_ => Listener!)
             .BuildServiceProvider();
-        SiloConnector connector = new(_services, membership, Options.Create(new SiloConnectionOptions()), time);
-        Connections = new PairConnections(connector, membership, time, NullLogger<PairConnections>.Instance) { ConnectTime = Limit };
+
+        // The connections' watchdogs must not close them on a starved machine.
+        FakeTimeProvider stopped = new();
+        SiloConnector connector = new(_services, membership, Options.Create(new SiloConnectionOptions()), stopped);
+        Connections = new PairConnections(connector, membership, stopped, NullLogger<PairConnections>.Instance) { ConnectTime = Limit };
         Copies = new CopyHost(silo.Address, new PagePool());
 
         LocalShards shards = new();
@@ -44,7 +48,10 @@ internal sealed class PairEnd : IDisposable
             membership,
             Options.Create(new GridClientOptions()),
             time);
-        Listener = new PairListener(new PairReceiver(Copies), front, transport, null!, Connections, membership, NullLogger<PairListener>.Instance)
+        Control = new ControlCalls(Connections, ControlTime);
+        Responder = new ControlResponder(Copies, membership, Control, ControlTime) { CountPendingWork = () => PendingWork };
+        Listener = new PairListener(
+            new PairReceiver(Copies), front, transport, null!, Connections, membership, NullLogger<PairListener>.Instance, Responder)
         {
             HandshakeTimeout = Limit,
         };
@@ -60,6 +67,16 @@ internal sealed class PairEnd : IDisposable
     public PairConnections Connections { get; }
 
     public PairListener Listener { get; }
+
+    public ControlCalls Control { get; }
+
+    public ControlResponder Responder { get; }
+
+    /// <summary>The clock of <see cref="Control"/> and <see cref="Responder"/>.</summary>
+    public FakeTimeProvider ControlTime { get; } = new();
+
+    /// <summary>The length of the thread pool's queue, as <see cref="Responder"/> sees it.</summary>
+    public long PendingWork { get; set; }
 
     /// <summary>Handles a connection to this silo's port.</summary>
     public Task AcceptAsync(ConnectionContext context) =>

@@ -3,8 +3,12 @@ using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Suspension;
+using Grid.Replication.Time;
 using Grid.Silo.Contracts;
+using Grid.Silo.Pairs;
 using Grid.Silo.Time;
+using Grid.Transport;
+using Grid.Transport.Frames;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Membership.Peers;
@@ -22,15 +26,23 @@ internal sealed partial class PeerHeartbeat(
     GridSettings settings,
     CopyClock copies,
     TimeProvider time,
-    ILogger<PeerHeartbeat> logger) : SiloLoop
+    ILogger<PeerHeartbeat> logger,
+    ControlCalls? direct = null) : SiloLoop
 {
     /// <summary>How long all silos receive heartbeats after a majority was last needed. The moves of one rebalance share this time.</summary>
     private const int MajorityLingerMs = 5000;
 
+    /// <summary>A silo must answer an Orleans call this often, because the direct connection does not show that its messaging works.</summary>
+    private const int OrleansCallPeriodMs = 5000;
+
+    private readonly Lock _round = new();
     private readonly SiloContacts _contacts = new();
     private readonly SilenceClock _silence = new();
     private readonly WakeTimer _majorityNeeded = new(time);
     private readonly ConcurrentDictionary<string, Contact> _last = new(StringComparer.Ordinal);
+
+    /// <summary>The send time of the last Orleans call that each silo has answered.</summary>
+    private readonly ConcurrentDictionary<string, long> _calledAtMs = new(StringComparer.Ordinal);
     private HeartbeatPlan? _plan;
 
     /// <summary>Occurs when <see cref="HeartbeatPlan.Suspects"/> has changed. Handlers must not block.</summary>
@@ -44,6 +56,9 @@ internal sealed partial class PeerHeartbeat(
 
     /// <summary>The time between two heartbeats to a silo.</summary>
     public TimeSpan Period => TimeSpan.FromMilliseconds(Math.Min(settings.Current.ReplicaTimeoutMs / 12, settings.Current.ProbeTimeoutMs));
+
+    /// <summary>Whether the copies' clock starts the rounds, so that heartbeats share their writes with lease requests.</summary>
+    private bool FollowsCopyClock => direct is not null && copies.IsRunning && Period.TotalMilliseconds == Ticks.RestMs;
 
     /// <summary>Returns the latest time since which a majority of the silos, including this one, have responded.</summary>
     /// <remarks>In a large cluster, this time advances only after <see cref="KeepMajority"/>.</remarks>
@@ -124,33 +139,82 @@ internal sealed partial class PeerHeartbeat(
     {
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         membership.SiloResumed += _silence.Reset;
+        copies.RestPeriodElapsed += SendRoundWithCopies;
         try
         {
-            do
+            SendRound(stopping);
+            while (await timer.WaitForNextTickAsync(stopping))
             {
-                SendRound(timer.Period, stopping);
-                foreach (string gone in _last.Keys.Except(membership.Current.Alive))
-                    _last.TryRemove(gone, out _);
+                if (!FollowsCopyClock)
+                    SendRound(stopping);
                 if (timer.Period != Period)
                     timer.Period = Period;
             }
-            while (await timer.WaitForNextTickAsync(stopping));
         }
         finally
         {
+            copies.RestPeriodElapsed -= SendRoundWithCopies;
             membership.SiloResumed -= _silence.Reset;
+        }
+
+        void SendRoundWithCopies()
+        {
+            if (FollowsCopyClock)
+                SendRound(stopping);
         }
     }
 
-    private void SendRound(TimeSpan period, CancellationToken stopping)
+    private void SendRound(CancellationToken stopping)
     {
-        SiloMembership.View view = membership.Current;
-        long suspendMs = (long)settings.Current.ProbeTimeoutMs * settings.Current.ProbesMissedMax;
-        string[] suspects = Plan.Suspects;
-        foreach (string silo in Plan.BeginRound(view.Joined, view.Active, suspendMs, (long)period.TotalMilliseconds, time.NowMs))
-            _ = AskAsync(silo, stopping);
-        if (Plan.Suspects != suspects)
-            SuspectsChanged?.Invoke();
+        lock (_round)
+        {
+            SiloMembership.View view = membership.Current;
+            long suspendMs = (long)settings.Current.ProbeTimeoutMs * settings.Current.ProbesMissedMax;
+            string[] suspects = Plan.Suspects;
+            foreach (string silo in Plan.BeginRound(view.Joined, view.Active, suspendMs, (long)Period.TotalMilliseconds, time.NowMs))
+                _ = MayAskDirectly(silo) ? AskDirectlyAsync(silo, stopping) : AskAsync(silo, stopping);
+            if (Plan.Suspects != suspects)
+                SuspectsChanged?.Invoke();
+            ForgetGone(view);
+        }
+    }
+
+    private void ForgetGone(SiloMembership.View view)
+    {
+        foreach ((string silo, _) in _last)
+        {
+            if (view.Alive.Contains(silo))
+                continue;
+            _last.TryRemove(silo, out _);
+            _calledAtMs.TryRemove(silo, out _);
+        }
+    }
+
+    private bool MayAskDirectly(string silo) =>
+        _calledAtMs.TryGetValue(silo, out long calledAtMs)
+        && time.NowMs - calledAtMs < OrleansCallPeriodMs
+        && direct?.IsAvailable(silo, FrameKind.Heartbeat) == true;
+
+    private async Task AskDirectlyAsync(string silo, CancellationToken stopping)
+    {
+        long askedAtMs = time.NowMs;
+        try
+        {
+            MembershipVersion version = await direct!.SendHeartbeatAsync(silo).ConfigureAwait(false);
+            NoteAnswer(silo, askedAtMs);
+            if (membership.Current.Version >= version)
+            {
+                _contacts.OnAnswer(silo, askedAtMs);
+                return;
+            }
+        }
+        catch (RequestLostException failure)
+        {
+            LogNoAnswer(silo, failure.Message);
+        }
+
+        // An Orleans call shows whether the silo is reachable, and refreshes the membership. It must not start on the reading thread.
+        await Task.Run(() => AskAsync(silo, stopping), CancellationToken.None).ConfigureAwait(false);
     }
 
     private async Task AskAsync(string silo, CancellationToken stopping)
@@ -158,10 +222,9 @@ internal sealed partial class PeerHeartbeat(
         long askedAtMs = time.NowMs;
         try
         {
-            // Even a late response proves that the silo is running. It counts toward the majority as of the time of the request.
             MembershipVersion version = await silos.At(silo).GreetAsync().ConfigureAwait(false);
-            _silence.Reset(silo);
-            Note(silo, new Contact(askedAtMs, WasRefused: false));
+            _calledAtMs[silo] = askedAtMs;
+            NoteAnswer(silo, askedAtMs);
             TimeSpan timeout = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs / 4);
             if (membership.Current.Version < version)
                 await cluster.Refresh(version, stopping).AsTask().WaitAsync(timeout, silos.Time, stopping).ConfigureAwait(false);
@@ -173,6 +236,13 @@ internal sealed partial class PeerHeartbeat(
                 Note(silo, LastOf(silo) with { WasRefused = true });
             LogNoAnswer(silo, failure.Message);
         }
+    }
+
+    /// <summary>Even a late response proves that the silo is running. It counts as of the time of the request.</summary>
+    private void NoteAnswer(string silo, long askedAtMs)
+    {
+        _silence.Reset(silo);
+        Note(silo, new Contact(askedAtMs, WasRefused: false));
     }
 
     private void Note(string silo, Contact contact) => _last.AddOrUpdate(
