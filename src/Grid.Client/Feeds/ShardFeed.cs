@@ -111,7 +111,8 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             }
             catch (Exception internalError) when (internalError is not OutOfMemoryException)
             {
-                Fail(asking, new GridException($"Failed to read the changes of shard {shard}: {internalError.Message}", internalError) { Shard = shard });
+                string message = $"Failed to read the changes of shard {shard}: {internalError.Message}";
+                Fail(asking, new GridException(message, internalError) { Shard = shard });
                 isWell = true;
             }
 
@@ -151,7 +152,8 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         await new QueuedResumption(Task.WhenAny(call, activity).WaitAsync(timeout, dispatcher.Clock.Time), dispatcher.Work);
         if (!call.IsCompleted)
         {
-            _ = call.ContinueWith(static late => Drop(late), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            _ = call.ContinueWith(
+                static late => Drop(late), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             return activity.IsCompleted || endsWhenDue;
         }
 

@@ -5,7 +5,9 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Creates the pipelines from the cluster description, and replaces them when the cluster has been re-created. Thread-safe.</summary>
+/// <summary>
+/// Creates the pipelines from the cluster description, and replaces them when the cluster has been re-created. Thread-safe.
+/// </summary>
 /// <remarks>
 /// <para>A client can outlive its cluster. It keeps the following state between calls:</para>
 /// <list type="bullet">
@@ -74,7 +76,9 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         dispatcher.Work.Queue(new BackgroundWork(CheckAsync));
     }
 
-    /// <summary>Returns null after a failure. Callers see the errors of their own shards, and the next one triggers another query.</summary>
+    /// <summary>
+    /// Returns null after a failure. Callers see the errors of their own shards, and the next one triggers another query.
+    /// </summary>
     public async Task<ClusterInfo?> TryQueryAsync()
     {
         try
@@ -122,7 +126,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
             foreach (QueuedCall held in _shards.CrossShard.TakeHeld())
                 held.Fail(ClusterErrors.Unordered(held.Operation, next.Count), dispatcher.Work);
             failed = Array.ConvertAll(_shards.Pipelines, pipeline => pipeline.Retire(next.Pipelines));
-            (_shards, _recreated) = (next, null);
+            _shards = next;
+            _recreated = null;
         }
 
         // A caller that retries must find the new shards.

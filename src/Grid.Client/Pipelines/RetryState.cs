@@ -32,16 +32,21 @@ internal sealed class RetryState(PipelineSettings settings)
     /// <summary>Ends a pause that has elapsed.</summary>
     public void Tick(long now)
     {
-        if (IsPaused && !IsPausedAt(now))
-            (_resumeAtMs, HasResends) = (0, true);
+        if (!IsPaused || IsPausedAt(now))
+            return;
+        _resumeAtMs = 0;
+        HasResends = true;
     }
 
     /// <summary>Reopens the window, because a batch was answered.</summary>
     public void OnAnswered(bool hasPendingBatches)
     {
-        (Pauses, Trouble) = (0, null);
-        if (IsProbing)
-            (IsProbing, HasResends) = (false, hasPendingBatches);
+        Pauses = 0;
+        Trouble = null;
+        if (!IsProbing)
+            return;
+        IsProbing = false;
+        HasResends = hasPendingBatches;
     }
 
     /// <summary>Resumes at full speed, because the pending batches have returned to the queue.</summary>

@@ -201,13 +201,16 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
         _misrouted.RemoveAll(one => torn.Contains(one.Call.Operation));
     }
 
-    /// <summary>Returns the rejected operations in the order in which they were started, and fails those that may have been overtaken.</summary>
+    /// <summary>
+    /// Returns the rejected operations in the order in which they were started, and fails those that may have been overtaken.
+    /// </summary>
     private List<QueuedCall> OrderMisrouted(ShardPipeline[] pipelines)
     {
         ILookup<int, long> rejectedClears = _misrouted
             .Where(static one => one.Call.Operation.Kind == OperationKind.Clear)
             .ToLookup(static one => one.Call.Shard!.Shard, static one => one.Call.Operation.Position);
-        (int queuedClears, StartOrder order) = (admission.ClearCount, dispatcher.Order);
+        int queuedClears = admission.ClearCount;
+        StartOrder order = dispatcher.Order;
         List<QueuedCall> calls = [];
         foreach ((QueuedCall call, OperationScope scope, _, bool isClaimed) in _misrouted
             .OrderBy(static one => (one.Call.Operation.Position, one.Scope == OperationScope.Key, one.Number)))

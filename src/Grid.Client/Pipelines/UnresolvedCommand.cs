@@ -41,7 +41,11 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
     /// <summary>Takes over a call from its batch. The pipeline must not settle the operation's number before this object does.</summary>
     public UnresolvedCommand(OperationDispatcher dispatcher, ShardPipeline pipeline, PendingOperation caller, in Operation data)
     {
-        (_dispatcher, _pipeline, _caller, _keyspace, _settings) = (dispatcher, pipeline, caller, caller.Keyspace, caller.Settings);
+        _dispatcher = dispatcher;
+        _pipeline = pipeline;
+        _caller = caller;
+        _keyspace = caller.Keyspace;
+        _settings = caller.Settings;
         _request = (data.Number, data.Flags & ~OperationFlags.OnlyLookUp, data.Principal, data.Key.ToArray(), data.Value.ToArray());
         IsPop = PutBackCommand.IsPop(data.Value);
         _releaseClaim = (caller as CrossShardCall)?.KeepClaim();
@@ -72,7 +76,8 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
         }
 
         Lookup lookup = new(this);
-        lookup.Begin(_dispatcher.Calls, _keyspace, OperationKind.WriteCommand, _settings with { TimeoutMs = LookupTimeoutMs }, null, default);
+        CallSettings settings = _settings with { TimeoutMs = LookupTimeoutMs };
+        lookup.Begin(_dispatcher.Calls, _keyspace, OperationKind.WriteCommand, settings, null, default);
         Operation data = Describe(_request.Key, _request.Command) with { Number = _request.Number };
         data.Flags |= OperationFlags.OnlyLookUp;
         if (!_dispatcher.TryStartLookup(_pipeline, lookup, data))
@@ -139,7 +144,8 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
 
     private void FailCaller(GridException error)
     {
-        (PendingOperation caller, _caller) = (_caller!, null);
+        PendingOperation caller = _caller!;
+        _caller = null;
         if (caller.Fail(0, error))
             CompletionRun.Queue(_dispatcher.Work, caller);
     }
@@ -222,6 +228,7 @@ internal sealed class UnresolvedCommand : IThreadPoolWorkItem
             owner.End(reason);
         }
 
-        protected override void SetCancelled(OperationCanceledException error) => throw new InvalidOperationException("A lookup has no token.");
+        protected override void SetCancelled(OperationCanceledException error) =>
+            throw new InvalidOperationException("A lookup has no token.");
     }
 }

@@ -50,7 +50,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     /// <summary>Shortens the next delay again, because a write that needs replicas was accepted.</summary>
     public void ResetBackoff() => _retries = 0;
 
-    /// <summary>Parks the rejected writes of an answered batch, and the operations that they block. The batch is still in the window.</summary>
+    /// <summary>
+    /// Parks the rejected writes of an answered batch, and the operations that they block. The batch is still in the window.
+    /// </summary>
     public void ParkRejected(Batch batch, ReadOnlySpan<byte> reply)
     {
         long retryMs = NoteReasons(batch.Count, reply);

@@ -73,8 +73,8 @@ internal sealed class StoreCalls(IKeyspace keyspace)
         string?[] errors = await Task.WhenAll(_calls.Dispatcher.Shards.Select(shard => FlushAsync(shard, token))).ConfigureAwait(false);
         if (Array.Find(errors, static error => error is not null) is { } first)
         {
-            string message = $"The flush of keyspace '{_calls.Name}' is incomplete, because entries are set aside. One of them failed with: "
-                + $"{first.TrimEnd('.')}. Correct and retry them, or discard them.";
+            string message = $"The flush of keyspace '{_calls.Name}' is incomplete, because entries are set aside. "
+                + $"One of them failed with: {first.TrimEnd('.')}. Correct and retry them, or discard them.";
             throw new GridCommandException(StoreErrorCodes.Rejected, message) { Keyspace = _calls.Name };
         }
     }

@@ -12,7 +12,8 @@ namespace Grid.Client.Transactions;
 /// if it keeps losing to others (<see cref="KeyReservation"/>). The awaits keep the caller's context, so that in a grain every attempt runs
 /// on the grain's scheduler.
 /// </remarks>
-internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOptions options, Activity? span, CancellationToken token) : IDisposable
+internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOptions options, Activity? span, CancellationToken token)
+    : IDisposable
 {
     private static readonly Backoff Backoff = Backoff.FromMilliseconds(1, 64);
 
@@ -35,7 +36,8 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
         while (true)
         {
             token.ThrowIfCancellationRequested();
-            (TransactionAttempt attempt, TimeSpan began) = (new(_dispatcher, ++_attempts, _reservation, token), Elapsed);
+            TransactionAttempt attempt = new(_dispatcher, ++_attempts, _reservation, token);
+            TimeSpan began = Elapsed;
             span?.SetTag(GridAttributes.TransactionAttempts, _attempts);
             try
             {
@@ -72,7 +74,8 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
     private async ValueTask<(T Result, ExceptionDispatchInfo? Failure)> RunBodyAsync<T>(
         Func<IGridTransaction, Task<T>> body, TransactionAttempt attempt)
     {
-        (T result, ExceptionDispatchInfo? failure) = (default!, null);
+        T result = default!;
+        ExceptionDispatchInfo? failure = null;
         try
         {
             result = await body(attempt);

@@ -41,7 +41,8 @@ internal static class ChangeCommand
 
             // Until the keys of other shards are fetched, they seem to be missing. Continuing finds all of them in one round.
             if (!TryApply(transaction, entry, named.Change, ref moved) && transaction.Remote is not { IsComplete: false })
-                throw new CommandException($"ERR the source's {named.Change.Kind} does not fit the key '{CommandException.Quote(entry.Key)}'");
+                throw new CommandException(
+                    $"ERR the source's {named.Change.Kind} does not fit the key '{CommandException.Quote(entry.Key)}'");
         }
     }
 

@@ -91,7 +91,8 @@ internal sealed class CursorPump(
         if (result.Failed > 1)
             _singlyUntil = events[result.Handled + result.Failed - 1].Position.Next();
         else if (result.Failure is { } reason)
-            await OnFailedAsync(work, result.Handled < events.Length ? events[result.Handled] : null, end, reason, token).ConfigureAwait(false);
+            await OnFailedAsync(work, result.Handled < events.Length ? events[result.Handled] : null, end, reason, token)
+                .ConfigureAwait(false);
     }
 
     /// <summary>Reads the entries that are not cached.</summary>
@@ -101,7 +102,8 @@ internal sealed class CursorPump(
             return;
         int[] missing = [.. Enumerable.Range(0, entries.Length).Where(index => entries[index].Cached is null)];
         StreamEntryId[] ids = Array.ConvertAll(missing, index => entries[index].Id);
-        LogEntry?[] loaded = await context.RetryAsync("read events", () => partition.ReadEntriesAsync(ids, token), token).ConfigureAwait(false);
+        LogEntry?[] loaded = await context.RetryAsync("read events", () => partition.ReadEntriesAsync(ids, token), token)
+            .ConfigureAwait(false);
         for (int i = 0; i < missing.Length; i++)
         {
             LogEntry entry = loaded[i] ?? throw new InvalidDataException(
@@ -192,7 +194,8 @@ internal sealed class CursorPump(
                 return;
             }
 
-            if (await context.RetryAsync("store a dead letter", () => TryStoreDeadLetterAsync(item, reason, token), token).ConfigureAwait(false))
+            if (await context.RetryAsync("store a dead letter", () => TryStoreDeadLetterAsync(item, reason, token), token)
+                .ConfigureAwait(false))
             {
                 await OnDeadLetteredAsync(work, item, reason, token).ConfigureAwait(false);
                 return;

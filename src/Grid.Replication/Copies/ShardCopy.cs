@@ -297,7 +297,8 @@ public sealed class ShardCopy : IDisposable
         Store.Dispose();
         old.Store.EndSnapshots();
         old._ownsStore = false;
-        (Store, Gate) = (old.Store, old.Gate);
+        Store = old.Store;
+        Gate = old.Gate;
     }
 
     /// <summary>Frees the data and the log.</summary>

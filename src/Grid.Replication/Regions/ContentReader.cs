@@ -131,7 +131,9 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         return XxHash3.HashToUInt64(key, (long)seed);
     }
 
-    /// <summary>Writes the bytes of a string or the items of a collection from a rank on. Returns the next rank, or -1 at the end.</summary>
+    /// <summary>
+    /// Writes the bytes of a string or the items of a collection from a rank on. Returns the next rank, or -1 at the end.
+    /// </summary>
     private long WritePiece(SnapshotKeyspace keyspace, byte[] name, byte[] key, long rank, PooledBuffer changes)
     {
         keyspace.TryFind(key, KeyHash.Compute(key), out EntryView entry);

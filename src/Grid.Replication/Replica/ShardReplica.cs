@@ -129,7 +129,8 @@ public sealed partial class ShardReplica : IDisposable
             return;
         }
 
-        if (Phase is ReplicaPhase.Following or ReplicaPhase.Loading or ReplicaPhase.Attaching && now.MonotonicMs - _receivedAtMs < _options.ReplicaTimeoutMs / 4)
+        bool hasRecentItem = now.MonotonicMs - _receivedAtMs < _options.ReplicaTimeoutMs / 4;
+        if (Phase is ReplicaPhase.Following or ReplicaPhase.Loading or ReplicaPhase.Attaching && hasRecentItem)
             return;
         _attachAtMs = now.MonotonicMs;
         SendAttach(now);
@@ -225,7 +226,8 @@ public sealed partial class ShardReplica : IDisposable
     }
 
     /// <summary>The advertised capabilities. A faulted replica requests plaintext.</summary>
-    private ReplicaCapabilities Capabilities => IsFaulted ? _options.Capabilities & ~(ReplicaCapabilities.Lz4 | ReplicaCapabilities.Zstd) : _options.Capabilities;
+    private ReplicaCapabilities Capabilities =>
+        IsFaulted ? _options.Capabilities & ~(ReplicaCapabilities.Lz4 | ReplicaCapabilities.Zstd) : _options.Capabilities;
 
     private bool Owns() => Phase != ReplicaPhase.Dismissed && Copy.IsOwnedBy(_ownerToken);
 

@@ -48,7 +48,9 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
     /// <summary>Whether there are unsaved entries, and the latest batch has failed for a reason other than its data.</summary>
     public bool IsFailing => _failures > 0 && backing.Unsaved.Count > 0;
 
-    /// <summary>Whether the latest batch has timed out and the next one is in flight, so that a new call would probably time out too.</summary>
+    /// <summary>
+    /// Whether the latest batch has timed out and the next one is in flight, so that a new call would probably time out too.
+    /// </summary>
     public bool IsUnresponsive => _hasTimedOut && !IsIdle;
 
     private PrimaryTerm Term => stores.Term;

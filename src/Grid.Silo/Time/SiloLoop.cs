@@ -25,7 +25,8 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
     /// <summary>The delays before restarts. They start over if the loop ran for longer than their limit.</summary>
     internal Backoff Backoff { get; init; } = Backoff.FromMilliseconds(1000, 30_000);
 
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(GetType().Name, ServiceLifecycleStage.Active, StartAsync, StopAsync);
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(GetType().Name, ServiceLifecycleStage.Active, StartAsync, StopAsync);
 
     public void Dispose()
     {

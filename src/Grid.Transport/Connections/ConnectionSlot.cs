@@ -48,7 +48,8 @@ internal sealed class ConnectionSlot(TimeProvider time) : IDisposable
         _closing.Dispose();
     }
 
-    private void Close() => Interlocked.Exchange(ref _connection, null)?.Close(new RequestLostException("The route to the silo was closed."));
+    private void Close() =>
+        Interlocked.Exchange(ref _connection, null)?.Close(new RequestLostException("The route to the silo was closed."));
 
     private async Task ConnectAsync(Func<CancellationToken, Task<RequestConnection?>> connect)
     {

@@ -6,9 +6,9 @@ namespace Grid.Transport.Sockets;
 
 /// <summary>Accepts the sockets of one port without using up the process's file descriptors, and backs off while accepting fails.</summary>
 /// <remarks>
-/// A process without descriptors cannot open a journal, load an assembly or start a thread, and .NET does not recover from the last two. The
-/// system always assigns the lowest free descriptor, so closing every connection that gets one of the highest keeps those for other uses.
-/// Supports one call at a time.
+/// A process without descriptors cannot open a journal, load an assembly or start a thread, and .NET does not recover from the last two.
+/// The system always assigns the lowest free descriptor, so closing every connection that gets one of the highest keeps those for other
+/// uses. Supports one call at a time.
 /// </remarks>
 /// <param name="reserveDivisor">The port leaves 1/N of the descriptors free. A more important port leaves fewer.</param>
 /// <param name="onShortage">Receives the reason why connections are not accepted, once until the port has had a minute without one.</param>
@@ -44,7 +44,8 @@ internal sealed partial class AcceptGuard(int reserveDivisor, Action<string> onS
                 Report($"the process is near its limit of {limit} file descriptors");
                 Refuse(accepted);
             }
-            catch (Exception fault) when (fault is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
+            catch (Exception fault)
+                when (fault is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
             {
                 return null;
             }

@@ -17,7 +17,10 @@ internal static class BackupCommand
 
     public static Command Create()
     {
-        Argument<string> folder = new("DIRECTORY") { Description = "The directory for this cluster's backups. Created if it does not exist." };
+        Argument<string> folder = new("DIRECTORY")
+        {
+            Description = "The directory for this cluster's backups. Created if it does not exist.",
+        };
         Option<int> keep = new("--keep")
         {
             Description = "The number of backups to retain, including this one. Older backups are deleted.",
@@ -26,7 +29,8 @@ internal static class BackupCommand
         };
         Option<bool> acceptShrink = new("--accept-shrink")
         {
-            Description = "Let --keep delete backups from before the cluster lost more than half of its entries. By default, they are retained.",
+            Description = "Let --keep delete backups from before the cluster lost more than half of its entries. " +
+                "By default, they are retained.",
         };
         Option<Packing> compression = new("--compression")
         {
@@ -39,8 +43,8 @@ internal static class BackupCommand
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command backup = new("backup",
-            "Back up all data to a directory, reading from in-sync replicas where possible. Backups after the first are incremental. Every " +
-            "transaction is included completely or not at all. Use 'grid restore' to restore.")
+            "Back up all data to a directory, reading from in-sync replicas where possible. Backups after the first are incremental. " +
+            "Every transaction is included completely or not at all. Use 'grid restore' to restore.")
         { folder, keep, acceptShrink, compression, perShard, allowIncomplete, json };
         connect.AddTo(backup);
         keep.Validators.Add(result =>
@@ -58,10 +62,9 @@ internal static class BackupCommand
                 () => CaptureGuard.ReadStateAsync(cluster, cutSource is not null, cancellation), [], parsed.GetValue(allowIncomplete));
             await guard.BeginAsync();
             using FileFolder files = Open(path);
-            ClusterSource source = new(cluster.Operator, cluster.Services.GetRequiredService<IGrainFactory>(), cluster.Services.GetRequiredService<IClusterManifestProvider>(), status)
-            {
-                Cut = cutSource,
-            };
+            IGrainFactory grains = cluster.Services.GetRequiredService<IGrainFactory>();
+            IClusterManifestProvider manifests = cluster.Services.GetRequiredService<IClusterManifestProvider>();
+            ClusterSource source = new(cluster.Operator, grains, manifests, status) { Cut = cutSource };
             BackupSettings settings = new()
             {
                 Cluster = cluster.Plan.ClusterId,
@@ -109,7 +112,8 @@ internal static class BackupCommand
         }
         catch (CutException failure)
         {
-            throw new CommandException(ExitCode.Failed, $"the backup failed: {failure.Message.TrimEnd('.')}. {Before} {CutOption.Hint}", failure);
+            string message = $"the backup failed: {failure.Message.TrimEnd('.')}. {Before} {CutOption.Hint}";
+            throw new CommandException(ExitCode.Failed, message, failure);
         }
         catch (IOException failure)
         {
@@ -134,11 +138,30 @@ internal static class BackupCommand
         int primaries = report.Starts.Count(static start => start.IsPrimary);
         foreach (BackupManifest larger in report.Protected)
             Terminal.Note(
-                $"warning: backup {larger.Number} has {Amounts.Count(larger.Entries())} entries and this one has {Amounts.Count(made.Entries())}. " +
-                $"If the cluster has lost data, run 'grid restore --backup {larger.Number}'. Otherwise, add --accept-shrink to let --keep delete it.");
+                $"warning: backup {larger.Number} has {Amounts.Count(larger.Entries())} entries and this one has " +
+                $"{Amounts.Count(made.Entries())}. If the cluster has lost data, run 'grid restore --backup {larger.Number}'. " +
+                "Otherwise, add --accept-shrink to let --keep delete it.");
         if (json)
         {
-            Terminal.WriteJson(new { Directory = path, made.Number, Entries = made.Entries(), Bytes = made.Bytes(), report.BytesWritten, Shards = made.Shards.Count, Unchanged = unchanged, Changes = changes, Whole = whole, FromReplicas = made.Shards.Count - primaries, FromPrimaries = primaries, report.Kept, Protected = report.Protected.Select(static one => one.Number), report.Problems, HasDefinitions = made.Keyspaces is not null, Seconds = Math.Round(took.TotalSeconds, 3) });
+            Terminal.WriteJson(new
+            {
+                Directory = path,
+                made.Number,
+                Entries = made.Entries(),
+                Bytes = made.Bytes(),
+                report.BytesWritten,
+                Shards = made.Shards.Count,
+                Unchanged = unchanged,
+                Changes = changes,
+                Whole = whole,
+                FromReplicas = made.Shards.Count - primaries,
+                FromPrimaries = primaries,
+                report.Kept,
+                Protected = report.Protected.Select(static one => one.Number),
+                report.Problems,
+                HasDefinitions = made.Keyspaces is not null,
+                Seconds = Math.Round(took.TotalSeconds, 3),
+            });
             return;
         }
 
@@ -146,8 +169,8 @@ internal static class BackupCommand
             $"Backup {made.Number} of cluster '{made.Cluster}' is complete: {Amounts.Count(made.Entries())} entries in " +
             $"{Amounts.Bytes(made.Bytes())} ({Amounts.Bytes(report.BytesWritten)} new), took {Amounts.Seconds(took)}.");
         Console.WriteLine(
-            $"{made.Shards.Count} shards: {whole} full, {changes} incremental, {unchanged} unchanged; {made.Shards.Count - primaries} read " +
-            $"from replicas, {primaries} from primaries.");
+            $"{made.Shards.Count} shards: {whole} full, {changes} incremental, {unchanged} unchanged; " +
+            $"{made.Shards.Count - primaries} read from replicas, {primaries} from primaries.");
         if (report.Kept.Count > 1)
             Console.WriteLine($"Earlier backups for 'grid restore --backup': {string.Join(", ", report.Kept.Skip(1))}.");
         foreach (string problem in report.Problems)

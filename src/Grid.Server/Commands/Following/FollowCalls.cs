@@ -1,3 +1,4 @@
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Server.Clusters;
@@ -14,17 +15,20 @@ internal static class FollowCalls
     public static async Task<IFollowGrain> OpenAsync(ClusterConnection cluster, CancellationToken cancellation)
     {
         IGrainFactory grains = cluster.Services.GetRequiredService<IGrainFactory>();
-        Client.Contracts.ClusterInfo info = await grains.GetGrain<Client.Contracts.IGridManagementGrain>(0).GetClusterInfo().AsTask().WaitAsync(cancellation);
+        ClusterInfo info = await grains.GetGrain<IGridManagementGrain>(0).GetClusterInfo().AsTask().WaitAsync(cancellation);
         return info.SupportedFormatLevel >= FormatLevels.Extended
             ? grains.GetGrain<IFollowGrain>(0)
-            : throw new CommandException(ExitCode.Failed, $"following needs version 0.3.0 on all silos, but a silo has version {info.Version}.");
+            : throw new CommandException(
+                ExitCode.Failed, $"following needs version 0.3.0 on all silos, but a silo has version {info.Version}.");
     }
 
     /// <summary>Returns the links. A cluster below their format level has none.</summary>
-    public static async Task<FollowStatus[]> GetLinksAsync(ClusterConnection cluster, ClusterStatus status, CancellationToken cancellation) =>
+    public static async Task<FollowStatus[]> GetLinksAsync(
+        ClusterConnection cluster, ClusterStatus status, CancellationToken cancellation) =>
         status.FormatLevel < FormatLevels.Extended
             ? []
-            : await OperatorCalls.ReadAsync(cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0).GetLinksAsync, cancellation);
+            : await OperatorCalls.ReadAsync(
+                cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0).GetLinksAsync, cancellation);
 
     public static string NamesOf(IReadOnlyList<string> keyspaces) =>
         $"{(keyspaces.Count == 1 ? "keyspace" : "keyspaces")} {string.Join(", ", keyspaces.Take(MaxNamedKeyspaces))}" +

@@ -49,7 +49,9 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     /// <summary>Starts deleting an entry.</summary>
     public void Delete(string keyspace, ReadOnlySpan<byte> key) => Begin(keyspace, key, [], expiry: null, WriteKind.Delete);
 
-    /// <summary>Starts writing a piece from a <see cref="PieceBuilder"/>. Each piece waits for the previous one of its collection.</summary>
+    /// <summary>
+    /// Starts writing a piece from a <see cref="PieceBuilder"/>. Each piece waits for the previous one of its collection.
+    /// </summary>
     /// <remarks>The pieces of two collections must not alternate.</remarks>
     public void Load(string keyspace, in CollectionPiece piece)
     {
@@ -67,7 +69,9 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
         _pendingBytes += bytes.Length;
     }
 
-    /// <summary>Discards the collection whose first pieces were written last. The key keeps its old value if the cluster stages loads.</summary>
+    /// <summary>
+    /// Discards the collection whose first pieces were written last. The key keeps its old value if the cluster stages loads.
+    /// </summary>
     public async Task DropUnfinishedAsync()
     {
         await DrainAsync(0, 0);
@@ -130,7 +134,9 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     /// <summary>Cancels all pending and future writes.</summary>
     public void Stop() => _stop.Cancel();
 
-    /// <summary>Cancels and awaits the pending writes after the import has failed, ignoring their errors, and frees unfinished loads.</summary>
+    /// <summary>
+    /// Cancels and awaits the pending writes after the import has failed, ignoring their errors, and frees unfinished loads.
+    /// </summary>
     public async Task AbandonAsync()
     {
         await _stop.CancelAsync();
@@ -161,8 +167,8 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
 
     public void Dispose() => _stop.Dispose();
 
-    private static bool CanRepeat(GridException failure) =>
-        failure is GridTimeoutException or GridIndeterminateException or GridUnavailableException or GridOverloadedException or GridNotEnoughReplicasException;
+    private static bool CanRepeat(GridException failure) => failure is GridTimeoutException or GridIndeterminateException
+        or GridUnavailableException or GridOverloadedException or GridNotEnoughReplicasException;
 
     private void Begin(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, WriteKind kind)
     {

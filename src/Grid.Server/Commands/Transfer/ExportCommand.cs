@@ -17,14 +17,14 @@ internal static class ExportCommand
     {
         Argument<string> file = new("FILE")
         {
-            Description = "The RDB file, or - for standard output. An existing file is replaced only when the new one is complete. A pipe " +
-                "or device is written directly.",
+            Description = "The RDB file, or - for standard output. An existing file is replaced only when the new one is complete. " +
+                "A pipe or device is written directly.",
         };
         Option<Packing> compression = new("--compression")
         {
-            Description = "none: a plain RDB file that redis-server can load. lz4: the same in a VCS frame; decompress it with 'tail -c +8 " +
-                "FILE | lz4 -d'. zstd: a third to a half smaller, but slower; decompress it with 'tail -c +8 FILE | zstd -d'. grid import " +
-                "and Valkey 9.2 load both compressed formats directly.",
+            Description = "none: a plain RDB file that redis-server can load. lz4: the same in a VCS frame; decompress it with " +
+                "'tail -c +8 FILE | lz4 -d'. zstd: a third to a half smaller, but slower; decompress it with " +
+                "'tail -c +8 FILE | zstd -d'. grid import and Valkey 9.2 load both compressed formats directly.",
             HelpName = "none|lz4|zstd",
             DefaultValueFactory = _ => Packing.None,
         };
@@ -40,8 +40,8 @@ internal static class ExportCommand
         };
         Option<FieldExpiryEncoding> fieldExpiry = new("--field-expiry")
         {
-            Description = "How to write the expiry of hash fields. redis: for Redis 7.4 and later. valkey: for Valkey 9 and later, the only " +
-                "servers that load such a file. none: leave it out, for older servers. grid import reads all three.",
+            Description = "How to write the expiry of hash fields. redis: for Redis 7.4 and later. valkey: for Valkey 9 and later, " +
+                "the only servers that load such a file. none: leave it out, for older servers. grid import reads all three.",
             HelpName = "redis|valkey|none",
             DefaultValueFactory = _ => FieldExpiryEncoding.Redis,
         };
@@ -96,7 +96,10 @@ internal static class ExportCommand
     {
         string[] known = [.. page.Keyspaces.Select(static one => one.Name)];
         if (page.Silent.Count == 0 && chosen.FirstOrDefault(name => !known.Contains(name, StringComparer.Ordinal)) is { } missing)
-            throw new CommandException(ExitCode.No, $"there is no keyspace '{missing}'; nothing was written. The keyspaces are: {(known.Length == 0 ? "none yet" : string.Join(", ", known))}.");
+        {
+            string list = known.Length == 0 ? "none yet" : string.Join(", ", known);
+            throw new CommandException(ExitCode.No, $"there is no keyspace '{missing}'; nothing was written. The keyspaces are: {list}.");
+        }
     }
 
     /// <summary>Returns the silos' <c>Grid:RespDatabases</c>. Silos without a Redis port may leave it empty.</summary>
@@ -129,7 +132,8 @@ internal static class ExportCommand
     }
 
     private static async Task<ExportReport> WriteAsync(
-        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, Func<Task> confirm, int shards, CancellationToken cancellation)
+        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, Func<Task> confirm, int shards,
+        CancellationToken cancellation)
     {
         try
         {
@@ -139,7 +143,8 @@ internal static class ExportCommand
         }
         catch (CutException failure) when (cut.IsNeeded)
         {
-            throw new CommandException(ExitCode.Failed, $"the export failed and {target.AfterFailure}: {failure.Message} {CutOption.Hint}", failure);
+            string message = $"the export failed and {target.AfterFailure}: {failure.Message} {CutOption.Hint}";
+            throw new CommandException(ExitCode.Failed, message, failure);
         }
         catch (Exception failure) when (failure is CutException or NotSupportedException || CutPoint.IsTransient(failure))
         {
@@ -167,12 +172,26 @@ internal static class ExportCommand
         Action<string> print = target.IsStandardOutput ? Terminal.Note : Console.WriteLine;
         if (json && !target.IsStandardOutput)
         {
-            Terminal.WriteJson(new { File = target.FullName, report.Written, report.Expired, report.RawBytes, report.FileBytes, report.FromReplicas, report.FromPrimaries, Keyspaces = report.ByKeyspace, report.Databases, Seconds = Math.Round(took.TotalSeconds, 3) });
+            Terminal.WriteJson(new
+            {
+                File = target.FullName,
+                report.Written,
+                report.Expired,
+                report.RawBytes,
+                report.FileBytes,
+                report.FromReplicas,
+                report.FromPrimaries,
+                Keyspaces = report.ByKeyspace,
+                report.Databases,
+                Seconds = Math.Round(took.TotalSeconds, 3),
+            });
             return;
         }
 
         string packed = report.FileBytes == report.RawBytes ? "" : $" ({Amounts.Bytes(report.RawBytes)} uncompressed)";
-        print($"{Amounts.Count(report.Written)} entries exported to {target.Name}, {Amounts.Bytes(report.FileBytes)}{packed} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.RawBytes, took)}; {report.FromReplicas} shards read from replicas, {report.FromPrimaries} from primaries.");
+        print($"{Amounts.Count(report.Written)} entries exported to {target.Name}, {Amounts.Bytes(report.FileBytes)}{packed} in " +
+            $"{Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.RawBytes, took)}; " +
+            $"{report.FromReplicas} shards read from replicas, {report.FromPrimaries} from primaries.");
         foreach ((string name, int number) in report.Databases.OrderBy(pair => pair.Value))
             print($"  database {number}: keyspace '{name}', {Amounts.Count(report.ByKeyspace[name])} entries");
         if (report.Expired > 0)
