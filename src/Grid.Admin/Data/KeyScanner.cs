@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Hashing;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Commands;
@@ -26,20 +27,26 @@ internal sealed class KeyScanner
     private int _shard;
     private ulong _position;
 
+    /// <summary>The hash of the prefix rules under which the earlier steps ran, or null before the first.</summary>
+    private ulong? _rules;
+
     private KeyScanner(KeyspaceCalls calls, byte[] prefix, string? cursor, CancellationToken token)
     {
         (_calls, _scan, _shards, _token) = (calls, new ScanOptions { Prefix = prefix, WithTypes = true }, calls.Dispatcher.Shards, token);
         (int first, _endShard) = Scan.RangeOf(calls.Dispatcher.Routing.HomeOf(calls.Name), prefix, _shards.Length);
         _shard = first;
-        bool isValid = cursor is null || (cursor.Split(':') is [var shard, var position]
+        if (cursor is null)
+            return;
+        ulong rules = 0;
+        bool isValid = cursor.Split(':') is [var shard, var position, .. var rest]
             && int.TryParse(shard, CultureInfo.InvariantCulture, out _shard) && _shard >= first && _shard < _endShard
-            && ulong.TryParse(position, CultureInfo.InvariantCulture, out _position));
-        if (!isValid)
-            throw new FormatException("the cursor is invalid or belongs to another search");
+            && ulong.TryParse(position, CultureInfo.InvariantCulture, out _position)
+            && (rest is [] || (rest is [var hash] && ulong.TryParse(hash, CultureInfo.InvariantCulture, out rules)));
+        _rules = isValid ? rules : throw new FormatException("the cursor is invalid or belongs to another search");
     }
 
     /// <summary>Where the scan continues, or null at its end.</summary>
-    public string? Cursor => _shard < _endShard ? string.Create(CultureInfo.InvariantCulture, $"{_shard}:{_position}") : null;
+    public string? Cursor => _shard < _endShard ? string.Create(CultureInfo.InvariantCulture, $"{_shard}:{_position}:{_rules ?? 0}") : null;
 
     /// <exception cref="FormatException">The request's prefix or cursor is invalid.</exception>
     public static async Task<KeyScanner> OpenAsync(IKeyspace keyspace, DataRequest request, CancellationToken token)
@@ -54,6 +61,7 @@ internal sealed class KeyScanner
 
     /// <summary>Reads the next entries, which can be none. Only keys with identical hashes can exceed a positive limit.</summary>
     /// <returns>The entries, or null if the limit is 0 and an entry follows.</returns>
+    /// <exception cref="GridUnavailableException">Keys have moved between shards since the first step.</exception>
     public async Task<List<StoredEntry>?> StepAsync(int limit = MaxStepVisits)
     {
         // A shard limits the entries that it visits, not those that match. If too many match, the step is repeated with fewer visits.
@@ -61,6 +69,7 @@ internal sealed class KeyScanner
         {
             byte[] page = await _calls.ScanPage(
                 _shards[_shard], _position, _scan, visits, MaxStepBytes, Readers.Page, _calls.Settings(default), _token);
+            CheckRules();
             int count = new ScanPageReader(page).Count;
             if (count > 0 && limit == 0)
                 return null;
@@ -68,6 +77,16 @@ internal sealed class KeyScanner
                 return Accept(page);
             visits = Math.Max(limit, visits * limit / count);
         }
+    }
+
+    /// <summary>Call this after reading a page, because the client may learn of a change only from the shard.</summary>
+    private void CheckRules()
+    {
+        PrefixRules? current = _calls.Dispatcher.Routing.RulesOf(_calls.Name);
+        ulong hash = current is null ? 0 : XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(current.Text));
+        _rules ??= hash;
+        if (_rules != hash)
+            throw Scan.KeysHaveMoved("search", _calls.Name);
     }
 
     private List<StoredEntry> Accept(byte[] page)

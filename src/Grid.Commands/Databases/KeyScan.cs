@@ -15,9 +15,13 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
     public const int MaxCount = 4096;
 
     /// <summary>
-    /// A cursor has the shard above the first bits of a hash. It stays below 2^53, because JavaScript clients keep it in a number.
+    /// From its highest bits down, a cursor has the shard, the first bits of a hash, and the <see cref="Generation"/>. It stays below 2^53,
+    /// because JavaScript clients keep it in a number.
     /// </summary>
-    private const int PositionBits = 40;
+    private const int ShardShift = PositionBits + GenerationBits;
+    private const int PositionBits = 34;
+    private const int GenerationBits = 6;
+    private const int GenerationMask = (1 << GenerationBits) - 1;
     private const int DroppedBits = 64 - PositionBits;
 
     private const int DefaultCount = 10;
@@ -28,6 +32,9 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
     /// <summary>The slot of Redis Cluster that the keys must have, or null for any.</summary>
     public long? Slot { get; init; }
 
+    /// <summary>The lowest bits of the number of conversions that had moved keys when the cursor was issued.</summary>
+    public int Generation { get; init; }
+
     public bool IsStart => (Shard, Position) == (0, 0);
 
     /// <summary>Parses <c>name cursor [MATCH pattern] [COUNT count] [TYPE type]</c>, and optionally <c>[SLOT slot]</c>.</summary>
@@ -36,7 +43,10 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
     {
         if (!Utf8Parser.TryParse(arguments[1], out ulong cursor, out int read) || read != arguments[1].Length)
             throw new CommandException("ERR invalid cursor");
-        KeyScan scan = new((int)(cursor >> PositionBits), cursor << DroppedBits, DefaultCount, AnyKey, []);
+        KeyScan scan = new((int)(cursor >> ShardShift), cursor >> GenerationBits << DroppedBits, DefaultCount, AnyKey, [])
+        {
+            Generation = (int)(cursor & GenerationMask),
+        };
         for (int i = 2; i < arguments.Count; i += 2)
         {
             scan = i + 1 == arguments.Count ? throw CommandException.Syntax()
@@ -52,9 +62,13 @@ internal sealed record KeyScan(int Shard, ulong Position, int Count, byte[] Patt
     }
 
     /// <summary>Returns whether a reply can end at a position. A cursor drops bits, which can only repeat a key, but it must advance.</summary>
-    public static bool CanStop(ulong start, ulong position) => position == 0 || position >> DroppedBits != start >> DroppedBits;
+    public static bool CanStop(ulong start, ulong position) => position >> DroppedBits != start >> DroppedBits;
 
     /// <summary>Returns the cursor of a position in one of <paramref name="shards"/> shards, or 0 after the last.</summary>
-    public static long CursorOf(int shard, int shards, ulong position) =>
-        shard < shards ? ((long)shard << PositionBits) | (long)(position >> DroppedBits) : 0;
+    public static long CursorOf(int shard, int shards, ulong position, long conversions) => shard < shards
+        ? ((long)shard << ShardShift) | (long)(position >> DroppedBits << GenerationBits) | (conversions & GenerationMask)
+        : 0;
+
+    /// <summary>Returns whether the cursor is still valid after a number of conversions.</summary>
+    public bool IsValidAfter(long conversions) => IsStart || Generation == (conversions & GenerationMask);
 }

@@ -106,7 +106,8 @@ internal static class ScanCommands
 
     /// <summary>
     /// <c>GRID.KEYS cursor count pattern type</c> replies with <c>[cursor, [keys]]</c> for this shard's stored keys in hash order. A cursor
-    /// is 8 little-endian bytes, which are 0 at the start and at the end. An empty type means any.
+    /// is 8 little-endian bytes, which are 0 at the start and at the end. An empty type means any. Once the cluster has converted a
+    /// keyspace, the number of conversions is a third element.
     /// </summary>
     private static void Keys(CommandContext context, CommandArguments arguments)
     {
@@ -119,10 +120,13 @@ internal static class ScanCommands
         ulong next = keyspace?.Scan(BinaryPrimitives.ReadUInt64LittleEndian(arguments[1]), count, MaxPageBytes, clockMs, sink) ?? 0;
         Span<byte> cursor = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(cursor, next);
-        reply.Array(2);
+        long conversions = context.Transaction.Conversions;
+        reply.Array(conversions == 0 ? 2 : 3);
         reply.Bulk(cursor);
         reply.Array(sink.Count);
         reply.Raw(page.Buffer.Span);
+        if (conversions != 0)
+            reply.Integer(conversions);
     }
 
     private static int ParseCount(CommandArguments arguments, int index) =>

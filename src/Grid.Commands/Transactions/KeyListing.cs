@@ -43,7 +43,7 @@ internal sealed class KeyListing(Transaction transaction)
     }
 
     /// <summary>Starts a walk over the shards of a keyspace.</summary>
-    public KeyWalk<Entry> Walk(string keyspace) => new(transaction.ShardsOf(keyspace).Count);
+    public KeyWalk<Entry> Walk(string keyspace) => new(transaction.ShardsOf(keyspace).Count) { Conversions = transaction.Conversions };
 
     /// <summary>Returns the matching entries that the call has written.</summary>
     public List<Entry> Written(string keyspace, byte[] pattern) =>

@@ -1,5 +1,6 @@
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
 using Grid.Storage;
 
 namespace Grid.Commands.Transactions;
@@ -20,6 +21,9 @@ internal sealed partial class Transaction
 
     /// <summary>The version of this shard's pages for the request of another shard. The owner sets it for each request.</summary>
     public ulong PageVersion { get; set; }
+
+    /// <inheritdoc cref="KeyspaceRouting.Conversions"/>
+    public long Conversions => _routing.Conversions;
 
     /// <summary>Returns the entries of a keyspace that the call has changed on any shard.</summary>
     internal List<Entry> ChangesOf(string keyspace)

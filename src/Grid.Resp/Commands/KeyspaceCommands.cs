@@ -97,9 +97,11 @@ internal static class KeyspaceCommands
     {
         KeyScan query = Everything with { Pattern = request.Arguments[1].ToArray() };
         int[] shards = session.ReportsKeys() ? session.Server.Data.ShardsOf(session.State.Keyspace) : [];
-        (int start, long count) = (reply.BeginAggregate(), 0);
+        int start = reply.BeginAggregate();
+        int emptyLength = reply.Buffer.Length;
+        long count = 0;
         KeyWalk<byte[]> walk = new(shards.Length);
-        foreach (int index in walk.All())
+        foreach (int index in walk.All(DiscardKeys))
         {
             await ReadPageAsync(session, shards[index], query, walk).ConfigureAwait(false);
             walk.Found.ForEach(key => reply.Bulk(key));
@@ -108,6 +110,12 @@ internal static class KeyspaceCommands
         }
 
         reply.EndArray(start, count);
+
+        void DiscardKeys()
+        {
+            reply.Buffer.Truncate(emptyLength);
+            count = 0;
+        }
     }
 
     private static async Task PickAsync(RespSession session, RespRequest request, RespWriter reply)
@@ -133,10 +141,11 @@ internal static class KeyspaceCommands
         ShardCall call = new(session, session.State.Keyspace, shard, ShardCommands.NoKey, isWrite: false) { IsForShard = true };
         byte[] page = await ShardCommands.CallAsync(session, call, ShardCommands.NoKey, request).ConfigureAwait(false);
         RespReader reader = new(RespErrors.ThrowIfError(page));
-        reader.Read();
+        bool hasConversions = reader.Read().Elements > 2;
         walk.Position = BinaryPrimitives.ReadUInt64LittleEndian(reader.Read().Text);
         for (long left = reader.Read().Number; left > 0; left--)
             walk.Found.Add(reader.Read().Text.ToArray());
+        walk.Conversions = hasConversions ? reader.Read().Number : 0;
     }
 
     private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply)

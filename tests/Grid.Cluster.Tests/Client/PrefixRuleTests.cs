@@ -1,3 +1,4 @@
+using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Routing;
@@ -72,6 +73,7 @@ public sealed class PrefixRuleTests
             await counters.IncrementAsync(key, 1, cancellationToken: Token);
         await using IAsyncEnumerator<ScanEntry<string, long>> scan = counters.ScanAsync(cancellationToken: Token).GetAsyncEnumerator(Token);
         Assert.True(await scan.MoveNextAsync());
+        string? searchCursor = await ContinueSearchAsync(await ContinueSearchAsync(cursor: null));
         IGridOperatorGrain operations = cluster.Client.GetGrain<IGridOperatorGrain>(0);
         long decidedBefore = (await operations.GetMarksAsync())[0].Decided;
 
@@ -97,7 +99,16 @@ public sealed class PrefixRuleTests
             {
             }
         });
+        await Assert.ThrowsAsync<GridUnavailableException>(() => ContinueSearchAsync(searchCursor));
+        Assert.NotNull(await ContinueSearchAsync(await ContinueSearchAsync(cursor: null)));
         Assert.NotEqual(decidedBefore, (await operations.GetMarksAsync())[0].Decided);
+
+        async Task<string?> ContinueSearchAsync(string? cursor)
+        {
+            KeyScanner search = await KeyScanner.OpenAsync(grid.GetKeyspace(Name), new DataRequest { Cursor = cursor }, Token);
+            await search.StepAsync();
+            return search.Cursor;
+        }
     }
 
     private static Task<long[]> IncrementAllAsync(IGrid grid, string keyspace) =>
