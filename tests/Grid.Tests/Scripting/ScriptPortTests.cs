@@ -70,6 +70,8 @@ public sealed class ScriptPortTests : IDisposable
     [InlineData("acl", "list")]
     [InlineData("script", "flush")]
     [InlineData("latency", "reset")]
+    [InlineData("cluster", "reset", "hard")]
+    [InlineData("shutdown")]
     public void A_script_cannot_call_the_commands_that_manage_the_server(params string[] command) =>
         Assert.StartsWith("-ERR This command is not allowed", Eval("return redis.pcall(unpack(ARGV))", command), StringComparison.Ordinal);
 

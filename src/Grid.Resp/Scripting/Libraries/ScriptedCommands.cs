@@ -167,6 +167,8 @@ internal static class ScriptedCommands
                 return null;
             case ("PING" or "ECHO" or "TIME" or "PUBLISH" or "SPUBLISH" or "SELECT" or "WAIT" or "WAITAOF", _):
                 return WrongArity;
+            case ("CLUSTER", > 1) when arguments.Is(1, "RESET"u8):
+                return NotAllowed;
             case (_, _) when run.Port?.TryRun(run, arguments, command, reply) == true:
                 return null;
             case ("EVAL" or "EVAL_RO" or "EVALSHA" or "EVALSHA_RO" or "SCRIPT", _):
@@ -174,6 +176,7 @@ internal static class ScriptedCommands
             case ("SUBSCRIBE" or "PSUBSCRIBE" or "SSUBSCRIBE" or "UNSUBSCRIBE" or "PUNSUBSCRIBE" or "SUNSUBSCRIBE", _):
             case ("ACL" or "AUTH" or "CLIENT" or "CONFIG" or "HELLO" or "MONITOR" or "QUIT" or "RESET" or "ROLE" or "SYNC", _):
             case ("LATENCY" or "MODULE" or "PSYNC" or "REPLCONF", _):
+            case ("BGREWRITEAOF" or "BGSAVE" or "DEBUG" or "FAILOVER" or "REPLICAOF" or "SAVE" or "SHUTDOWN" or "SLAVEOF", _):
                 return NotAllowed;
             default:
                 return $"ERR Unknown command called from script: '{Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(name))}' " +
