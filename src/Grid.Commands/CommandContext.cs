@@ -50,8 +50,11 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <summary>Receives the reply of the current command.</summary>
     public RespWriter Reply { get; private set; }
 
-    /// <summary>Whether the last call failed because a shard has yet to build a unique index, so that it can succeed later.</summary>
-    public bool AwaitsIndex { get; private set; }
+    /// <summary>Whether the last call failed only for lack of a unique index or a script's text, so that it can succeed later.</summary>
+    public bool AwaitsRetry { get; private set; }
+
+    /// <summary>Makes the shard repeat such calls before its next tick. Any thread can call it.</summary>
+    public Action Wake { get; init; } = static () => { };
 
     /// <summary>How far the changes of the last call may exceed a memory limit.</summary>
     public LimitExemption Exemption => _exemption ?? LimitExemption.None;
@@ -74,7 +77,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     {
         (_call, Keyspace, _commands, AwaitedFormatLevel) = (call, call.Keyspace, 0, 0);
         _exemption = null;
-        AwaitsIndex = false;
+        AwaitsRetry = false;
         (transaction.Limits, HasYielded) = (call.Host.Limits(), false);
         _firstRandom = _random = transaction.Remote?.Seed ?? _random + (ulong)seed;
         transaction.Observer = this;
@@ -268,10 +271,10 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     public bool MayChange(string keyspace) =>
         _call.Principal == 0 || (_call.Host.Permissions(_call.Principal, keyspace) & (KeyAccess.Write | KeyAccess.Delete)) != 0;
 
-    /// <summary>Returns the error that ends a call until an index is built. The primary runs the call again for a while.</summary>
-    public CommandException AwaitIndex(string reason)
+    /// <summary>Returns the error that ends a call until background work is done. The primary runs the call again for a while.</summary>
+    public CommandException AwaitRetry(string reason)
     {
-        AwaitsIndex = true;
+        AwaitsRetry = true;
         return new CommandException($"TRYAGAIN {reason}. Retry the write") { IsFatal = true };
     }
 

@@ -144,7 +144,7 @@ internal sealed class UniqueCheck(CommandContext context)
             holders = UniqueProbe.ReadAnswer(answer);
         if (holders is not null || IsVoid)
             return holders ?? [];
-        throw context.AwaitIndex($"Shard {shard} is building the unique index '{probe.IndexName}' of keyspace '{probe.Keyspace}'");
+        throw context.AwaitRetry($"Shard {shard} is building the unique index '{probe.IndexName}' of keyspace '{probe.Keyspace}'");
     }
 
     private int ShardOf(Entry entry) => entry.Shard == Entry.ThisShard ? _transaction.ShardsOf(entry.Keyspace).Own : entry.Shard;

@@ -9,7 +9,7 @@ namespace Grid.Resp.Scripting;
 /// <summary>Finds the script of a call that carries only its hash, and fetches its text if this silo has not compiled it.</summary>
 /// <remarks>
 /// The call waits at its shard in the meantime. If the port had to send it again, the connection's later calls would overtake it. The shard
-/// waits too, but only briefly: after that, it serves other clients and runs the call again on later ticks. Thread-safe.
+/// serves other clients, and runs the call again when the fetch has ended. Thread-safe.
 /// </remarks>
 internal sealed class ScriptFetches(ScriptCache scripts, IScriptPort? port, TimeProvider time)
 {
@@ -18,10 +18,10 @@ internal sealed class ScriptFetches(ScriptCache scripts, IScriptPort? port, Time
     private const int MaxFetches = 256;
     private const int MaxReferenceBytes = 256;
 
-    /// <summary>How long after the start of a fetch a call can block its shard for it.</summary>
-    private static readonly TimeSpan MaxBlocking = TimeSpan.FromMilliseconds(100);
+    /// <summary>How long the error of a fetch is kept for its call, which may have been abandoned.</summary>
+    private static readonly TimeSpan ErrorLifetime = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<string, Fetch> _fetches = [];
+    private readonly Dictionary<(string Sha, string Silo), Fetch> _fetches = [];
     private readonly Lock _lock = new();
 
     public static CommandException NotLoaded() => new("NOSCRIPT No matching script. Please use EVAL.");
@@ -47,52 +47,94 @@ internal sealed class ScriptFetches(ScriptCache scripts, IScriptPort? port, Time
         if (port.FindScript(sha) is { } text)
             return scripts.AddBySha(reference[..ShaLength], text);
 
-        context.LeaveSharedThread();
         string silo = Encoding.UTF8.GetString(reference[ShaLength..]);
-        if (JoinFetch(sha, silo) is { } fetch)
-        {
-            TimeSpan remaining = MaxBlocking - time.GetElapsedTime(fetch.StartedAt);
-            if (remaining > TimeSpan.Zero)
-                Task.WaitAny([fetch.Result], remaining);
-            if (fetch.Result.IsCompleted && fetch.Result.GetAwaiter().GetResult() is { } fetched)
-                return fetched;
-        }
-
-        throw context.AwaitIndex($"Silo {silo} has not sent the text of the script");
+        JoinFetch(sha, silo, context.Wake);
+        throw context.AwaitRetry($"Silo {silo} has not sent the text of the script");
     }
 
-    /// <summary>Returns the fetch in flight or starts one, unless there are too many.</summary>
-    private Fetch? JoinFetch(string sha, string silo)
+    /// <summary>Waits for the fetch in flight or starts one, unless there are too many.</summary>
+    /// <exception cref="CommandException">The last fetch has failed. Only one call gets each error.</exception>
+    private void JoinFetch(string sha, string silo, Action wake)
     {
         lock (_lock)
         {
-            if (!_fetches.TryGetValue(sha + silo, out Fetch? fetch) && _fetches.Count < MaxFetches)
+            DropOldErrors();
+            if (_fetches.TryGetValue((sha, silo), out Fetch? fetch))
             {
-                fetch = new Fetch(Task.Run(() => FetchAsync(sha, silo)), time.GetTimestamp());
-                fetch.Result.Ignore();
-                _fetches.Add(sha + silo, fetch);
-            }
+                if (fetch.Error is { } error)
+                {
+                    _fetches.Remove((sha, silo));
+                    throw new CommandException(error);
+                }
 
-            return fetch;
+                fetch.Waiters.Add(wake);
+            }
+            else if (_fetches.Count < MaxFetches)
+            {
+                Fetch started = new() { Waiters = { wake } };
+                _fetches.Add((sha, silo), started);
+                _ = Task.Run(() => FetchAsync(sha, silo, started));
+            }
         }
     }
 
-    /// <returns>Null if the silo did not respond.</returns>
-    private async Task<CompiledScript?> FetchAsync(string sha, string silo)
+    private void DropOldErrors()
     {
+        foreach (((string, string) id, Fetch fetch) in _fetches)
+        {
+            if (fetch.Error is not null && time.GetElapsedTime(fetch.EndedAt) > ErrorLifetime)
+                _fetches.Remove(id);
+        }
+    }
+
+    private async Task FetchAsync(string sha, string silo, Fetch fetch)
+    {
+        bool isCompiled = false;
+        string? error = null;
         try
         {
-            byte[] key = Encoding.ASCII.GetBytes(sha);
-            if (scripts.FindBySha(key) is { } known)
-                return known;
-            return await port!.FetchScriptAsync(silo, sha).ConfigureAwait(false) is { } text ? scripts.AddBySha(key, text) : null;
+            isCompiled = await TryCompileAsync(sha, silo).ConfigureAwait(false);
         }
-        finally
+        catch (Exception failure)
         {
-            lock (_lock)
-                _fetches.Remove(sha + silo);
+            error = CommandContext.Describe(failure);
         }
+
+        lock (_lock)
+        {
+            fetch.Error = error;
+            fetch.EndedAt = time.GetTimestamp();
+            if (error is null)
+                _fetches.Remove((sha, silo));
+        }
+
+        // A silo that did not respond is asked again only on the next tick.
+        if (!isCompiled && error is null)
+            return;
+        foreach (Action wake in fetch.Waiters)
+            wake();
     }
 
-    private sealed record Fetch(Task<CompiledScript?> Result, long StartedAt);
+    /// <returns>False if the silo did not respond.</returns>
+    private async Task<bool> TryCompileAsync(string sha, string silo)
+    {
+        byte[] key = Encoding.ASCII.GetBytes(sha);
+        if (scripts.FindBySha(key) is not null)
+            return true;
+        if (await port!.FetchScriptAsync(silo, sha).ConfigureAwait(false) is not { } text)
+            return false;
+        scripts.AddBySha(key, text);
+        return true;
+    }
+
+    /// <summary>A fetch that is in flight or has failed. The lock guards it, and it gets no waiter after its end.</summary>
+    private sealed class Fetch
+    {
+        /// <summary>Wakes each shard that has a waiting call.</summary>
+        public HashSet<Action> Waiters { get; } = [];
+
+        public string? Error { get; set; }
+
+        public long EndedAt { get; set; }
+    }
 }

@@ -2,10 +2,13 @@ using System.Collections.Concurrent;
 using System.Text;
 using Grid.Commands;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
+using Grid.Replication.Capacity;
 using Grid.Resp.Scripting;
 using Grid.Resp.Scripting.Runtime;
 using Grid.Silo;
 using Grid.Tests.Engine;
+using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -43,6 +46,32 @@ public sealed class ScriptFetchTests : IDisposable
         Assert.Equal(":2\r\n", Call());
         Assert.StartsWith("-ERR Write commands are not allowed", Call(ScriptCommands.ByHashReadOnly), StringComparison.Ordinal);
         Assert.Equal([$"s1 {Sha}"], _port.Requests);
+    }
+
+    [Theory]
+    [InlineData(true, ":1")]
+    [InlineData(false, "-NOSCRIPT")]
+    public async Task A_shard_needs_no_thread_for_a_fetch_and_is_woken_at_its_end(bool isLoaded, string reply)
+    {
+        TaskCompletionSource woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        PrimaryRig shard = new(new() { Replicas = 0 }, copy: null, record: null, others: [], primary =>
+        {
+            primary.CommandHost = _rig.Host with { Thread = new SharedThread() };
+            primary.ShareLimits(new CapacityLedger("a", _rig.Store.Memory), () => woken.TrySetResult());
+        });
+        byte[] command = CommandRig.Encode(ScriptCommands.ByHash, $"{Sha}s1", "1", "key");
+        Ticket call = shard.Execute(Requests.Build([new Op(OperationKind.WriteCommand, "key") { Encoded = command }], client: 1));
+        Assert.Equal(OperationStatus.Ok, shard.Execute(Requests.Build([Op.Set("other")], client: 2)).Done.Only.Status);
+        Assert.True(call.IsWaiting);
+        Assert.False(woken.Task.IsCompleted);
+
+        if (isLoaded)
+            _port.Text.SetResult(Encoding.ASCII.GetBytes(Increment));
+        else
+            _port.Text.SetException(ScriptFetches.NotLoaded());
+        await woken.Task.WaitAsync(Limit, TestContext.Current.CancellationToken);
+        shard.Core.Tick(shard.Now);
+        Assert.StartsWith(reply, call.Done.Only.Value, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -93,6 +122,11 @@ public sealed class ScriptFetchTests : IDisposable
         string reply = "";
         Assert.True(SpinWait.SpinUntil(() => !(reply = Call()).StartsWith(Waiting, StringComparison.Ordinal), Limit));
         return reply;
+    }
+
+    private sealed class SharedThread : ICallThread
+    {
+        public bool IsShared => true;
     }
 
     private sealed class Port : IScriptPort

@@ -49,7 +49,10 @@ internal sealed partial class CommandExecutor(
     public ReservedKeys Reserved { get; } = new(term.Locks);
 
     private CommandContext Context =>
-        _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch, Shard = term.Copy.Shard });
+        _context ??= new CommandContext(new Transaction(term.Copy.Store, this) { Epoch = term.Epoch, Shard = term.Copy.Shard })
+        {
+            Wake = () => term.Account.Wake?.Invoke(),
+        };
 
     /// <summary>Returns what a session records for a command: the filter of its other keys, or its reply if that is short.</summary>
     public static long ResultOf(Transaction transaction, string keyspace, ulong routingHash, ReadOnlySpan<byte> reply) =>
@@ -85,8 +88,8 @@ internal sealed partial class CommandExecutor(
                 run.MustWait = run.HasYielded = true;
             else if (context.AwaitedFormatLevel != 0 && !run.IsOverdue)
                 (run.MustWait, run.AwaitedFormatLevel) = (true, context.AwaitedFormatLevel);
-            else if (context.AwaitsIndex && MayAwaitIndex(run, detached))
-                AwaitIndex(ref run, detached);
+            else if (context.AwaitsRetry && MayAwaitRetry(run, detached))
+                AwaitRetry(ref run, detached);
             else if (run.IsDirect && (transaction.Remote is not null || _reply.Buffer.Length > MaxDirectReplyBytes))
                 run.MustWait = true;
             else if (_usesOutdatedRemoteKey)
@@ -183,11 +186,11 @@ internal sealed partial class CommandExecutor(
     }
 
     /// <summary>A call across shards stops waiting while it still has time to report the reason.</summary>
-    private static bool MayAwaitIndex(in BatchRun run, CrossShardCall? detached) =>
+    private static bool MayAwaitRetry(in BatchRun run, CrossShardCall? detached) =>
         detached is null ? !run.IsOverdue : run.Now.MonotonicMs - detached.SinceMs < run.MaxWaitMs / 2;
 
     /// <summary>Makes a call run again on a later tick, and ask the other shards again.</summary>
-    private static void AwaitIndex(ref BatchRun run, CrossShardCall? detached)
+    private static void AwaitRetry(ref BatchRun run, CrossShardCall? detached)
     {
         run.MustWait = true;
         detached?.View = null;
