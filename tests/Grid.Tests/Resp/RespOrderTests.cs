@@ -112,6 +112,27 @@ public sealed class RespOrderTests : IDisposable
         Assert.Equal(["GET c", "SET b"], rig.InFlight);
     }
 
+    [Theory]
+    [InlineData(false, "$1 1 $-1")]
+    [InlineData(true, "$-1 $-1")]
+    public void Only_ordered_writes_keep_a_reader_from_seeing_a_set_before_an_earlier_one(bool isOrdered, string seen)
+    {
+        using RespRig rig = new(new GridOptions { RespOrderedWrites = isOrdered });
+        rig.Connect().Send("SET data 1", "SET ready 1");
+
+        // The shard of the first key is slow.
+        if (rig.InFlight.Contains("SET ready"))
+            rig.Run("SET ready");
+        RespRig.Client reader = rig.Connect();
+        foreach (string read in new[] { "GET ready", "GET data" })
+        {
+            reader.Send(read);
+            rig.Run(read);
+        }
+
+        Assert.Equal(seen, reader.Read());
+    }
+
     [Fact]
     public void A_single_silo_orders_all_writes_and_returns_to_direct_commands()
     {
