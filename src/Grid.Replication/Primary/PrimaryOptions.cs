@@ -188,6 +188,12 @@ public sealed record PrimaryOptions
     /// <summary>The maximum number of operations in all sessions. Above it, sessions are evicted.</summary>
     public long SessionEntriesTotalMax { get; init; } = 262_144;
 
+    /// <summary>The number of sessions beyond <see cref="SessionsMax"/> that a shard keeps rather than drop a needed reply.</summary>
+    internal int MaxExtraSessions { get; init; } = 4096;
+
+    /// <summary>The same for operations, beyond <see cref="SessionEntriesMax"/> and <see cref="SessionEntriesTotalMax"/>.</summary>
+    internal int MaxExtraSessionEntries { get; init; } = 65_536;
+
     /// <summary>The size of a client's unsettled recorded replies above which only its oldest batch is accepted.</summary>
     internal long MaxSessionReplyBytes { get; init; } = 8 << 20;
 

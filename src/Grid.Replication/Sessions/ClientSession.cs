@@ -125,6 +125,9 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         return false;
     }
 
+    /// <summary>Returns whether raising the floor would drop an operation.</summary>
+    public bool HasEntryBelow(long floor) => Count > 0 && _entries[_start].Number < floor;
+
     /// <summary>Returns the floor that leaves at most <paramref name="most"/> operations.</summary>
     public long FloorFor(int most) => Count <= most ? 0 : most <= 0 ? Entries[^1].Number + 1 : Entries[Count - most].Number;
 

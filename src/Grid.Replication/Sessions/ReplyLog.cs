@@ -25,6 +25,21 @@ internal sealed class ReplyLog
 
     public byte[]? Find(long number) => _replies.Find(reply => reply.Number == number).Bytes;
 
+    /// <summary>The number of the latest operation with a reply, or null if there is none.</summary>
+    public long? LastNumber => _replies is [.., var last] ? last.Number : null;
+
+    /// <summary>Returns the number of the first operation from <paramref name="number"/> on that has a reply, or null.</summary>
+    public long? FirstNumberFrom(long number)
+    {
+        foreach (RecordedReply reply in _replies)
+        {
+            if (reply.Number >= number)
+                return reply.Number;
+        }
+
+        return null;
+    }
+
     public void DropBelow(long floor)
     {
         int count = 0;

@@ -10,6 +10,8 @@ namespace Grid.Tests.Simulation;
 /// <content>Checks the actions of primaries: appends, commits, replies and snapshots.</content>
 internal sealed partial class Oracle
 {
+    private bool _usesSessionReserve;
+
     /// <summary>The granularity at which a log is trimmed.</summary>
     private const int ChunkBytes = 64 << 10;
 
@@ -109,14 +111,24 @@ internal sealed partial class Oracle
     private void CheckSessions(SimPrimary primary)
     {
         PrimaryOptions options = primary.Options;
-        Require(primary.Copy.Sessions.Count <= options.SessionsMax, $"12: {primary.Copy.Sessions.Count} clients are remembered, at most {options.SessionsMax} may be");
+        SessionTable table = primary.Copy.Sessions;
+        RequireWithinLimit(table.Count, options.SessionsMax, options.MaxExtraSessions, "clients");
         if (world.Steps % 20 != 0)
             return;
 
         // A retried operation that is older than the client's newest is remembered in addition, until a newer one takes effect.
         int repeated = SimClient.MaxBatchOperations * world.Plan.OutstandingMax;
-        foreach (ClientSession session in primary.Copy.Sessions.Sessions)
-            Require(session.Count <= options.SessionEntriesMax + repeated, $"12: {session.Count} operations of client {session.Client} are remembered, at most {options.SessionEntriesMax} may be");
+        foreach (ClientSession session in table.Sessions)
+            RequireWithinLimit(session.Count, options.SessionEntriesMax + repeated, options.MaxExtraSessionEntries, "operations of a client");
+
+        // Only a recorded reply justifies the reserve. The table then shrinks gradually.
+        void RequireWithinLimit(int count, int limit, int reserve, string what)
+        {
+            if (count <= limit)
+                return;
+            _usesSessionReserve |= table.Sessions.Any(static session => session.Replies is not null);
+            Require(_usesSessionReserve && count <= limit + reserve, $"12: {count} {what} are remembered, but the limit is {limit}");
+        }
     }
 
     private void CheckRequired(ShardPrimary core)

@@ -43,7 +43,7 @@ internal sealed partial class BatchExecutor
         _replies = replies;
         _admission = admission;
         RecordedReplies = new ReplyBudget(term, clients);
-        _sessions = new Deduplicator(term, RecordedReplies);
+        _sessions = new Deduplicator(term, RecordedReplies, new SessionRetention(term, clients));
         Keyspaces = new KeyspaceTable(term);
         Entries = new EntryWriter(term, _sessions);
         Limits = new MemoryLimits(term, links, Keyspaces, new Evictor(term, Keyspaces, Entries, admission));

@@ -11,7 +11,7 @@ namespace Grid.Replication.Primary.Execution;
 /// Deduplicates client operations. Each mutation records the operation that caused it, and repeated operations are looked up. The primary
 /// decides which sessions to evict and logs that decision.
 /// </summary>
-internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies)
+internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, SessionRetention retention)
 {
     private const int NoKeyspace = -1;
 
@@ -51,22 +51,34 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies)
     }
 
     /// <summary>
-    /// Gets the origin for an operation's mutation. If there is no memory to open or evict a session, writes the rejection and returns
-    /// false.
+    /// Gets the origin for an operation's mutation, or writes a rejection and returns false if the operation can't be recorded. Call this
+    /// before writing that mutation, because it may append others.
     /// </summary>
     public bool TryRemember(ref BatchRun run, long number, out MutationOrigin origin)
     {
-        // At most two sessions are evicted and one is opened, each with its own mutation.
-        bool isKnown = number == 0 || (run.Session is not null && term.Copy.Sessions.Entries < term.Options.SessionEntriesTotalMax);
-        if (isKnown || term.TryReserve(3 * Mutation.LengthMax(0, 0), out _))
-        {
-            origin = OriginOf(ref run, number);
+        origin = default;
+        if (number == 0)
             return true;
+
+        // At most three sessions are evicted and one is opened, each with its own mutation.
+        bool needsRoom = run.Session is null || term.Copy.Sessions.Entries >= term.Options.SessionEntriesTotalMax;
+        if (needsRoom && !term.TryReserve(4 * Mutation.LengthMax(0, 0), out _))
+        {
+            run.AnswerNoMemory();
+            return false;
         }
 
-        origin = default;
-        run.AnswerNoMemory();
-        return false;
+        run.Session ??= OpenSession(run, number);
+        if (run.Session is null
+            || !retention.TryGetFloor(run.Session, run.Header.SettledBelow, out long floor)
+            || !TryMakeRoomForEntry(run, floor))
+        {
+            run.AnswerOverloaded("the shard keeps too many results that clients may still need for a retry: retry later");
+            return false;
+        }
+
+        origin = new MutationOrigin(run.Session.Id, number, Math.Min(floor, number));
+        return true;
     }
 
     /// <summary>Like <see cref="TryRemember(ref BatchRun, long, out MutationOrigin)"/>, and makes room for a reply of the given size.</summary>
@@ -138,26 +150,24 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies)
     /// <summary>Returns a keyspace's id. One that was emptied and removed since can also have a later operation.</summary>
     private int IdOf(string keyspace) => term.Copy.Store.Find(keyspace)?.Id ?? term.Copy.Store.FormerIdOf(keyspace) ?? NoKeyspace;
 
-    /// <summary>
-    /// Returns the origin for an operation's mutation. Call this before writing that mutation, because it may append others.
-    /// </summary>
-    private MutationOrigin OriginOf(ref BatchRun run, long number)
+    /// <returns>False if the table is full, and the operation would add to it.</returns>
+    private bool TryMakeRoomForEntry(in BatchRun run, long floor)
     {
-        if (number == 0)
-            return default;
-        run.Session ??= OpenSession(run.Header, number);
-        if (term.Copy.Sessions.Entries >= term.Options.SessionEntriesTotalMax)
-            EvictIdlest(run.Session);
-        long floor = Math.Max(run.Header.SettledBelow, run.Session.FloorFor(term.Options.SessionEntriesMax - 1));
-        return new MutationOrigin(run.Session.Id, number, Math.Min(floor, number));
+        bool isAtLimit = term.Copy.Sessions.Entries >= term.Options.SessionEntriesTotalMax;
+        return !isAtLimit || TryEvict(run, retention.HasMaxEntries) || !retention.HasMaxEntries || run.Session!.HasEntryBelow(floor);
     }
 
-    private ClientSession OpenSession(in RequestHeader header, long number)
+    /// <returns>Null if the table is full.</returns>
+    private ClientSession? OpenSession(in BatchRun run, long number)
     {
-        if (term.Copy.Sessions.Count >= term.Options.SessionsMax)
-            EvictIdlest(except: null);
+        // The second eviction lets a table that has used its reserve return to the limit.
+        for (int evictions = 0; evictions < 2 && term.Copy.Sessions.Count >= term.Options.SessionsMax; evictions++)
+            TryEvict(run, retention.HasMaxSessions);
+        if (retention.HasMaxSessions)
+            return null;
 
         // If the client may have had an evicted session, the outcome of its earlier operations is unknown.
+        ref readonly RequestHeader header = ref run.Header;
         bool mayBeKnown = header.Client <= term.Copy.Sessions.EvictedUpTo;
         long floor = mayBeKnown ? number : Math.Min(header.SettledBelow, number);
         int id = term.Copy.Sessions.FreeId();
@@ -165,10 +175,12 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies)
         return term.Copy.Sessions.Open(id, header.Client, floor, offset);
     }
 
-    private void EvictIdlest(ClientSession? except)
+    private bool TryEvict(in BatchRun run, bool isUrgent)
     {
-        if (term.Copy.Sessions.Idlest(except) is { } idlest)
-            Evict(idlest);
+        if (retention.FindEvictable(run, isUrgent) is not { } session)
+            return false;
+        Evict(session);
+        return true;
     }
 
     private void Evict(ClientSession idlest)

@@ -45,12 +45,7 @@ internal sealed class PortJobs(World world, SimRandom random)
         connection.Send(command, reply =>
         {
             _blocked.Remove(connection);
-            HistoryOutcome outcome = connection.OutcomeOf(reply);
-
-            // If the shard has evicted the port's session, the port cannot find out what it has popped, and its error promises no put-back.
-            if (outcome == HistoryOutcome.Unknown && command[0] != "BLMOVE" && reply?.Text!.Contains("puts them back", StringComparison.Ordinal) == false)
-                connection.Port.HasReportedLoss = true;
-            if (outcome != HistoryOutcome.Done || reply!.Texts.LastOrDefault() is not { } name)
+            if (connection.OutcomeOf(reply) != HistoryOutcome.Done || reply!.Texts.LastOrDefault() is not { } name)
                 return;
             world.Count($"Port{command[0]}");
             if (command[0] != "BLMOVE")

@@ -63,8 +63,8 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
     /// <summary>The ID by which the shards know the port's client.</summary>
     public ulong ClientId => _random.ClientId;
 
-    /// <summary>Whether the port has warned, in its log or in a reply, that popped elements may be lost.</summary>
-    public bool HasReportedLoss { get; set; }
+    /// <summary>Whether the port has warned that popped elements may be lost.</summary>
+    public bool HasReportedLoss { get; private set; }
 
     ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() =>
         new(new ClusterInfo(_world.Plan.Shards, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "simulated"));
