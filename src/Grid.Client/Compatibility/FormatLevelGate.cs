@@ -25,12 +25,9 @@ internal sealed class FormatLevelGate(IClusterInfoSource source, MonotonicClock 
 
     private readonly Lock _lock = new();
     private volatile int _level;
-    private volatile bool _isRaising;
+    private bool _isRaising;
     private volatile Refusal? _refusal;
     private long _outdatedUntilMs;
-
-    /// <summary>Whether a request for a level is in flight.</summary>
-    public bool IsRaising => _isRaising;
 
     /// <summary>Sets the level that the cluster's description reports.</summary>
     public void Reset(int level) => _level = level;

@@ -106,6 +106,27 @@ public sealed class FirstCommandTests : IShardTransport, IClusterInfoSource, IAs
         Assert.StartsWith("TRYAGAIN ", RespErrors.Describe(late), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Calls_that_time_out_just_after_a_request_has_ended_name_the_format_level()
+    {
+        await SetAsync();
+        Task[] calls = [DeleteAsync(), SetAsync()];
+
+        // The lock keeps the answer from admitting the calls.
+        lock (_dispatcher.Admission.Lock)
+        {
+            ThreadPool.QueueUserWorkItem(_ => _raised.SetResult(null));
+            Assert.True(SpinWait.SpinUntil(() => _dispatcher.FormatLevel.Has(FormatLevels.Commands), TimeSpan.FromMinutes(1)));
+            _dispatcher.Admission.ExpireAll();
+        }
+
+        foreach (Task call in calls)
+        {
+            GridException error = await Assert.ThrowsAsync<GridUnavailableException>(() => call);
+            Assert.Contains("format level 2", error.Message, StringComparison.Ordinal);
+        }
+    }
+
     ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() => new(new ClusterInfo(1, 65536, 1 << 26, "test"));
 
     async Task<FormatLevelRefusal?> IClusterInfoSource.RaiseFormatLevelAsync(int level)
