@@ -18,6 +18,9 @@ COPY src/Grid.Transport/Grid.Transport.csproj src/Grid.Transport/packages.lock.j
 COPY src/Grid.Node/Grid.Node.csproj src/Grid.Node/packages.lock.json src/Grid.Node/
 COPY src/Grid.Resp/Grid.Resp.csproj src/Grid.Resp/packages.lock.json src/Grid.Resp/
 COPY src/Grid.Following/Grid.Following.csproj src/Grid.Following/packages.lock.json src/Grid.Following/
+COPY src/Grid.Security/Grid.Security.csproj src/Grid.Security/packages.lock.json src/Grid.Security/
+COPY src/Grid.Consensus/Grid.Consensus.csproj src/Grid.Consensus/packages.lock.json src/Grid.Consensus/
+COPY src/Grid.Regions/Grid.Regions.csproj src/Grid.Regions/packages.lock.json src/Grid.Regions/
 COPY src/Grid.Silo/Grid.Silo.csproj src/Grid.Silo/packages.lock.json src/Grid.Silo/
 COPY src/Grid.OrleansProviders/Grid.OrleansProviders.csproj src/Grid.OrleansProviders/packages.lock.json src/Grid.OrleansProviders/
 COPY src/Grid.WorkQueues/Grid.WorkQueues.csproj src/Grid.WorkQueues/packages.lock.json src/Grid.WorkQueues/

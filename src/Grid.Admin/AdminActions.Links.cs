@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Following;
 using Microsoft.AspNetCore.Routing;
 
 namespace Grid.Admin;

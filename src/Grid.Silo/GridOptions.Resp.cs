@@ -1,6 +1,6 @@
-using System.Globalization;
 using System.Net;
-using Grid.Resp.Hosting;
+using Grid.Client.Cuts;
+using Grid.Node.Settings;
 using Grid.Storage;
 
 namespace Grid.Silo;
@@ -9,8 +9,6 @@ namespace Grid.Silo;
 public sealed partial class GridOptions : IRespSettings
 {
     private const string ReadAtStart = "it is read when the silo starts";
-    private const int MinDatabases = 16;
-    private const int MaxDatabases = 256;
 
     /// <summary>The TCP port for Redis clients (RESP), such as 6379. 0 = off.</summary>
     [Setting(Least = 1, Most = 65535, OrZero = true, FixedBecause = ReadAtStart)]
@@ -95,25 +93,7 @@ public sealed partial class GridOptions : IRespSettings
             .Select(port => ($"Grid:{port.Name}", new IPEndPoint(RespEndpoint!.Address, port.Port)));
 
     /// <summary>The keyspace of each database. It is empty if <see cref="RespDatabases"/> cannot be parsed.</summary>
-    internal string[] RespKeyspaces
-    {
-        get
-        {
-            Dictionary<int, string> listed = [];
-            foreach (string entry in RespDatabases.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-            {
-                if (entry.Split('=', StringSplitOptions.TrimEntries) is not [var number, var keyspace]
-                    || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int database)
-                    || database >= MaxDatabases || !listed.TryAdd(database, keyspace))
-                {
-                    return [];
-                }
-            }
-
-            return [.. Enumerable.Range(0, Math.Max(MinDatabases, listed.Keys.DefaultIfEmpty().Max() + 1))
-                .Select(database => listed.GetValueOrDefault(database) ?? DefaultKeyspaceOf(database))];
-        }
-    }
+    internal string[] RespKeyspaces => DatabaseNumbers.KeyspacesOf(RespDatabases);
 
     string[] IRespSettings.RespKeyspaces => RespKeyspaces;
 
@@ -121,7 +101,4 @@ public sealed partial class GridOptions : IRespSettings
 
     EvictionPolicy IRespSettings.EvictionOf(string keyspace) =>
         (KeptKeyspaces.GetValueOrDefault(keyspace) ?? ConfiguredLimitsOf(keyspace)).Eviction;
-
-    /// <summary>Returns the keyspace of a Redis database that is not mapped to another one.</summary>
-    internal static string DefaultKeyspaceOf(int database) => database == 0 ? "default" : string.Create(CultureInfo.InvariantCulture, $"db{database}");
 }

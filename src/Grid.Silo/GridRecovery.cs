@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;

@@ -2,6 +2,7 @@ using Grid.Formats.Operations;
 using Grid.Node.Settings;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
+using Grid.Security;
 using Grid.Silo.Hosting;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.Options;
@@ -13,7 +14,7 @@ namespace Grid.Silo;
 /// renegotiates only the affected agreements with other silos.
 /// </summary>
 /// <remarks>Thread-safe. Resolve it from the host's services.</remarks>
-public sealed class GridSettings : INodeSettings
+public sealed class GridSettings : INodeSettings, IClientSettings
 {
     private static readonly GridOptionsValidator Validator = new();
 
@@ -54,6 +55,14 @@ public sealed class GridSettings : INodeSettings
     internal ReplicaOptions ReplicaOptions => NodeOptions.Replica;
 
     NodeOptions INodeSettings.Current => NodeOptions;
+
+    int IClientSettings.ClientConnectionsMax => Current.ClientConnectionsMax;
+
+    int IClientSettings.ClientRequestsMax => Current.ClientRequestsMax;
+
+    long IClientSettings.ClientBytesMax => Current.ClientBytesMax;
+
+    int IClientSettings.PendingConnectionsMax => Current.PendingConnectionsMax;
 
     private NodeOptions NodeOptions
     {

@@ -6,10 +6,10 @@ namespace Grid.Following.Links;
 /// <summary>Applies a totally ordered stream of commands exactly once. Calls must not overlap, and any exception ends its use.</summary>
 internal sealed class CommandStream
 {
-    private readonly ILinkTarget _target;
+    private readonly IFollowTarget _target;
     private readonly StreamPlanner _planner;
 
-    private CommandStream(ILinkTarget target, StreamPlanner planner) => (_target, _planner, Applied) = (target, planner, planner.Lowest);
+    private CommandStream(IFollowTarget target, StreamPlanner planner) => (_target, _planner, Applied) = (target, planner, planner.Lowest);
 
     /// <summary>The position up to which every group is applied. A new instance must be given the stream from here on.</summary>
     public StreamPosition Applied { get; private set; }
@@ -36,13 +36,13 @@ internal sealed class CommandStream
     public IEnumerable<ReadOnlyMemory<byte>> StoredGaps => _planner.StoredGaps;
 
     /// <summary>Continues a stream, or returns null if a shard has no position for it, so that a full sync is needed.</summary>
-    public static CommandStream? Resume(ILinkTarget target, string name, FollowRecord[] records) =>
+    public static CommandStream? Resume(IFollowTarget target, string name, FollowRecord[] records) =>
         Array.Exists(records, record => record.PositionOf(name).Length == 0)
             ? null
             : new CommandStream(target, new StreamPlanner(name, records.Select(record => record.PositionOf(name))));
 
     /// <summary>Gives every shard its first position, after all batches of the full sync have been applied.</summary>
-    public static async Task<CommandStream> StartAsync(ILinkTarget target, string name, StreamPosition position, CancellationToken cancellation)
+    public static async Task<CommandStream> StartAsync(IFollowTarget target, string name, StreamPosition position, CancellationToken cancellation)
     {
         byte[] first = position.ToArray();
         await Task.WhenAll(Enumerable.Range(0, target.ShardCount)

@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Globalization;
-using Grid.Resp.Hosting;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -17,7 +17,7 @@ internal sealed record SourcePrimary(SourceAddress Address, string Slots)
     /// <summary>Whether this primary provides the functions, of which each primary of a cluster has its own copy.</summary>
     public bool HasFunctions => _owned[0];
 
-    public bool Owns(ReadOnlySpan<byte> key) => !IsInCluster || _owned[Topology.SlotOf(key)];
+    public bool Owns(ReadOnlySpan<byte> key) => !IsInCluster || _owned[ClusterSlots.Of(key)];
 
     public bool Equals(SourcePrimary? other) => other is not null && (Address, Slots) == (other.Address, other.Slots);
 
@@ -25,7 +25,7 @@ internal sealed record SourcePrimary(SourceAddress Address, string Slots)
 
     private static BitArray ParseSlots(string ranges)
     {
-        BitArray owned = new(Topology.SlotCount, defaultValue: ranges.Length == 0);
+        BitArray owned = new(ClusterSlots.Count, defaultValue: ranges.Length == 0);
         foreach (string range in ranges.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             int[] ends = [.. range.Split('-').Select(static end => int.Parse(end, CultureInfo.InvariantCulture))];

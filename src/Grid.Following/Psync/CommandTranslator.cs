@@ -7,7 +7,6 @@ using Grid.Formats.Aof;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Replication.Following;
-using Grid.Resp.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -16,7 +15,7 @@ namespace Grid.Following.Psync;
 /// <param name="target">Routes keys.</param>
 /// <param name="functions">The stored libraries, or null if this stream's are not followed.</param>
 /// <param name="stale">Receives the keys that must be copied from the source, because a command cannot be replayed.</param>
-internal sealed class CommandTranslator(SourceSettings settings, ILinkTarget target, FunctionLibraries? functions, StaleKeys stale)
+internal sealed class CommandTranslator(SourceSettings settings, IFollowTarget target, FunctionLibraries? functions, StaleKeys stale)
 {
     /// <summary>The writes that the engine lacks, but that are translated, copied, or reach a replica in another form.</summary>
     private static readonly FrozenSet<string> Translated = FrozenSet.Create(
@@ -212,9 +211,9 @@ internal sealed class CommandTranslator(SourceSettings settings, ILinkTarget tar
             return;
         if (!command.IsWhole || !functions.Apply(CommandArguments.Parse(Encode(command), _ranges)))
             throw Unsupported(command, "Grid has no such subcommand");
-        round.Touch(target.ShardOf(FunctionStore.Keyspace, FunctionStore.Key));
+        round.Touch(target.ShardOf(FunctionEntry.Keyspace, FunctionEntry.Key));
         foreach (byte[] change in functions.TakeCommands())
-            round.Add(FunctionStore.Keyspace, change);
+            round.Add(FunctionEntry.Keyspace, change);
     }
 
     private ReadOnlySpan<byte> Encode(LoggedCommand command, int? count = null)

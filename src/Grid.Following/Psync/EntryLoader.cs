@@ -9,7 +9,6 @@ using Grid.Formats.Following;
 using Grid.Formats.Mutations;
 using Grid.Formats.Rdb;
 using Grid.Replication.Following;
-using Grid.Resp.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -27,7 +26,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     /// <summary>Leaves room in a call for the key and the rest of the batch.</summary>
     private const int MaxStringBytes = Transaction.MaxWrittenBytes - (256 << 10);
 
-    private readonly ILinkTarget _target;
+    private readonly IFollowTarget _target;
     private readonly SourceSettings _settings;
     private readonly string _stream;
     private readonly FollowBatch?[] _filling;
@@ -58,7 +57,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     /// The stream whose positions count the batches until the next flush, so that a shard that restarts from its disk cannot lose some
     /// unnoticed. If it is empty, nothing is counted.
     /// </param>
-    public EntryLoader(ILinkTarget target, SourceSettings settings, string stream)
+    public EntryLoader(IFollowTarget target, SourceSettings settings, string stream)
     {
         (_sent, _strings) = (new long[target.ShardCount], new PooledBuffer?[target.ShardCount]);
         (_target, _settings, _stream, _filling) = (target, settings, stream, new FollowBatch?[target.ShardCount]);
@@ -184,7 +183,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     public void Store(FunctionLibraries functions)
     {
         foreach (byte[] command in functions.TakeCommands())
-            Add(FunctionStore.Keyspace, FunctionStore.Key, command);
+            Add(FunctionEntry.Keyspace, FunctionEntry.Key, command);
     }
 
     /// <summary>Sends the full batches, and waits while too many are in flight.</summary>

@@ -4,7 +4,6 @@ using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Rdb;
-using Grid.Resp.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -32,7 +31,7 @@ internal sealed class FunctionLibraries
 
     public static async Task<FunctionLibraries> ReadAsync(IGrid grid, CancellationToken cancellation)
     {
-        GridEntry<byte[]> stored = await grid.GetKeyspace(FunctionStore.Keyspace).GetEntryAsync(FunctionStore.Key, cancellationToken: cancellation)
+        GridEntry<byte[]> stored = await grid.GetKeyspace(FunctionEntry.Keyspace).GetEntryAsync(FunctionEntry.Key, cancellationToken: cancellation)
             .ConfigureAwait(false);
         return Of(stored.Found ? stored.Value : null);
     }
@@ -74,8 +73,8 @@ internal sealed class FunctionLibraries
         List<byte[]> commands = [.. _unchecked.Select(static code => Encode(command => command.Add("GRID.LIBRARY"u8).Add(code)))];
         _unchecked.Clear();
         commands.Add(Payload is { } payload
-            ? Encode(command => command.Add("SET"u8).Add(FunctionStore.Key).Add(payload))
-            : Encode(static command => command.Add("DEL"u8).Add(FunctionStore.Key)));
+            ? Encode(command => command.Add("SET"u8).Add(FunctionEntry.Key).Add(payload))
+            : Encode(static command => command.Add("DEL"u8).Add(FunctionEntry.Key)));
         return commands;
     }
 
@@ -88,5 +87,5 @@ internal sealed class FunctionLibraries
         return command;
     }
 
-    private void Restore(ReadOnlySpan<byte> payload) => FunctionPayload.Read(payload, FunctionCatalog.MaxBytes).ForEach(Load);
+    private void Restore(ReadOnlySpan<byte> payload) => FunctionPayload.Read(payload, FunctionEntry.MaxBytes).ForEach(Load);
 }

@@ -8,7 +8,7 @@ internal sealed class PrimaryCopier : IDisposable
     private static readonly TimeSpan CopyInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(1);
 
-    private readonly ILinkTarget _target;
+    private readonly IFollowTarget _target;
     private readonly SourceLayout _layout;
     private readonly SourcePrimary _primary;
     private readonly SourceConnection _subscriber;
@@ -20,7 +20,7 @@ internal sealed class PrimaryCopier : IDisposable
     private readonly SemaphoreSlim _copying = new(1, 1);
     private readonly TaskCompletionSource _broken = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private PrimaryCopier(ILinkTarget target, SourceLayout layout, SourcePrimary primary, SourceConnection[] connections, TimeProvider time)
+    private PrimaryCopier(IFollowTarget target, SourceLayout layout, SourcePrimary primary, SourceConnection[] connections, TimeProvider time)
     {
         (_layout, _primary, _time, _subscriber) = (layout, primary, time, connections[0]);
         (_keys, _loader) = (new SourceKeys(connections[1], layout.Version, time), new EntryLoader(target, layout.Settings, stream: ""));
@@ -37,7 +37,7 @@ internal sealed class PrimaryCopier : IDisposable
 
     /// <summary>Connects and subscribes, so that every later change is notified.</summary>
     public static async Task<PrimaryCopier> OpenAsync(
-        ILinkTarget target, SourceLayout layout, SourcePrimary primary, TimeProvider time, CancellationToken cancellation)
+        IFollowTarget target, SourceLayout layout, SourcePrimary primary, TimeProvider time, CancellationToken cancellation)
     {
         SourceConnection subscriber = await layout.ConnectAsync(primary, cancellation).ConfigureAwait(false);
         try

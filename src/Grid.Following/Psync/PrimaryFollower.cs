@@ -8,7 +8,7 @@ using Grid.Replication.Following;
 namespace Grid.Following.Psync;
 
 /// <summary>Applies the snapshot and the commands of one primary of the source, for one run.</summary>
-internal sealed class PrimaryFollower(ILinkTarget target, SourceLayout layout, SourcePrimary primary, IGrid grid, TimeProvider time) : IDisposable
+internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout, SourcePrimary primary, IGrid grid, TimeProvider time) : IDisposable
 {
     /// <summary>How far idle shards may fall behind. A resume needs that much of the source's backlog, whose default is 1 MiB.</summary>
     private const int CheckpointBytes = 256 << 10;

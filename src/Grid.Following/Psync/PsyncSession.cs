@@ -6,7 +6,7 @@ using Grid.Formats.Following;
 namespace Grid.Following.Psync;
 
 /// <summary>Follows each primary of the source as a replica does. Either all streams resume, or all begin with a snapshot.</summary>
-internal sealed class PsyncSession(ILinkTarget target, IGrid grid, string credentialsDirectory, TimeProvider time)
+internal sealed class PsyncSession(IFollowTarget target, IGrid grid, string credentialsDirectory, TimeProvider time)
     : RedisSession(target, credentialsDirectory, time)
 {
     private PrimaryFollower[] _followers = [];

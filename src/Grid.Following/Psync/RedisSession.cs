@@ -6,7 +6,7 @@ using Grid.Formats.Rdb;
 namespace Grid.Following.Psync;
 
 /// <summary>One run of a link to Redis or Valkey: what both modes share.</summary>
-internal abstract class RedisSession(ILinkTarget target, string credentialsDirectory, TimeProvider time) : IFollowSession
+internal abstract class RedisSession(IFollowTarget target, string credentialsDirectory, TimeProvider time) : IFollowSession
 {
     protected static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(100);
 
@@ -16,7 +16,7 @@ internal abstract class RedisSession(ILinkTarget target, string credentialsDirec
     private readonly TaskCompletionSource<SourceLayout> _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<SourceLayout> _complete = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    protected ILinkTarget Target => target;
+    protected IFollowTarget Target => target;
 
     protected TimeProvider Time => time;
 

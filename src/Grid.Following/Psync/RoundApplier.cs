@@ -2,7 +2,6 @@ using Grid.Commands;
 using Grid.Following.Links;
 using Grid.Formats.Commands;
 using Grid.Replication.Following;
-using Grid.Resp.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -72,7 +71,7 @@ internal sealed class RoundApplier(CommandStream stream, StaleKeys stale)
     private bool Skip(string keyspace, ReadOnlySpan<byte> command, bool isForced)
     {
         // The libraries are not a key of the source.
-        if (keyspace == FunctionStore.Keyspace)
+        if (keyspace == FunctionEntry.Keyspace)
             return false;
         CommandArguments arguments = CommandArguments.Parse(command, _ranges);
         List<KeyUse> uses = _keys.Find(keyspace, CommandTable.Standard.Find(arguments[0])!, arguments);

@@ -9,7 +9,7 @@ namespace Grid.Following.Psync;
 /// Notifications miss some changes, and all that happen between two runs. A comparison therefore copies every key that differs, and both a
 /// new run and a promotion include one.
 /// </remarks>
-internal sealed class ScanSession(ILinkTarget target, IGrid grid, string credentialsDirectory, TimeProvider time)
+internal sealed class ScanSession(IFollowTarget target, IGrid grid, string credentialsDirectory, TimeProvider time)
     : RedisSession(target, credentialsDirectory, time)
 {
     private readonly List<PrimaryCopier> _copiers = [];

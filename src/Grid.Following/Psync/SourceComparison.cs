@@ -1,7 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
-using Grid.Resp.Hosting;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -12,7 +12,7 @@ internal sealed record KeyPage(int Primary, int Database, byte[][] Keys, SourceK
 
     /// <summary>Groups the keys so that the source can read each group in a short transaction.</summary>
     public IEnumerable<byte[][]> SplitForTransactions(bool isInCluster) =>
-        Keys.GroupBy(key => isInCluster ? Topology.SlotOf(key) : 0).SelectMany(static slot => slot.Chunk(MaxTransactionKeys));
+        Keys.GroupBy(key => isInCluster ? ClusterSlots.Of(key) : 0).SelectMany(static slot => slot.Chunk(MaxTransactionKeys));
 }
 
 /// <summary>Compares all keys of the source and of Grid while both change. A key that seems to differ is read again. Single use.</summary>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
-using Grid.Resp.Commands;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -32,7 +32,7 @@ internal sealed class SourceSettings
 
     /// <exception cref="FollowException">The URL, an option or a secret is invalid.</exception>
     /// <exception cref="IOException">The silo lacks the credentials that the link names.</exception>
-    public SourceSettings(ILink link, string credentialsDirectory = "")
+    public SourceSettings(FollowLink link, string credentialsDirectory = "")
     {
         if (!Uri.TryCreate(link.Source, UriKind.Absolute, out Uri? url) || url.PathAndQuery != "/")
         {
@@ -48,7 +48,7 @@ internal sealed class SourceSettings
             throw new FollowException("The key needs its client certificate. Add --source-cert.");
         Seeds = [SourceAddress.Parse(url.Authority), .. SourceAddress.ParseList(link.Options.GetValueOrDefault(NodesOption, ""))];
         Databases = ParseDatabases(link.Options.GetValueOrDefault(DatabasesOption, "").Split(',', StringSplitOptions.RemoveEmptyEntries));
-        IsWholeServer = link.Keyspaces.Contains(FunctionStore.Keyspace);
+        IsWholeServer = link.Keyspaces.Contains(FunctionEntry.Keyspace);
     }
 
     /// <summary>The address in the URL, followed by the other servers that can be the primary.</summary>
@@ -78,7 +78,7 @@ internal sealed class SourceSettings
             }
 
             string keyspace = Uri.UnescapeDataString(name);
-            if (keyspace == FunctionStore.Keyspace || databases.ContainsValue(keyspace) || !databases.TryAdd(database, keyspace))
+            if (keyspace == FunctionEntry.Keyspace || databases.ContainsValue(keyspace) || !databases.TryAdd(database, keyspace))
                 throw new FollowException($"'{pair}' uses a database or a keyspace that is already taken. Give each database its own keyspace.");
         }
 

@@ -1,6 +1,6 @@
 using Grid.Following.Links;
 using Grid.Formats.Aof;
-using Grid.Resp.Hosting;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -16,7 +16,7 @@ internal sealed record StreamControl(Func<SourceInfo, long> OffsetOf, Action Wak
 /// commands that they already contain have then been skipped, and all later ones are applied to them.
 /// </remarks>
 internal sealed class StaleKeyCopier(
-    ILinkTarget target, SourceLayout layout, SourcePrimary primary, CommandStream stream, StaleKeys stale, StreamControl control,
+    IFollowTarget target, SourceLayout layout, SourcePrimary primary, CommandStream stream, StaleKeys stale, StreamControl control,
     TimeProvider time) : IDisposable
 {
     private const int MaxKeysPerRead = 1024;
@@ -187,7 +187,7 @@ internal sealed class StaleKeyCopier(
         return dump.Bytes.Length;
     }
 
-    private int SlotOf(StaleKey key) => primary.IsInCluster ? Topology.SlotOf(key.Key) : 0;
+    private int SlotOf(StaleKey key) => primary.IsInCluster ? ClusterSlots.Of(key.Key) : 0;
 
     /// <summary>Replaces a connection that has been idle, because the source may have closed it.</summary>
     private async Task<SourceKeys> ConnectAsync(CancellationToken cancellation)

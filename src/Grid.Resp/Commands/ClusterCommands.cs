@@ -17,7 +17,7 @@ internal static class ClusterCommands
         Create("CLUSTER SHARDS", 2, Shards),
         Create("CLUSTER MYID", 2, static (topology, _, reply) => reply.Bulk(topology.Local.Id)),
         Create("CLUSTER MYSHARDID", 2, static (topology, _, reply) => reply.Bulk(topology.Local.Id)),
-        Create("CLUSTER KEYSLOT", 3, static (_, arguments, reply) => reply.Integer(Topology.SlotOf(arguments[2]))),
+        Create("CLUSTER KEYSLOT", 3, static (_, arguments, reply) => reply.Integer(ClusterSlots.Of(arguments[2]))),
         Create("CLUSTER REPLICAS", 3, static (_, _, reply) => reply.Array(0)),
 
         // These only permit what every silo does anyway.
@@ -38,8 +38,8 @@ internal static class ClusterCommands
     private static void Info(Topology topology, CommandArguments arguments, RespWriter reply) => reply.Verbatim(Invariant(
         $"""
         cluster_state:ok
-        cluster_slots_assigned:{Topology.SlotCount}
-        cluster_slots_ok:{Topology.SlotCount}
+        cluster_slots_assigned:{ClusterSlots.Count}
+        cluster_slots_ok:{ClusterSlots.Count}
         cluster_slots_pfail:0
         cluster_slots_fail:0
         cluster_known_nodes:{topology.SlotOwners.Append(topology.Local).Distinct().Count()}

@@ -33,7 +33,7 @@ internal sealed record FunctionLibrary(string Name, byte[] Code, (string Name, b
 internal sealed class FunctionCatalog
 {
     /// <summary>The limit on the code of all libraries.</summary>
-    public const int MaxBytes = 8 << 20;
+    public const int MaxBytes = FunctionEntry.MaxBytes;
 
     private readonly Dictionary<string, FunctionLibrary> _byFunction = new(StringComparer.OrdinalIgnoreCase);
 

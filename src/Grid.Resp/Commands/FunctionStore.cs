@@ -17,7 +17,7 @@ namespace Grid.Resp.Commands;
 /// </remarks>
 internal sealed class FunctionStore : ICodeSource
 {
-    public const string Keyspace = "grid.functions";
+    public const string Keyspace = FunctionEntry.Keyspace;
 
     public static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(100);
 
@@ -29,7 +29,7 @@ internal sealed class FunctionStore : ICodeSource
     /// <summary>The latest libraries that this silo has read.</summary>
     public FunctionCatalog Catalog => _copy?.Catalog ?? FunctionCatalog.Empty;
 
-    public static ReadOnlySpan<byte> Key => "libraries"u8;
+    public static ReadOnlySpan<byte> Key => FunctionEntry.Key;
 
     /// <summary>Sends a command on <see cref="Keyspace"/> with the port's own permissions.</summary>
     /// <returns>The reply, which may be an error.</returns>

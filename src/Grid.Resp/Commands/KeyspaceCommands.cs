@@ -76,7 +76,7 @@ internal static class KeyspaceCommands
         if (session.State.Role != PortRole.Cluster)
             throw ClusterCommands.Disabled();
         KeyScan scan = KeyScan.Parse(request.Arguments, allowsSlot: true);
-        return scan.Slot is < 0 or >= Topology.SlotCount
+        return scan.Slot is < 0 or >= ClusterSlots.Count
             ? throw new CommandException("ERR Invalid or out of range slot")
             : ScanAsync(session, scan, session.Server.Data.ShardsOf(session.State.Keyspace), reply);
     }
@@ -86,7 +86,7 @@ internal static class KeyspaceCommands
         KeyWalk<byte[]> walk = new(shards.Length);
         foreach (int index in walk.Scan(scan))
             await ReadPageAsync(session, shards[index], scan, walk).ConfigureAwait(false);
-        walk.Found.RemoveAll(key => scan.Slot is { } slot && Topology.SlotOf(key) != slot);
+        walk.Found.RemoveAll(key => scan.Slot is { } slot && ClusterSlots.Of(key) != slot);
         reply.Array(2);
         reply.Bulk(walk.Cursor);
         reply.Array(walk.Found.Count);

@@ -2,7 +2,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Topics;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
 

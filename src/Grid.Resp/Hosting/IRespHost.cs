@@ -1,5 +1,6 @@
 using Grid.Client.Security;
 using Grid.Client.Topics;
+using Grid.Node.Settings;
 
 namespace Grid.Resp.Hosting;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Grid.Formats.Commands;
 
 namespace Grid.Resp.Hosting;
 
@@ -20,8 +21,6 @@ internal sealed record RespNode(string Silo, string Host, int Port, int ClusterP
 /// <remarks>Any silo serves any key, so slots only spread the clients' connections, and silos don't have to agree on them.</remarks>
 internal sealed class Topology
 {
-    public const int SlotCount = 16384;
-
     /// <param name="nodes">The silos, oldest first.</param>
     /// <param name="local">This silo, which is one of them.</param>
     public Topology(IReadOnlyList<RespNode> nodes, RespNode local)
@@ -42,26 +41,10 @@ internal sealed class Topology
     /// <summary>The nodes of the Redis Cluster, in the order of their slots.</summary>
     public IReadOnlyList<RespNode> SlotOwners { get; }
 
-    /// <summary>Returns the slot that clients compute for a key: the CRC-16/XMODEM of the key or its hash tag.</summary>
-    public static int SlotOf(ReadOnlySpan<byte> key)
-    {
-        if (key.IndexOf((byte)'{') is >= 0 and var open && key[(open + 1)..].IndexOf((byte)'}') is > 0 and var length)
-            key = key.Slice(open + 1, length);
-        int crc = 0;
-        foreach (byte next in key)
-        {
-            crc ^= next << 8;
-            for (int bit = 0; bit < 8; bit++)
-                crc = ((crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0)) & 0xFFFF;
-        }
-
-        return crc % SlotCount;
-    }
-
-    public RespNode OwnerOf(int slot) => SlotOwners[slot * SlotOwners.Count / SlotCount];
+    public RespNode OwnerOf(int slot) => SlotOwners[slot * SlotOwners.Count / ClusterSlots.Count];
 
     /// <summary>Returns the slots of the owner with an index. Both ends are included.</summary>
     public (int First, int Last) SlotsOf(int owner) => (FirstSlotOf(owner), FirstSlotOf(owner + 1) - 1);
 
-    private int FirstSlotOf(int owner) => ((owner * SlotCount) + SlotOwners.Count - 1) / SlotOwners.Count;
+    private int FirstSlotOf(int owner) => ((owner * ClusterSlots.Count) + SlotOwners.Count - 1) / SlotOwners.Count;
 }

@@ -1,7 +1,7 @@
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Resp.Hosting;
+using Grid.Node.Settings;
 using Grid.Resp.Scripting.Compiler;
 using Grid.Resp.Scripting.Libraries;
 using Grid.Resp.Scripting.Runtime;

@@ -1,6 +1,6 @@
 using System.Text;
+using Grid.Client.Topics;
 using Grid.Formats.Commands;
-using Grid.Resp.Hosting;
 
 namespace Grid.Resp.Scripting;
 

@@ -66,7 +66,7 @@ internal static class PortRoles
         if (topology.Local.IsLeaving && state is { Transaction: null, Watched: null } && command.Spec is { } spec
             && ShardCommands.FindKeys(spec, arguments) is [int key, ..])
         {
-            int slot = Topology.SlotOf(arguments[key]);
+            int slot = ClusterSlots.Of(arguments[key]);
             if (topology.OwnerOf(slot) is var owner && owner != topology.Local)
                 throw new CommandException(FormattableString.Invariant($"MOVED {slot} {owner.Host}:{owner.ClusterPort}"));
         }

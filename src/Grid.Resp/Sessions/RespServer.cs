@@ -1,8 +1,10 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
+using Grid.Client.Topics;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Node.Settings;
 using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Microsoft.Extensions.Logging;
@@ -18,7 +20,7 @@ internal sealed partial class RespServer(
     IRespHost host,
     IRespCluster cluster,
     TimeProvider time,
-    ILogger<RespServer> logger) : IDisposable
+    ILogger logger) : IDisposable
 {
     /// <summary>The Redis version whose commands clients may use.</summary>
     public const string RedisVersion = "7.4.0";

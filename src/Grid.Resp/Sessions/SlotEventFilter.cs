@@ -1,4 +1,5 @@
 using Grid.Client.Topics;
+using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
 
 namespace Grid.Resp.Sessions;
@@ -11,7 +12,7 @@ internal sealed class SlotEventFilter(ITopicSubscriber subscriber, IRespCluster 
         ReadOnlySpan<byte> name = channel;
         ReadOnlySpan<byte> key = name.StartsWith("__keyspace@"u8) ? name[(name.IndexOf((byte)':') + 1)..] : payload;
         Topology topology = cluster.Topology;
-        if (topology.OwnerOf(Topology.SlotOf(key)) == topology.Local)
+        if (topology.OwnerOf(ClusterSlots.Of(key)) == topology.Local)
             subscriber.OnMessage(filter, channel, payload);
     }
 

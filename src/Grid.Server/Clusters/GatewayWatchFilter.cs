@@ -1,7 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Routes;
-using Grid.Silo.Contracts;
 
 namespace Grid.Server.Clusters;
 

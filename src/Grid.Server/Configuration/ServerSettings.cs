@@ -2,11 +2,11 @@ using System.Net;
 using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
+using Grid.Security;
 using Grid.Server.Stores;
 using Grid.Silo;
+using Grid.Silo.Features;
 using Grid.Silo.Hosting;
-using Grid.Silo.Resp;
-using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
 using Microsoft.Extensions.Options;
 

@@ -4,11 +4,11 @@ using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
+using Grid.Consensus;
 using Grid.Server.Configuration;
 using Grid.Server.Terminals;
 using Grid.Silo;
 using Grid.Silo.Metadata;
-using Grid.Silo.Metadata.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Grid.Silo.Requests;
+using Grid.Node.Requests;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;

@@ -1,13 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Security;
+using Grid.Node.Requests;
+using Grid.Security;
 using Grid.Server.Configuration;
 using Grid.Server.Health;
 using Grid.Server.Telemetry;
 using Grid.Server.Web.Admin;
 using Grid.Silo;
-using Grid.Silo.Requests;
-using Grid.Silo.Security;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;

@@ -2,8 +2,8 @@ using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Security;
 using Grid.Silo.Metadata;
-using Grid.Silo.Security;
 
 namespace Grid.Silo.Commands;
 

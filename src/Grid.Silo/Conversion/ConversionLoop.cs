@@ -1,5 +1,5 @@
 using Grid.Client;
-using Grid.Silo.Following;
+using Grid.Client.Commands;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;

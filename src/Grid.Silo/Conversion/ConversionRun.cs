@@ -1,5 +1,5 @@
 using Grid.Client;
-using Grid.Silo.Following;
+using Grid.Client.Commands;
 using Grid.Silo.Keyspaces;
 
 namespace Grid.Silo.Conversion;

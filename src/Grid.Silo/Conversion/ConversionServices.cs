@@ -1,7 +1,6 @@
 using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Commands.Relocation;
-using Grid.Silo.Commands;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Silo.Following;
 
 namespace Grid.Silo.Conversion;
 

@@ -1,8 +1,8 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
+using Grid.Security;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
-using Grid.Silo.Security;
 using Orleans.Concurrency;
 
 namespace Grid.Silo.Conversion;

@@ -4,6 +4,7 @@ using Grid.Client.Routing;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
+using Grid.Node.Telemetry;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Time;

@@ -1,5 +1,5 @@
+using Grid.Silo.Features;
 using Grid.Silo.Keyspaces;
-using Grid.Silo.Resp;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Hosting;

@@ -1,9 +1,7 @@
 using Grid.Node.Snapshots;
 using Grid.Node.Telemetry;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Requests;
-using Grid.Silo.Resp;
 using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
@@ -15,7 +13,6 @@ internal static class InstrumentServices
 {
     public static void AddGridInstruments(this IServiceCollection services)
     {
-        RespServices.AddTo(services);
         services.AddMetrics();
         services.AddSingleton<OperationMeter>();
         services.AddSingleton<ReplicationInstruments>();

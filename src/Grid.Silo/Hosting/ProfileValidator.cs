@@ -1,6 +1,6 @@
 using Grid.Client;
 using Grid.Client.Hosting;
-using Grid.Silo.Metadata.Consensus;
+using Grid.Consensus;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Telemetry;
+using Grid.Consensus;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Transport.Telemetry;
 

@@ -1,8 +1,8 @@
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Node.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
-using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Rebalancing;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

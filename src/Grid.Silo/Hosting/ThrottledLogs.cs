@@ -1,6 +1,6 @@
 using Grid.Node.Disks;
 using Grid.Node.Pairs;
-using Grid.Silo.Events;
+using Grid.Node.Telemetry;
 using Grid.Silo.Grains;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;

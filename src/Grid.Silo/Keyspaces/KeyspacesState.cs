@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Silo.Metadata.Migration;

@@ -1,5 +1,5 @@
+using Grid.Consensus;
 using Grid.Formats.Operations;
-using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
 using Orleans.Storage;

@@ -1,9 +1,9 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Consensus;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Silo.Events;
-using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
 using Microsoft.Extensions.DependencyInjection;

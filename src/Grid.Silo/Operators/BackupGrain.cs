@@ -1,9 +1,10 @@
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
 using Grid.Node.Snapshots;
 using Grid.Replication.Records;
+using Grid.Security;
 using Grid.Silo.Metadata;
-using Grid.Silo.Security;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
 using Microsoft.Extensions.Options;
@@ -27,7 +28,7 @@ internal sealed class BackupGrain(
     private Task<BranchHistory?>? _branches;
 
     /// <summary>Returns a unique key for a backup of <paramref name="shard"/> from <paramref name="silo"/>.</summary>
-    public static string NewKey(int shard, string silo) => NewKey("backup", shard, silo);
+    public static string NewKey(int shard, string silo) => SiloBoundKey.ForReader("backup", shard, silo);
 
     /// <inheritdoc/>
     public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, ContractOf(context, typeof(IBackupGrain)));

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Contracts;
 
 namespace Grid.Silo.Operators;
 
@@ -26,10 +26,6 @@ internal abstract class CopyReaderGrain : Grain, ICopyReaderGrain
             return int.Parse(name[(name.LastIndexOf('-') + 1)..], CultureInfo.InvariantCulture);
         }
     }
-
-    /// <summary>Returns a unique key for a reader of <paramref name="shard"/> on <paramref name="silo"/>.</summary>
-    public static string NewKey(string what, int shard, string silo) =>
-        SiloBoundKey.For(string.Create(CultureInfo.InvariantCulture, $"{what}-{Guid.NewGuid():N}-{shard}"), silo);
 
     /// <inheritdoc/>
     public override Task OnActivateAsync(CancellationToken cancellationToken)

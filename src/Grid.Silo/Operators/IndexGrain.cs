@@ -4,9 +4,9 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 using Grid.Formats.Queries;
+using Grid.Security;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
-using Grid.Silo.Security;
 using Orleans.Concurrency;
 using Orleans.Serialization.Invocation;
 

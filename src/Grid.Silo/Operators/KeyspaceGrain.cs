@@ -1,7 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Formats.Operations;
-using Grid.Silo.Security;
+using Grid.Security;
 using Orleans.Concurrency;
 
 namespace Grid.Silo.Grains;

@@ -3,8 +3,8 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Routes;
 using Grid.Formats.Operations;
+using Grid.Security;
 using Grid.Silo.Metadata;
-using Grid.Silo.Security;
 using Orleans.Concurrency;
 
 namespace Grid.Silo.Grains;

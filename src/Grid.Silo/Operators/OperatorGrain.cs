@@ -1,5 +1,7 @@
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Replication.Takeover;
+using Grid.Security;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
@@ -8,7 +10,6 @@ using Grid.Silo.Metadata;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;
 using Grid.Silo.Rebalancing;
-using Grid.Silo.Security;
 using Grid.Silo.Services;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -103,7 +104,7 @@ internal sealed partial class OperatorGrain(
         SiloAnswer[] answers = await AskAllAsync(membership.Current, SourceTime);
         string source = StatusReport.BestToRead(StatusReport.MergeShards(answers, options.Value.ShardCount)[shard])
             ?? throw new InvalidOperationException($"Shard {shard} has no complete copy to export. Check the status, and export again when the shard has a primary.");
-        return GrainFactory.GetGrain<IExportGrain>(CopyReaderGrain.NewKey("export", shard, source));
+        return GrainFactory.GetGrain<IExportGrain>(SiloBoundKey.ForReader("export", shard, source));
     }
 
     private void CheckShard(int shard)

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Replication.Consensus;
 using Grid.Silo.Metadata;
 using Grid.Silo.Metadata.Consensus;

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Silo.Metadata.Consensus;
 
 namespace Grid.Silo.Operators;

@@ -5,8 +5,9 @@ using System.Runtime.InteropServices;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
+using Grid.Node.Telemetry;
 using Grid.Node.Time;
-using Grid.Silo.Security;
+using Grid.Security;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Operators;

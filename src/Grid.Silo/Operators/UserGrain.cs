@@ -1,5 +1,5 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Security;
+using Grid.Security;
 using Grid.Silo.Security.Users;
 using Orleans.Concurrency;
 

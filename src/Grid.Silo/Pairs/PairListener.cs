@@ -1,8 +1,8 @@
 using System.Net;
 using Grid.Node.Pairs;
+using Grid.Security;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
-using Grid.Silo.Security;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Sockets;

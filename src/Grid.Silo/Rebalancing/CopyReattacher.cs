@@ -1,3 +1,4 @@
+using Grid.Client.Contracts;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Replica;

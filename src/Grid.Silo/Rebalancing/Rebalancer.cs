@@ -1,4 +1,5 @@
 using System.Globalization;
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
 using Grid.Node.Time;

@@ -1,5 +1,5 @@
+using Grid.Security;
 using Grid.Silo.Membership;
-using Grid.Silo.Security;
 using Grid.Transport.Connections;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;

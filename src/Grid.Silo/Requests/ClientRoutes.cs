@@ -1,5 +1,5 @@
 using Grid.Client.Contracts;
-using Grid.Silo.Security;
+using Grid.Security;
 
 namespace Grid.Silo.Requests;
 

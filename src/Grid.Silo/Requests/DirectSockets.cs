@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client;
+using Grid.Node.Requests;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;

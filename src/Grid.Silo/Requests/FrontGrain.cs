@@ -1,6 +1,6 @@
 using Grid.Client.Contracts;
+using Grid.Security;
 using Grid.Silo.Requests;
-using Grid.Silo.Security;
 using Orleans.Concurrency;
 
 namespace Grid.Silo.Fronts;

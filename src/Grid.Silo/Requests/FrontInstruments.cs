@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
-using Grid.Silo.Copies;
+using Grid.Node.Telemetry;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Requests;

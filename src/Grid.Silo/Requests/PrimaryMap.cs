@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
+using Grid.Node.Requests;
 using Grid.Node.Time;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;

@@ -3,7 +3,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Node.Requests;
-using Grid.Silo.Security;
+using Grid.Security;
 using Grid.Transport;
 using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;

@@ -1,23 +1,13 @@
+using Grid.Security;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Security;
 
-/// <summary>Finds the users of clients that are connected to other silos.</summary>
-internal interface ICallerDirectory
-{
-    /// <summary>Asks all other silos which user a client ID, a <see cref="Caller.Sender"/> or a client number belongs to.</summary>
-    /// <returns>The distinct users, and whether every silo responded.</returns>
-    Task<(string[] Users, bool IsComplete)> AskOtherSilosAsync(string key);
-}
-
 /// <inheritdoc/>
 internal sealed partial class CallerDirectory(IGridSiloServiceClient silos, SiloMembership membership, ILogger<CallGate> logger) : ICallerDirectory
 {
-    /// <summary>How long a silo may take to respond.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
     public async Task<(string[] Users, bool IsComplete)> AskOtherSilosAsync(string key)
     {
         IEnumerable<string> others = membership.Current.Alive.Where(silo => silo != membership.Local);
@@ -30,7 +20,8 @@ internal sealed partial class CallerDirectory(IGridSiloServiceClient silos, Silo
     {
         try
         {
-            return await silos.At(SiloAddress.FromParsableString(silo)).FindUserAsync(key).AsTask().WaitAsync(Timeout).ConfigureAwait(false);
+            Task<string> user = silos.At(SiloAddress.FromParsableString(silo)).FindUserAsync(key).AsTask();
+            return await user.WaitAsync(ICallerDirectory.Timeout).ConfigureAwait(false);
         }
         catch (Exception failure)
         {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Node;
 using Grid.Node.Copies;

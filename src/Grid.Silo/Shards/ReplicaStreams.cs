@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Node.Pairs;
 using Grid.Replication.Primary;
-using Grid.Silo.Contracts;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;

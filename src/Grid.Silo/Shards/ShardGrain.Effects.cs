@@ -1,3 +1,4 @@
+using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Node.Primaries;
 using Grid.Replication.Primary;

@@ -1,4 +1,4 @@
-using Grid.Silo.Contracts;
+using Grid.Client.Contracts;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
 

@@ -1,7 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Security;
-using Grid.Silo.Security;
+using Grid.Security;
 using Orleans.Concurrency;
 using Orleans.Placement;
 

@@ -3,7 +3,6 @@ using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Formats;
 using Grid.Formats.Commands;
-using Grid.Resp.Hosting;
 
 namespace Grid.Silo.Topics;
 

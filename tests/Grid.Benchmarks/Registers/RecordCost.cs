@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Formats.Buffers;
 using Grid.Replication.Consensus;
-using Grid.Silo.Metadata.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Grid.Benchmarks.Registers;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Grid.Client;
 using Grid.Client.Hosting;
-using Grid.Silo.Metadata.Consensus;
+using Grid.Consensus;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,10 +1,10 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Node.Copies;
 using Grid.Silo;
 using Grid.Silo.Hosting;
-using Grid.Silo.Metadata.Consensus;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

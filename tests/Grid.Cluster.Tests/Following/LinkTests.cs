@@ -6,11 +6,11 @@ using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Replication.Following;
-using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using Xunit;
+using FollowLink = Grid.Following.Links.FollowLink;
 
 namespace Grid.Cluster.Tests.Following;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
+using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
 using Grid.Silo;
 using Orleans.TestingHost;
@@ -85,7 +86,7 @@ public sealed class RespFailoverTests
             string nodes = await node.CallAsync("CLUSTER NODES");
             int[] slots = [.. nodes.Split('\n').Single(static line => line.Contains("myself", StringComparison.Ordinal))
                 .Split(' ')[^1].Split('-').Select(int.Parse)];
-            int owned = keys.Select(static key => Topology.SlotOf(Encoding.ASCII.GetBytes(key)))
+            int owned = keys.Select(static key => ClusterSlots.Of(Encoding.ASCII.GetBytes(key)))
                 .Count(slot => slot >= slots[0] && slot <= slots[1]);
             await node.CallAsync("CONFIG SET notify-keyspace-events E$", "SUBSCRIBE __keyevent@0__:set");
             await writer.CallAsync([.. keys.Select(static key => $"SET {key} {key}")]);

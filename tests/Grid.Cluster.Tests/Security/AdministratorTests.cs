@@ -3,7 +3,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
-using Grid.Silo.Security;
+using Grid.Security;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;

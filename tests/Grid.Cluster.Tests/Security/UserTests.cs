@@ -185,10 +185,10 @@ public sealed partial class UserTests : IAsyncLifetime
         foreach (string silo in Silos())
         {
             await DeniedAsync(() => grains.GetGrain<IBackupGrain>(BackupGrain.NewKey(0, silo)).BeginAsync(new BackupRequest()));
-            await DeniedAsync(() => grains.GetGrain<IExportGrain>(CopyReaderGrain.NewKey("export", 0, silo)).BeginAsync());
+            await DeniedAsync(() => grains.GetGrain<IExportGrain>(SiloBoundKey.ForReader("export", 0, silo)).BeginAsync());
 
             // Continuing an export is denied too, even for a user who could start it earlier.
-            await DeniedAsync(() => grains.GetGrain<IExportGrain>(CopyReaderGrain.NewKey("export", 0, silo)).NextAsync().AsTask());
+            await DeniedAsync(() => grains.GetGrain<IExportGrain>(SiloBoundKey.ForReader("export", 0, silo)).NextAsync().AsTask());
         }
 
         await DeniedAsync(() => grains.GetGrain<IUserGrain>(0).SetUserAsync(new UserRecord { Name = "reader", Grants = ["*=all"] }, isNew: false));

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Cuts;
 using Grid.Client.Routing;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
@@ -14,7 +15,6 @@ using Grid.Node.Primaries;
 using Grid.Replication.Transactions;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Backups;
-using Grid.Silo.Cuts;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using Xunit;

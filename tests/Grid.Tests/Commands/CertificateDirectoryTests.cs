@@ -1,8 +1,8 @@
 using Grid.Client;
 using Grid.Client.Security;
+using Grid.Security;
 using Grid.Server;
 using Grid.Server.Commands.Certificates;
-using Grid.Silo.Security;
 using Xunit;
 
 namespace Grid.Tests.Commands;

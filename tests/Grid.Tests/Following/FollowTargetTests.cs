@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
-using Grid.Silo.Following;
 using Xunit;
 
 namespace Grid.Tests.Following;

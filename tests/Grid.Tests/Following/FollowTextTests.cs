@@ -3,8 +3,6 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
 using Grid.Server.Commands.Doctor;
-using Grid.Silo.Following;
-using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -1,6 +1,4 @@
 using Grid.Following.Links;
-using Grid.Silo.Following;
-using Grid.Silo.Keyspaces;
 using Grid.Tests.Formats.Oracles;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Following;
 using Grid.Tests.Client;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using Grid.Client;
+using Grid.Client.Commands;
+using Grid.Following.Links;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
-using Grid.Silo.Following;
-using Grid.Silo.Keyspaces;
 using Grid.Tests.Following.Simulated;
 using Grid.Tests.Replication.Rigs;
 

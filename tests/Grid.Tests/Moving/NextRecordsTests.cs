@@ -1,6 +1,6 @@
+using Grid.Consensus;
 using Grid.Server.Configuration;
 using Grid.Server.Serving;
-using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;

@@ -3,8 +3,6 @@ using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;
-using Grid.Silo.Following;
-using Grid.Silo.Keyspaces;
 
 namespace Grid.Tests.Psync;
 

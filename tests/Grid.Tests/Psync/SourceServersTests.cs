@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
 using Grid.Following.Psync;
-using Grid.Silo.Keyspaces;
 using Xunit;
 
 namespace Grid.Tests.Psync;

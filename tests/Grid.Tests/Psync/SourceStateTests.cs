@@ -3,7 +3,6 @@ using Grid.Following.Psync;
 using Grid.Formats.Buffers;
 using Grid.Formats.Rdb;
 using Grid.Replication.Following;
-using Grid.Silo.Keyspaces;
 using Grid.Tests.Following;
 using Xunit;
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
-using Grid.Silo.Regions;
+using Grid.Regions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Runtime.Messaging;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Grid.Consensus;
 using Grid.Replication.Consensus;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Formats.Buffers;
 using Grid.Silo;
 using Grid.Silo.Metadata.Consensus;

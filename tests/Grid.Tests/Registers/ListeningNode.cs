@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Formats.Buffers;
-using Grid.Silo.Metadata.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Grid.Tests.Registers;

@@ -1,6 +1,6 @@
 using System.Net;
 using Grid.Client.Hosting;
-using Grid.Silo.Metadata.Consensus;
+using Grid.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Storage;
 using Xunit;

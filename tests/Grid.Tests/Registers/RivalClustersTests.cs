@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Replication.Consensus;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Tests.Silo;

@@ -1,5 +1,5 @@
+using Grid.Consensus;
 using Grid.Replication.Consensus;
-using Grid.Silo.Metadata.Consensus;
 using Xunit;
 
 namespace Grid.Tests.Registers;

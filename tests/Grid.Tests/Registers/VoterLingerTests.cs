@@ -1,4 +1,4 @@
-using Grid.Silo.Metadata.Consensus;
+using Grid.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Replication.Consensus;
-using Grid.Silo.Metadata.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

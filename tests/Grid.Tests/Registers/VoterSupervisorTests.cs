@@ -1,3 +1,4 @@
+using Grid.Consensus;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Tests.Silo;
 using Microsoft.Extensions.Logging.Abstractions;

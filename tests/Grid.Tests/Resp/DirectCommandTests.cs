@@ -3,7 +3,7 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
-using Grid.Silo.Resp.Data;
+using Grid.Resp.Data;
 using Grid.Silo.Telemetry;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Silo;

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Client.Topics;
+using Grid.Formats.Commands;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 using Grid.Resp.Sessions;
@@ -28,7 +29,7 @@ public sealed class DiscoveryTests : IDisposable
     [InlineData("foo", 12182)]
     [InlineData("a{foo}{bar}", 12182)]
     [InlineData("", 0)]
-    public void A_key_has_the_slot_that_clients_compute(string key, int slot) => Assert.Equal(slot, Topology.SlotOf(Encoding.ASCII.GetBytes(key)));
+    public void A_key_has_the_slot_that_clients_compute(string key, int slot) => Assert.Equal(slot, ClusterSlots.Of(Encoding.ASCII.GetBytes(key)));
 
     [Theory]
     [InlineData(1)]
@@ -40,8 +41,8 @@ public sealed class DiscoveryTests : IDisposable
         RespNode[] nodes = [.. Enumerable.Range(0, count).Select(static index => new RespNode($"{index}", "h", 1, 2, 3, IsLeaving: false))];
         Topology topology = new(nodes, nodes[0]);
         Assert.Equal(
-            Enumerable.Range(0, Topology.SlotCount).Select(slot => (slot, topology.OwnerOf(slot))),
-            nodes.SelectMany((node, index) => Enumerable.Range(0, Topology.SlotCount)
+            Enumerable.Range(0, ClusterSlots.Count).Select(slot => (slot, topology.OwnerOf(slot))),
+            nodes.SelectMany((node, index) => Enumerable.Range(0, ClusterSlots.Count)
                 .Where(slot => slot >= topology.SlotsOf(index).First && slot <= topology.SlotsOf(index).Last).Select(slot => (slot, node))));
     }
 

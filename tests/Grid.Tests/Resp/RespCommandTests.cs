@@ -1,5 +1,5 @@
 using Grid.Silo;
-using Grid.Silo.Resp;
+using Grid.Silo.Features;
 using Xunit;
 
 namespace Grid.Tests.Resp;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
+using Grid.Resp.Port;
 using Grid.Resp.Sessions;
-using Grid.Silo.Resp;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 using Xunit;

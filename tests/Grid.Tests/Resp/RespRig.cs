@@ -10,13 +10,14 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Commands;
+using Grid.Resp.Port;
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
+using Grid.Security;
 using Grid.Silo;
 using Grid.Silo.Commands;
+using Grid.Silo.Features;
 using Grid.Silo.Metadata;
-using Grid.Silo.Resp;
-using Grid.Silo.Security;
 using Grid.Silo.Topics;
 using Grid.Tests.Client;
 using Grid.Tests.Engine;
@@ -47,7 +48,7 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
         AuditLog audit = new(NullLoggerFactory.Instance);
         ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions { RespPort = 6379 });
         Format.Adopt(FormatLevels.Commands);
-        SiloCommands commands = new([new RespServices.ScriptProvider(scripts)], _callers, audit, Format);
+        SiloCommands commands = new([new ScriptProvider(scripts)], _callers, audit, Format);
         CommandHost shardHost = commands.Host with { RequestFormatLevel = static _ => "silo old is too old" };
         _cluster = new ShardedRig(static (_, key) => key[0] % ShardCount, shardHost, ShardCount);
         _shards = _cluster.Shards;
@@ -259,5 +260,10 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
 
         public Task<string> LogInAsync(string? name, string secret) =>
             name == secret ? Task.FromResult(secret) : Task.FromException<string>(new CommandException("WRONGPASS"));
+    }
+
+    private sealed class ScriptProvider(ScriptCommands scripts) : ICommandProvider
+    {
+        public IEnumerable<CommandSpec> Commands => scripts.Commands;
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Client.Contracts;
 using Grid.Client.Routing;
 using Grid.Commands;
@@ -13,7 +14,6 @@ using Grid.Replication.Records;
 using Grid.Replication.Transactions;
 using Grid.Silo;
 using Grid.Silo.Conversion;
-using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
 using Grid.Storage;

@@ -5,9 +5,9 @@ using Grid.Client.Operations;
 using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
+using Grid.Regions;
 using Grid.Silo.Contracts;
 using Grid.Silo.Keyspaces;
-using Grid.Silo.Regions;
 using Xunit;
 
 namespace Grid.Tests.Routing;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Grid.Silo.Security;
+using Grid.Security;
 using Microsoft.Extensions.Logging;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using Grid.Silo.Security;
+using Grid.Security;
 using Grid.Tests.Client;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Silo.Security;
+using Grid.Security;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 

@@ -1,5 +1,5 @@
+using Grid.Security;
 using Grid.Silo;
-using Grid.Silo.Security;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Xunit;

@@ -3,7 +3,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using Grid.Silo.Security;
+using Grid.Security;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 

@@ -6,7 +6,7 @@ using System.Net;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Silo.Security;
+using Grid.Security;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Metadata;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Net;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Silo.Security;
+using Grid.Security;
 using Grid.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

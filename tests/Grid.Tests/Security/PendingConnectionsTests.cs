@@ -1,6 +1,6 @@
 using System.Net;
+using Grid.Security;
 using Grid.Silo;
-using Grid.Silo.Security;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Grid.Silo.Membership;
+using Grid.Consensus;
 using Grid.Silo.Membership.Peers;
 using Xunit;
 

@@ -5,6 +5,7 @@ using Grid.Client.Routing;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Node.Copies;
+using Grid.Node.Telemetry;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;

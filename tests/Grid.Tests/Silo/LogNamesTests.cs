@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using Grid.Consensus;
 using Grid.Node.Copies;
+using Grid.Security;
 using Grid.Silo;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -28,14 +30,15 @@ public sealed class LogNamesTests
         services.AddLogging(logging => logging.AddProvider(names));
         LogNames.AddTo(services);
         using ServiceProvider provider = services.BuildServiceProvider();
-        Type[] types = [.. typeof(GridOptions).Assembly.GetTypes(), .. typeof(CopyHost).Assembly.GetTypes()];
+        Type[] projects = [typeof(GridOptions), typeof(CopyHost), typeof(CallGate), typeof(VoterHost)];
+        IEnumerable<Type> types = projects.SelectMany(static type => type.Assembly.GetTypes());
         IEnumerable<Type> loggers = types.SelectMany(type => type.GetConstructors()).SelectMany(constructor => constructor.GetParameters())
             .Select(parameter => parameter.ParameterType).Where(type => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ILogger<>));
         foreach (Type logger in loggers)
             Assert.NotNull(provider.GetService(logger));
 
         Assert.Empty(Known.Select(name => $"Grid.Silo.{name}").Except(names.Asked.Keys));
-        Assert.DoesNotContain(names.Asked.Keys, static name => name.StartsWith("Grid.Node.", StringComparison.Ordinal));
+        Assert.DoesNotContain(names.Asked.Keys, static name => name.Split('.') is ["Grid", "Node" or "Security" or "Consensus", ..]);
     }
 
     private sealed class Names : ILoggerProvider

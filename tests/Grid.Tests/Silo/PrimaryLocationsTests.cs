@@ -1,4 +1,4 @@
-using Grid.Silo.Requests;
+using Grid.Node.Requests;
 using Xunit;
 
 namespace Grid.Tests.Silo;

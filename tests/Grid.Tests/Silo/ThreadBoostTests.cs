@@ -1,4 +1,4 @@
-using Grid.Silo.Time;
+using Grid.Node.Time;
 using Xunit;
 
 namespace Grid.Tests.Silo;

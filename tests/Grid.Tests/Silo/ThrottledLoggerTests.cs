@@ -1,4 +1,4 @@
-using Grid.Silo.Events;
+using Grid.Node.Telemetry;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Grid.Client;
 using Grid.Silo;
 using Grid.Tests.Pages;
 using Xunit;
@@ -21,10 +22,16 @@ public sealed partial class FoldersTests
         // If a grain class has different full names on two silos, Orleans sees two grains and rejects calls to both, which would stall a
         // rolling upgrade.
         ["ExportGrain"] = "Grid.Silo.Grains",
+        ["FollowGrain"] = "Grid.Silo.Following",
         ["FrontGrain"] = "Grid.Silo.Fronts",
         ["KeyspaceGrain"] = "Grid.Silo.Grains",
+        ["LinkKeysGrain"] = "Grid.Silo.Following",
+        ["LinkRunnerGrain"] = "Grid.Silo.Following",
         ["ManagementGrain"] = "Grid.Silo.Grains",
         ["OperatorGrain"] = "Grid.Silo.Grains",
+        ["RegionGrain"] = "Grid.Silo.Regions",
+        ["RegionReaderGrain"] = "Grid.Silo.Regions",
+        ["RegionSiloGrain"] = "Grid.Silo.Regions",
         ["ReplicaGrain"] = "Grid.Silo.Grains",
         ["ShardGrain"] = "Grid.Silo.Grains",
 
@@ -32,6 +39,8 @@ public sealed partial class FoldersTests
         // filter by.
         ["IGridSiloService"] = "Grid.Silo.Services",
         ["GridSiloService"] = "Grid.Silo.Services",
+        ["IRegionGrain"] = "Grid.Silo.Contracts",
+        ["RespPeerService"] = "Grid.Silo.Resp",
 
         // Metadata stores keep this name in the JSON of the record.
         ["UserState"] = "Grid.Silo.Users",
@@ -96,7 +105,9 @@ public sealed partial class FoldersTests
 
     [Fact]
     public void Types_that_others_know_by_their_full_names_have_them() =>
-        Assert.DoesNotContain(KeptNamespaces.Select(kept => $"{kept.Value}.{kept.Key}"), static name => typeof(GridOptions).Assembly.GetType(name) is null);
+        Assert.DoesNotContain(
+            KeptNamespaces.Select(kept => $"{kept.Value}.{kept.Key}"),
+            static name => (typeof(GridOptions).Assembly.GetType(name) ?? typeof(IGrid).Assembly.GetType(name)) is null);
 
     private static string HomeOf(string project) => Path.Combine(Page.Root, "src", project);
 

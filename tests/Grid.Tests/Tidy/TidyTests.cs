@@ -21,6 +21,12 @@ public sealed partial class TidyTests
 
     private static readonly string[] PureLayers = ["Grid.Formats", "Grid.Histories", "Grid.Storage", "Grid.Commands", "Grid.Replication"];
 
+    private static readonly string[] SiloFolders =
+    [
+        "src/Grid.Consensus/", "src/Grid.Following/", "src/Grid.Node/", "src/Grid.Regions/", "src/Grid.Resp/", "src/Grid.Security/",
+        "src/Grid.Silo/",
+    ];
+
     public static TheoryData<string> Projects =>
         [.. Directory.GetDirectories(Path.Combine(Root(), "src")).Where(folder => Directory.GetFiles(folder, "*.csproj").Length > 0).Select(folder => Path.GetFileName(folder)!)];
 
@@ -34,10 +40,7 @@ public sealed partial class TidyTests
     [Fact]
     public void Files_with_data_are_created_only_through_PrivateFiles()
     {
-        string[] folders =
-        [
-            "src/Grid.Following/", "src/Grid.Node/", "src/Grid.Silo/", "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/",
-        ];
+        string[] folders = [.. SiloFolders, "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/"];
         IEnumerable<string> creations = Sources()
             .Where(file => folders.Any(folder => Shown(file).StartsWith(folder, StringComparison.Ordinal)))
             .Where(static file => Path.GetFileName(file) != "PrivateFiles.cs")
@@ -71,11 +74,11 @@ public sealed partial class TidyTests
         string[] exempt =
         [
             "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
-            "GridSiloServiceClient", "RespServices", "SiloClock", "SnapshotFiles", "StoreAttempt", "SyncTraces", "TieringPause",
+            "GridSiloServiceClient", "RespFeature", "SiloClock", "SnapshotFiles", "StoreAttempt", "SyncTraces", "TieringPause",
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()
-            .Where(file => Shown(file).Split('/') is ["src", "Grid.Following" or "Grid.Node" or "Grid.Silo" or "Grid.Resp", ..])
+            .Where(file => SiloFolders.Any(folder => Shown(file).StartsWith(folder, StringComparison.Ordinal)))
             .Where(file => File.ReadLines(file).Any(line => clocks.Any(WithoutComment(line).Contains)))
             .Select(Path.GetFileNameWithoutExtension)
             .Order(StringComparer.Ordinal));

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Grid.Silo.Operators;
+using Grid.Node.Telemetry;
 using Grid.Tests.Client;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Grid.Resp.Hosting;
+using Grid.Node.Settings;
 
 namespace Grid.Resp.Scripting.Runtime;
 

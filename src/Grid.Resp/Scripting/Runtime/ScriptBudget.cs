@@ -1,7 +1,7 @@
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
-using Grid.Resp.Hosting;
+using Grid.Node.Settings;
 
 namespace Grid.Resp.Scripting.Runtime;
 

@@ -3,7 +3,7 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
-using Grid.Resp.Hosting;
+using Grid.Node.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Resp.Scripting.Runtime;

@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
+using Grid.Client.Topics;
 using Grid.Commands.Transactions;
 using Grid.Resp.Hosting;
 

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Cuts;
 using Grid.Node.Disks;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
-using Grid.Silo.Cuts;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Commands.Backups;

@@ -1,5 +1,5 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Cuts;
+using Grid.Client.Cuts;
 
 namespace Grid.Server.Commands.Backups;
 

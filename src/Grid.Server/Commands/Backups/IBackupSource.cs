@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Cuts;
 using Grid.Server.Clusters;
-using Grid.Silo.Cuts;
 using Grid.Silo.Operators;
 using Orleans.Metadata;
 

@@ -4,7 +4,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;
-using Grid.Silo.Following;
 
 namespace Grid.Server.Commands.Following;
 

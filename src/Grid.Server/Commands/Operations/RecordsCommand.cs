@@ -3,6 +3,7 @@ using System.Globalization;
 using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
+using Grid.Consensus;
 using Grid.Server.Configuration;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Cuts;
+using Grid.Client.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 

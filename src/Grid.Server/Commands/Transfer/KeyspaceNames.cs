@@ -1,6 +1,5 @@
 using System.Globalization;
-using Grid.Silo;
-using Grid.Silo.Cuts;
+using Grid.Client.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 
@@ -13,7 +12,7 @@ internal static class KeyspaceNames
     public static ReadOnlySpan<byte> Field => RdbExport.KeyspaceField;
 
     /// <summary>Returns the default keyspace name for a database.</summary>
-    public static string Of(int database) => GridOptions.DefaultKeyspaceOf(database);
+    public static string Of(int database) => DatabaseNumbers.DefaultKeyspaceOf(database);
 
     /// <summary>Parses a <c>--map</c> value of the form <c>NUMBER=KEYSPACE</c>.</summary>
     public static bool TryParse(string text, out int database, out string keyspace)

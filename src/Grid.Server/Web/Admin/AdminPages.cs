@@ -1,9 +1,9 @@
 using Grid.Admin;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Security;
 using Grid.Server.Configuration;
 using Grid.Silo;
-using Grid.Silo.Security;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;

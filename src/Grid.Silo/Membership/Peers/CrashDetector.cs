@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Grid.Client.Security;
+using Grid.Consensus;
 using Grid.Silo.Contracts;
-using Grid.Silo.Metadata.Consensus;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,4 +1,5 @@
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Replication.Consensus;
 
 namespace Grid.Silo.Metadata.Consensus;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Replication.Consensus;
 using Grid.Silo.Membership;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Consensus;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Consensus;
 using Grid.Replication.Consensus;
 using SiloStatus = Orleans.Runtime.SiloStatus;
 

@@ -1,9 +1,10 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Grid.Client;
+using Grid.Consensus;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
-using Grid.Silo.Security;
+using Grid.Security;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Grid.Node.Time;
 using Grid.Replication.Consensus;
 using Grid.Silo.Time;

@@ -45,7 +45,7 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
 
     public int Shards { get; }
 
-    public Grid.Silo.Cuts.ICutSource? Cut => null;
+    public Grid.Client.Cuts.ICutSource? Cut => null;
 
     /// <summary>The epoch of new mutations.</summary>
     public long Epoch { get; set; } = 1;

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Telemetry;
 using Grid.Server;
 using Grid.Server.Commands.Doctor;
 using Grid.Server.Configuration;

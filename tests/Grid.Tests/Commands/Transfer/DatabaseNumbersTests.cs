@@ -1,4 +1,4 @@
-using Grid.Silo.Cuts;
+using Grid.Client.Cuts;
 using Xunit;
 
 namespace Grid.Tests.Commands.Transfer;

@@ -1,10 +1,9 @@
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
 using Grid.Formats.Operations;
 using Grid.Replication.Following;
-using Grid.Silo.Following;
-using Grid.Silo.Keyspaces;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Simulation;
 using Xunit;

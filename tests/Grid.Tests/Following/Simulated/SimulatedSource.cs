@@ -5,8 +5,6 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;
 using Grid.Replication.Following;
-using Grid.Silo.Following;
-using Grid.Silo.Keyspaces;
 using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Following.Simulated;

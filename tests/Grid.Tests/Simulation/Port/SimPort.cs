@@ -6,8 +6,8 @@ using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Formats.Operations;
 using Grid.Resp.Commands;
+using Grid.Resp.Data;
 using Grid.Resp.Sessions;
-using Grid.Silo.Resp.Data;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Grid.Tests.Simulation.Port;

@@ -1,0 +1,46 @@
+using System.Text.Json.Serialization;
+using Grid.Replication.Consensus;
+
+namespace Grid.Consensus;
+
+/// <summary>The handshake in which a silo describes itself to another. Readers ignore unknown fields.</summary>
+internal sealed record VoterHandshake
+{
+    /// <summary>The configured cluster ID.</summary>
+    public required string ClusterId { get; init; }
+
+    /// <summary>The configured service ID.</summary>
+    public required string ServiceId { get; init; }
+
+    /// <summary>The silo's voter identity, even if it is not in the voter set.</summary>
+    public required Voter Voter { get; init; }
+
+    /// <summary>Whether the voter persists its state to disk.</summary>
+    public bool IsDurable { get; init; }
+
+    /// <summary>The disk error that prevents voting, or null.</summary>
+    public string? Trouble { get; init; }
+
+    /// <summary>The number of the voter set in which the silo votes or last voted; 0 if none.</summary>
+    public long VotesIn { get; init; }
+
+    /// <summary>Whether the silo is stopping, so that another silo should replace it as a voter.</summary>
+    public bool IsLeaving { get; init; }
+
+    /// <summary>The voter set that the silo uses, or null if it has not found its cluster yet.</summary>
+    public VoterSet? Set { get; init; }
+
+    /// <summary>The standing of the silo's cluster, or null from a silo before version 0.4.0.</summary>
+    public ClusterStanding? Standing { get; init; }
+
+    /// <summary>A handshake from the cluster of the same name in whose favor this silo is stopping, or null.</summary>
+    public VoterHandshake? SupersededBy { get; init; }
+}
+
+/// <summary>JSON serialization for the embedded metadata store.</summary>
+[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(VoterHandshake))]
+[JsonSerializable(typeof(MembershipRows))]
+[JsonSerializable(typeof(RenewalRequest))]
+[JsonSerializable(typeof(RenewalReport))]
+internal sealed partial class RegisterJson : JsonSerializerContext;

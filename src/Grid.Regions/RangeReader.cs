@@ -1,0 +1,135 @@
+using System.Diagnostics;
+using Grid.Formats.Buffers;
+using Grid.Formats.Vcs;
+using Grid.Node.Copies;
+using Grid.Node.Settings;
+using Grid.Node.Snapshots;
+using Grid.Node.Time;
+using Grid.Replication.Copies;
+using Grid.Replication.Links;
+using Grid.Replication.Regions;
+using Grid.Replication.Time;
+using Grid.Silo.Contracts;
+using Grid.Storage;
+using Grid.Storage.Snapshots;
+
+namespace Grid.Regions;
+
+/// <summary>Reads a snapshot of a primary for an <see cref="IRegionReaderGrain"/>. One call at a time.</summary>
+internal sealed class RangeReader(CopyHost host, int shard, INodeSettings settings, SyncServices syncs, TimeProvider time) : IDisposable
+{
+    private const int PieceBytes = 2 << 20;
+
+    private static readonly TimeSpan SliceTime = TimeSpan.FromMicroseconds(250);
+    private static readonly TimeSpan RatePeriod = TimeSpan.FromSeconds(1);
+
+    private readonly ReusableBuffer _changes = new();
+    private CommandPacker? _packer;
+    private CopyReading? _reading;
+    private ContentReader? _reader;
+    private (IEnumerator<bool> Steps, HashSet<ulong> Known)? _sending;
+
+    private CopyReading Reading => _reading ?? throw new InvalidOperationException($"The read of shard {shard} has ended. Start it again.");
+
+    public async Task<OpenedSnapshot> OpenSnapshotAsync(string[] keyspaces, ulong salt)
+    {
+        _reading?.Dispose();
+        _reading = new CopyReading(host, shard, () => settings.Current.MaxScanKeptBytes);
+        return await _reading.BeginAsync(copy => Open(copy, keyspaces, salt));
+    }
+
+    public async Task<ulong[]> DigestRangesAsync(PageCall page)
+    {
+        ulong[] digests = new ulong[page.ToPage().Count];
+        await RunAsync(Reading, _reader!.Digest(page.ToPage(), digests).GetEnumerator(), static () => false);
+        return digests;
+    }
+
+    public async Task<(byte[] Key, ulong Version, ulong Fingerprint)[]> ListRangesAsync(PageCall page, bool[] selected)
+    {
+        List<EntryPrint> entries = [];
+        await RunAsync(Reading, _reader!.List(page.ToPage(), selected, entries).GetEnumerator(), static () => false);
+        return [.. entries.Select(static entry => (entry.Key, entry.Version, entry.Fingerprint))];
+    }
+
+    public Task<ContentPiece> SendRangesAsync(PageCall page, bool[] selected, ulong[] known)
+    {
+        Reading.Check();
+        HashSet<ulong> unmatched = [.. known];
+        _changes.Clear();
+        _sending = (_reader!.Send(page.ToPage(), selected, unmatched, _changes.Buffer).GetEnumerator(), unmatched);
+        return NextRangesAsync();
+    }
+
+    public async Task<ContentPiece> NextRangesAsync()
+    {
+        (IEnumerator<bool> steps, HashSet<ulong> unmatched) =
+            _sending ?? throw new InvalidOperationException($"No ranges of shard {shard} are being sent.");
+        bool isDone = await RunAsync(Reading, steps, () => _changes.Buffer.Length >= PieceBytes);
+        byte[] packed = _changes.Buffer.Length == 0 ? [] : await syncs.Threads.RunAsync(() => Task.FromResult(Pack()));
+        await syncs.RateLimiter.WaitAsync(packed.Length, RatePeriod, static () => { }, default);
+        return new ContentPiece(packed, isDone ? [.. unmatched] : null);
+    }
+
+    /// <exception cref="InvalidOperationException">The read cannot continue.</exception>
+    public void Check() => _reading?.Check();
+
+    public void Dispose()
+    {
+        _reading?.Dispose();
+        _packer?.Dispose();
+        _changes.Clear(isReused: false);
+    }
+
+    /// <summary>Runs steps in short slices under the copy's lock, and returns whether they have ended.</summary>
+    private static async Task<bool> RunAsync(CopyReading reading, IEnumerator<bool> steps, Func<bool> isFull)
+    {
+        while (!isFull())
+        {
+            if (!await Task.Run(() => reading.Use(_ => RunSlice(steps, isFull))))
+                return true;
+        }
+
+        return false;
+    }
+
+    private static bool RunSlice(IEnumerator<bool> steps, Func<bool> isFull)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (steps.MoveNext())
+        {
+            if (isFull() || Stopwatch.GetElapsedTime(began) >= SliceTime)
+                return true;
+        }
+
+        return false;
+    }
+
+    private OpenedSnapshot Open(ShardCopy copy, string[] keyspaces, ulong salt)
+    {
+        Instant now = time.Now;
+        if (host.Find(shard) is not { } hosted || PrimaryLogs.LeaseHolderOf(hosted, now) is not { } primary)
+            throw new InvalidOperationException($"Shard {shard} has moved to another primary.");
+
+        // The staging keyspace has the tokens of this cluster's own links.
+        ShardSnapshot scan = Reading.Scan(copy);
+        scan.OmitStaging();
+        _reader = new ContentReader(new RandomAccessSnapshot(copy.Store, scan), salt);
+        _sending = null;
+        return new OpenedSnapshot(
+            primary.Record.Mark,
+            copy.IssuePosition(copy.Applied).Version,
+            now.ToWall(now.UnixMs),
+            [.. keyspaces.Select(name => copy.Store.Find(name)?.Entries ?? 0)]);
+    }
+
+    private byte[] Pack()
+    {
+        PooledBuffer buffer = PooledBuffer.Rent(_changes.Buffer.Length / 2);
+        (_packer ??= new CommandPacker(checksums: true) { Codec = VcsCodec.Zstd }).Pack(_changes.Buffer.Span, buffer);
+        _changes.Buffer.Truncate(0);
+        byte[] packed = buffer.Span.ToArray();
+        buffer.Release();
+        return packed;
+    }
+}

@@ -1,0 +1,215 @@
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Commands;
+using Grid.Formats.Operations;
+using Grid.Node.Primaries;
+using Grid.Node.Telemetry;
+using Grid.Replication.Primary;
+using Grid.Replication.Time;
+using Grid.Resp.Sessions;
+using Grid.Silo.Telemetry;
+using Grid.Storage;
+
+namespace Grid.Resp.Data;
+
+/// <summary>Executes the commands of a <see cref="DirectWindow"/> in order, after prefetching their entries.</summary>
+/// <remarks>A get takes no lock. Other consecutive commands for one shard share a step of its host. Reusable and not thread-safe.</remarks>
+internal sealed class DirectRun
+{
+    /// <summary>The size of the replies from which the remaining commands are declined.</summary>
+    private const int MaxReplyBytes = 4 << 20;
+
+    private readonly Target[] _targets = new Target[DirectWindow.MaxCount];
+    private readonly ReusableBuffer _result = new();
+    private DirectWindow _window = null!;
+    private BackedKeyspace? _backed;
+    private RespWriter _replies;
+
+    /// <summary>The number of commands that have a reply.</summary>
+    private int _answered;
+
+    /// <summary>The number of further commands that a primary has started without reporting an outcome.</summary>
+    private int _unconfirmed;
+
+    /// <summary>Whether a step has run, which may have created a keyspace since the targets were found.</summary>
+    private bool _hasStepped;
+
+    private bool HasMore => _answered < _window.Commands.Length && _replies.Buffer.Length < MaxReplyBytes;
+
+    /// <inheritdoc cref="ILocalPrimaries.Execute"/>
+    public int Execute(LocalShards shards, DirectWindow window, BackedKeyspace? backed, RespWriter replies, Instant now)
+    {
+        _backed = backed;
+        _window = window;
+        _replies = replies;
+        Locate(shards, now);
+        while (HasMore && _targets[_answered].Host is { } host)
+        {
+            if (!(window.Commands[_answered].Kind == OperationKind.Get ? TryGet(host, now) : TryStep(host)))
+                break;
+        }
+
+        while (_unconfirmed > 0)
+        {
+            _unconfirmed--;
+            NoteReply(replies.Buffer.Length, OperationStatus.Indeterminate);
+            replies.Error("INDETERMINATE The shard could not confirm the command, which may have taken effect. Read the key before you retry");
+        }
+
+        return _answered;
+    }
+
+    /// <summary>Adds the answered commands to a tally.</summary>
+    public void AddTo(ref BatchTally tally, OperationMeter meter)
+    {
+        ReadOnlySpan<DirectCommand> commands = _window.Commands[.._answered];
+        for (int start = 0, end = 1; start < commands.Length; start = end++)
+        {
+            OperationKind kind = commands[start].Kind;
+            OperationStatus status = _targets[start].Status;
+            while (end < commands.Length && commands[end].Kind == kind && _targets[end].Status == status)
+                end++;
+            tally.Add(new BatchTally.Group(meter.TallyOf(_window.Keyspace), kind, status, end - start));
+        }
+    }
+
+    /// <summary>Prepares for the next window. An idle thread must not keep a dropped copy alive.</summary>
+    public void Clear()
+    {
+        _targets.AsSpan(0, _window.Commands.Length).Clear();
+        _result.Clear();
+        _answered = _unconfirmed = 0;
+        _hasStepped = false;
+    }
+
+    /// <summary>Keep the prefetching loops short: the CPU overlaps address translations only if they are close together.</summary>
+    private void Locate(LocalShards shards, Instant now)
+    {
+        ReadOnlySpan<DirectCommand> commands = _window.Commands;
+        Span<Target> targets = _targets.AsSpan(0, commands.Length);
+        for (int i = 0; i < commands.Length; i++)
+        {
+            ref Target target = ref targets[i];
+            if (commands[i].ContinuesSequence)
+            {
+                target.Host = targets[i - 1].Host;
+                continue;
+            }
+
+            if (shards.Find(commands[i].Shard) is not { } host || !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
+                break;
+            target.Host = host;
+            target.Hash = KeyHash.Compute(_window.KeyOf(commands[i]));
+        }
+
+        if (targets.Length == 1)
+            return;
+        foreach (ref readonly Target target in targets)
+            target.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in target.Hash));
+        foreach (ref readonly Target target in targets)
+            target.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in target.Hash));
+    }
+
+    private bool TryGet(ShardHost host, Instant now)
+    {
+        ref Target target = ref _targets[_answered];
+        if (_hasStepped && !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
+            return false;
+        PooledBuffer result = EmptyResult();
+        ReadOnlySpan<byte> key = _window.KeyOf(_window.Commands[_answered]);
+        OperationStatus status = host.Read(target.Keyspace, _backed, OperationKind.Get, key, target.Hash, now, result);
+        if (status == DirectReadReader.Declined)
+            return false;
+        target.Keyspace?.CountSharedRead(target.Hash, status == OperationStatus.Ok);
+        SpanReader reader = new(result.Span);
+        Reply(OperationKind.Get, OperationResult.Read(ref reader), count: 1);
+        return true;
+    }
+
+    /// <returns>False if a command was declined or has an unknown outcome.</returns>
+    private bool TryStep(ShardHost host)
+    {
+        _hasStepped = true;
+        int before = _answered;
+        host.RunDirectly(static (primary, run, now) => run.Step(primary, now), this);
+        return _answered > before && _unconfirmed == 0 && !IsNextFor(host);
+    }
+
+    private bool IsNextFor(ShardHost host) =>
+        HasMore && _targets[_answered].Host == host && _window.Commands[_answered].Kind != OperationKind.Get;
+
+    private bool Step(ShardPrimary primary, Instant now)
+    {
+        if (!primary.AcceptsDirectOperations(now))
+            return false;
+        ShardHost host = _targets[_answered].Host!;
+        for (int singleUntil = 0; IsNextFor(host);)
+        {
+            int count = _answered < singleUntil ? 1 : SequenceLength();
+            Operation operation = _window.OperationAt(_answered, count);
+            PooledBuffer result = EmptyResult();
+
+            // An exception ends the term, and leaves the outcome unknown.
+            _unconfirmed = count;
+            DirectOutcome outcome = primary.ExecuteDirectly(operation, _window.RoutingVersion, isSequence: count > 1, result, now);
+            if (outcome == DirectOutcome.Unconfirmed)
+                break;
+            if (outcome == DirectOutcome.Declined)
+            {
+                _unconfirmed = 0;
+                break;
+            }
+
+            // A sequence that fails has changed nothing, and each of its commands needs a reply of its own.
+            SpanReader reader = new(result.Span);
+            OperationResult answer = OperationResult.Read(ref reader);
+            if (count > 1 && answer.Value[0] == (byte)RespType.Error)
+                singleUntil = _answered + count;
+            else
+                Reply(operation.Kind, answer, count);
+            _unconfirmed = 0;
+        }
+
+        primary.Flush(now);
+        return true;
+    }
+
+    private int SequenceLength()
+    {
+        ReadOnlySpan<DirectCommand> rest = _window.Commands[_answered..];
+        int length = 1;
+        while (length < rest.Length && rest[length].ContinuesSequence)
+            length++;
+        return length;
+    }
+
+    private void Reply(OperationKind kind, in OperationResult result, int count)
+    {
+        int start = _replies.Buffer.Length;
+        DirectCommands.WriteReply(_replies, kind, result);
+        for (int i = 0; i < count; i++)
+            NoteReply(start, result.Status);
+    }
+
+    private void NoteReply(int start, OperationStatus status)
+    {
+        _window.Commands[_answered].ReplyStart = start;
+        _targets[_answered++].Status = status;
+    }
+
+    private PooledBuffer EmptyResult()
+    {
+        PooledBuffer result = _result.Buffer;
+        result.Truncate(0);
+        return result;
+    }
+
+    private struct Target
+    {
+        /// <summary>The host of the command's shard, or null if the command is declined.</summary>
+        public ShardHost? Host;
+        public Keyspace? Keyspace;
+        public ulong Hash;
+        public OperationStatus Status;
+    }
+}

@@ -1,0 +1,148 @@
+using Grid.Client;
+using Grid.Client.Commands;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Cuts;
+using Grid.Client.Pipelines;
+using Grid.Client.Serialization;
+using Grid.Formats.Operations;
+using Grid.Formats.Rdb;
+using Grid.Formats.Snapshots;
+using Grid.Node.Settings;
+using Grid.Resp.Data;
+using Grid.Resp.Hosting;
+using Grid.Resp.Sessions;
+using Microsoft.Extensions.Logging;
+using Orleans.Serialization;
+
+namespace Grid.Resp.Port;
+
+/// <summary>
+/// The RESP port's access to the cluster. Its client is separate from the application's <see cref="IGrid"/>, so that neither uses up
+/// the other's limits and its work can run on the threads that read the connections.
+/// </summary>
+internal sealed partial class RespData : IRespData, IAsyncDisposable
+{
+    private readonly OperationDispatcher _dispatcher;
+    private readonly RespCalls _calls;
+    private readonly IGrainFactory _grains;
+    private readonly IRespSilo _silo;
+    private readonly IRespHost _host;
+    private readonly Task _configured;
+    private readonly Lock _lock = new();
+    private Task<int> _counting = Task.FromResult(0);
+    private Task<int>? _nextCounting;
+
+    public RespData(
+        IRespSilo silo,
+        IRespHost host,
+        GridClientOptions application,
+        IGrainFactory grains,
+        Serializer serializer,
+        TimeProvider time,
+        ILogger logger)
+    {
+        _silo = silo;
+        _host = host;
+        _grains = grains;
+        _configured = silo.RoutingApplied;
+        IsPersisted = host.Settings.RespPersistedWrites || application.Durability == Durability.Persisted;
+        GridClientOptions options = RespCalls.OptionsOf(application.Timeout, IsPersisted ? Durability.Persisted : Durability.Replicated);
+        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo.ClusterInfo, time, Work, new Random())
+        {
+            OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
+        };
+        INodeSettings node = silo.Node;
+        _calls = new RespCalls(
+            _dispatcher, () => node.Current.Routing, () => host.Settings.MaxScriptMs, new OrleansGridSerializer(() => serializer));
+    }
+
+    public ReaderWorkQueue Work { get; } = new();
+
+    /// <summary>Whether writes wait for the disks.</summary>
+    public bool IsPersisted { get; }
+
+    /// <summary>Waits until the client knows the cluster. Call this before any other member.</summary>
+    /// <exception cref="GridUnavailableException">The cluster did not respond in time.</exception>
+    public async Task OpenAsync()
+    {
+        TimeSpan timeout = _dispatcher.Options.Timeout;
+
+        // An early write would keep a configured keyspace from being moved to one shard.
+        await _configured.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_configured.IsCompleted)
+            throw new GridUnavailableException("The silo has not applied its single-shard keyspaces yet. Run `grid status` to check the cluster.");
+        await _dispatcher.OpenAsync((int)timeout.TotalMilliseconds, CancellationToken.None).ConfigureAwait(false);
+    }
+
+    public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => _calls.ShardOf(keyspace, key);
+
+    public int[] ShardsOf(string keyspace) => _calls.ShardsOf(keyspace);
+
+    public void Send(ShardCall call, in Operation operation) => _calls.Send(call, operation);
+
+    public IKeyspace GetKeyspace(string name) => _calls.GetKeyspace(name);
+
+    public ValueTask<GridValue<byte[]>> WaitAsync(
+        string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation) =>
+        _calls.WaitAsync(keyspace, wait, attempt, cancellation);
+
+    public async Task ExportAsync(
+        SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation)
+    {
+        IGridOperatorGrain grid = _grains.GetGrain<IGridOperatorGrain>(0);
+        IRespSettings options = _host.Settings;
+        int shards = contents.HasKeys ? _dispatcher.ShardCount : 0;
+        ConsistentCut<ExportRead> cut = new(
+            contents.HasKeys ? new OperatorCutSource(grid) : null,
+            shards,
+            async (shard, token) => new ExportRead(await grid.OpenExportAsync(shard).WaitAsync(token).ConfigureAwait(false)),
+            new CutSettings { MaxRuns = 1 },
+            _dispatcher.Clock.Time);
+        ExportSettings settings = new(
+            SnapshotCodec.None,
+            ListpackDialect.Original,
+            options.RespKeyspaces.ToHashSet(StringComparer.Ordinal),
+            new DatabaseNumbers(options.RespKeyspaces, options.RespDatabases),
+            new Dictionary<string, byte[]>())
+        { FieldExpiry = contents.FieldExpiry, Functions = contents.Functions };
+        try
+        {
+            RdbExport export = new(cut, shards, settings, _dispatcher.Clock.Time);
+            await cut.RunAsync(() => export.RunAsync(write.Invoke, static _ => { }, cancellation), cancellation).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is CutException || CutPoint.IsTransient(failure))
+        {
+            throw new GridUnavailableException($"The snapshot failed: {failure.Message}", failure);
+        }
+    }
+
+    public Task<int> CountReplicasAsync(long wanted)
+    {
+        int guaranteed = _silo.MinInSync;
+        if (wanted <= guaranteed)
+            return Task.FromResult(guaranteed);
+
+        // A query that is already running may have seen a replica that left before the caller's write, so callers share only the next one.
+        lock (_lock)
+            return _nextCounting ??= CountNextAsync(_counting);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _dispatcher.DisposeAsync().ConfigureAwait(false);
+        _calls.Close();
+    }
+
+    private async Task<int> CountNextAsync(Task running)
+    {
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        lock (_lock)
+            (_counting, _nextCounting) = (_nextCounting!, null);
+        ClusterStatus status = await _grains.GetGrain<IGridOperatorGrain>(0).GetStatusAsync().ConfigureAwait(false);
+        return status.Shards.Min(static shard => Math.Max(shard.InSync.Count - 1, 0));
+    }
+
+    [LoggerMessage(EventId = 3204, Level = LogLevel.Warning,
+        Message = "Elements that a Redis client popped from keyspace '{Keyspace}' but did not receive may be lost: {Reason}")]
+    private static partial void LogElementsLost(ILogger logger, string keyspace, string reason);
+}

@@ -1,0 +1,199 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Grid.Client;
+using Grid.Client.Contracts;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
+
+namespace Grid.Security;
+
+/// <summary>
+/// Authorizes calls to client-facing grains: identifies the user, then allows, modifies or rejects the call. All calls are allowed if the
+/// cluster has no users or the call comes from inside a silo. The sender of a call identifies its connection, because
+/// <see cref="FrameGuard"/> has written it.
+/// </summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbers numbers, ICallerDirectory directory, AuditLog audit)
+{
+    private const int GuestsMax = 1000;
+    private const string NotLoggedIn = "The cluster requires authentication, and this client has not logged in.";
+
+    private readonly ConcurrentDictionary<string, Caller> _guests = new(StringComparer.Ordinal);
+
+    /// <summary>Whether clients must go through a silo's front, which is the case if users or client limits are configured.</summary>
+    public bool HasUsers => callers.Users.HasUsers || limits.IsOn;
+
+    /// <summary>Authorizes a call to a silo's front.</summary>
+    public Task FrontAsync(IIncomingGrainCallContext call) => IsFree(call) ? limits.FrontAsync(call) : CheckFrontAsync(call);
+
+    /// <summary>
+    /// Authorizes a call to a grain whose methods each require a permission, on a keyspace or on the cluster. See
+    /// <see cref="MethodPermissions"/>.
+    /// </summary>
+    /// <param name="call">The call.</param>
+    /// <param name="contract">The grain interface that clients use.</param>
+    public Task CheckAsync(IIncomingGrainCallContext call, Type contract) => IsFree(call) ? InvokeAsync(call, contract) : CheckRightAsync(call, contract);
+
+    /// <summary>Returns the user of a call to a grain that checks permissions itself, or null if the caller has all permissions.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="contract">The only grain interface that clients may call.</param>
+    public async ValueTask<KnownUser?> IdentifyAsync(IIncomingGrainCallContext call, Type contract)
+    {
+        if (IsFree(call))
+            return null;
+        (_, KnownUser user) = await FindAsync(call, isSoonAgain: true);
+        return call.Request.GetInterfaceType() == contract ? user : throw Denied(user, $"call {call.InterfaceName} of {call.TargetId.Type}");
+    }
+
+    /// <summary>Authorizes a batch from a direct connection, and marks the operations that the user has no permission for.</summary>
+    /// <param name="caller">The client that owns the connection, or null if it has not logged in.</param>
+    /// <param name="batch">The batch.</param>
+    /// <returns>The reason why the whole batch is rejected, or null if it is accepted.</returns>
+    public ValueTask<string?> AuthorizeAsync(Caller? caller, PooledBuffer batch)
+    {
+        if (!callers.Users.HasUsers)
+            return default;
+        if (caller is null || callers.Users.Find(caller.User) is not { } user)
+            return new ValueTask<string?>(NotLoggedIn);
+        Mark(user, batch);
+        Task<bool> mayUse = numbers.MayUseAsync(caller, RequestHeader.ReadClient(batch.Span));
+        return mayUse is { IsCompletedSuccessfully: true, Result: true } ? default : DenialAsync(user, mayUse);
+
+        async ValueTask<string?> DenialAsync(KnownUser user, Task<bool> mayUse) =>
+            await mayUse.ConfigureAwait(false) ? null : DeniedNumber(user).Message;
+    }
+
+    /// <summary>Returns whether the client of a direct connection may read the keyspace with this UTF-8 name.</summary>
+    public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace, GridPermissions needed = GridPermissions.Read) =>
+        !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(needed));
+
+    /// <summary>Returns whether a call comes from an external client rather than a silo process.</summary>
+    internal static bool IsOfClient(IIncomingGrainCallContext call) => call.SourceId is { } source && source.IsClient() && !source.Key.AsSpan().StartsWith("hosted-"u8);
+
+    private bool IsFree(IIncomingGrainCallContext call) => !callers.Users.HasUsers || !IsOfClient(call);
+
+    private Task InvokeAsync(IIncomingGrainCallContext call, Type contract) => contract == typeof(IKeyspaceGrain) ? limits.KeyspaceAsync(call) : call.Invoke();
+
+    private async Task CheckFrontAsync(IIncomingGrainCallContext call)
+    {
+        (Caller caller, KnownUser user) = await FindAsync(call);
+        if (call.Request.GetArgumentCount() == 1 && call.Request.GetArgument(0) is BatchBundle own && !await numbers.MayUseAsync(caller, own))
+            throw DeniedNumber(user);
+        if (call.Request.GetInterfaceType() != typeof(IFrontGrain))
+            throw Denied(user, $"call {call.InterfaceName} of {call.TargetId.Type}");
+        switch (call.Request.GetArgumentCount() == 1 ? call.Request.GetArgument(0) : null)
+        {
+            case BatchBundle bundle:
+                Mark(user, bundle);
+                break;
+            case long ticket when !caller.Take(ticket):
+                throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo.");
+        }
+
+        await limits.FrontAsync(call);
+        if (call.Result is BatchBundle { Ticket: not 0 } answer)
+            caller.Give(answer.Ticket);
+    }
+
+    /// <summary>Marks the operations in a bundle that the user has no permission for.</summary>
+    private void Mark(KnownUser user, BatchBundle bundle)
+    {
+        for (int i = 0; i < bundle.Count; i++)
+            Mark(user, bundle[i].Blob);
+    }
+
+    private void Mark(KnownUser user, PooledBuffer batch)
+    {
+        if (BatchPermissions.Refuse(user, batch) is { } refused)
+            audit.Denied(user.Name, $"run {refused.Kind} on keyspace '{refused.Keyspace}'");
+    }
+
+    private async Task CheckRightAsync(IIncomingGrainCallContext call, Type contract)
+    {
+        bool isKnown = call.Request.GetInterfaceType() == contract;
+        bool isNextPiece = isKnown && MethodPermissions.IsNextPiece(call);
+        (_, KnownUser user) = await FindAsync(call, isNextPiece);
+        string? keyspace = isKnown ? MethodPermissions.KeyspaceOf(call) : null;
+        GridPermissions has = keyspace is null ? user.Everywhere : user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace));
+
+        // Administer and Export imply View.
+        if ((has & (GridPermissions.Administer | GridPermissions.Export)) != 0)
+            has |= GridPermissions.View;
+        GridPermissions? needed = isKnown ? MethodPermissions.Of(call) : null;
+        if (needed is null || (needed & ~has) != 0)
+        {
+            string target = keyspace is null ? $"of {call.TargetId.Type}" : $"on keyspace '{keyspace}'";
+            throw Denied(user, $"call {call.MethodName} {target}", needed is { } missing ? new UserGrant(keyspace ?? "*", missing) : null);
+        }
+
+        if (needed is GridPermissions.Administer)
+            audit.Administers(user.Name, TextOf(call));
+        else if (needed is GridPermissions.Export && !isNextPiece)
+            audit.Exports(user.Name, TextOf(call));
+        await InvokeAsync(call, contract);
+    }
+
+    /// <summary>
+    /// Identifies the caller by its <see cref="Caller.Sender"/>, or by its ID if a gateway of version 0.1.0 forwarded the call. Queries the
+    /// other silos if the client is connected to another gateway.
+    /// </summary>
+    /// <param name="call">The call.</param>
+    /// <param name="isSoonAgain">Whether the call is part of a series, so that the cached caller can be reused.</param>
+    private async Task<(Caller Caller, KnownUser User)> FindAsync(IIncomingGrainCallContext call, bool isSoonAgain = false)
+    {
+        string client = call.SourceId!.Value.Key.ToString()!;
+        Caller? caller = callers.Find(client) ?? (isSoonAgain ? _guests.GetValueOrDefault(client) : null);
+        if (caller is null)
+        {
+            (string[] users, bool isComplete) = await directory.AskOtherSilosAsync(client);
+            if (users is [string name])
+                caller = GuestOf(name, client);
+            else if (users.Length == 0 && !isComplete)
+                throw Unverified($"a silo did not respond within {ICallerDirectory.Timeout.TotalSeconds} s");
+            else if (users.Length == 0 && client.Contains(Caller.ObjectMark, StringComparison.Ordinal))
+                throw Unverified("the connection that carried the call is closed");
+        }
+
+        if (caller is null || callers.Users.Find(caller.User) is not { } user)
+            throw new GridAccessDeniedException(NotLoggedIn);
+        return (caller, user);
+    }
+
+    /// <summary>Returns the same instance for every call, because it holds the client's tickets.</summary>
+    private Caller GuestOf(string user, string client)
+    {
+        if (_guests.Count >= GuestsMax)
+            _guests.Clear();
+        return _guests.AddOrUpdate(client, static (id, name) => new Caller(name, id), static (id, known, name) => known.User == name ? known : new Caller(name, id), user);
+    }
+
+    private static GridUnavailableException Unverified(string why) => new($"Could not verify this client's login: {why}. Try again.");
+
+    private GridAccessDeniedException DeniedNumber(KnownUser user) => Denied(user, $"use the client number of another user, or more than {Caller.MaxNumbers} numbers on a connection");
+
+    private GridAccessDeniedException Denied(KnownUser user, string what, UserGrant? needed = null)
+    {
+        audit.Denied(user.Name, what);
+        string grant = needed is null ? "" : $", which needs '{needed}'";
+        return new GridAccessDeniedException(
+            $"User '{user.Name}' does not have permission to {what}{grant}. An administrator can grant it with 'grid user grant'.");
+    }
+
+    /// <summary>Formats a call with its loggable arguments: numbers, silo names, and users with their grants.</summary>
+    private static string TextOf(IIncomingGrainCallContext call)
+    {
+        IEnumerable<object?> arguments = Enumerable.Range(0, call.Request.GetArgumentCount()).Select(call.Request.GetArgument);
+        return $"{call.MethodName}({string.Join(", ", arguments.Select(TextOf))})";
+    }
+
+    private static string TextOf(object? argument) => argument switch
+    {
+        UserRecord user => $"{user.Name} {string.Join(' ', user.Grants)}".TrimEnd(),
+        FollowRequest follow => $"{follow.Name}{(follow.Replace ? " replace" : "")}{(follow.IsDryRun ? " dry-run" : "")}",
+        PromoteRequest promote => promote.Force ? "forced" : "planned",
+        string or int or bool => $"{argument}",
+        _ => "...",
+    };
+}
