@@ -2,7 +2,7 @@ namespace Grid.Node.Time;
 
 /// <summary>
 /// The system time with periodic timers aligned to quarter seconds, so that an idle silo wakes once for all its periodic work. Waking costs
-/// more than most of that work. The <see cref="BeatThread"/> queues the callbacks to the thread pool.
+/// more than most of that work. Callbacks run on the thread pool.
 /// </summary>
 internal sealed class AlignedTime : TimeProvider
 {
@@ -26,7 +26,7 @@ internal sealed class AlignedTime : TimeProvider
 
     /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        BeatThread.CreateTimer(static work => ((Work)work!).Queue(), new Work(callback, state), dueTime, period, Align);
+        BeatThread.CreatePoolTimer(callback, state, dueTime, period, Align);
 
     /// <summary>Returns a timer's aligned due time and period.</summary>
     internal static (TimeSpan DueTime, TimeSpan Period) Align(TimeSpan dueTime, TimeSpan period, long nowMs)
@@ -36,23 +36,5 @@ internal sealed class AlignedTime : TimeProvider
         long dueMs = nowMs + (long)dueTime.TotalMilliseconds;
         long periodMs = (long)period.TotalMilliseconds;
         return (TimeSpan.FromMilliseconds(dueMs - (dueMs % BeatMs) + (dueMs % BeatMs == 0 ? 0 : BeatMs) - nowMs), TimeSpan.FromMilliseconds(periodMs - (periodMs % BeatMs)));
-    }
-
-    /// <summary>A timer's callback. At most one call is queued at a time, however long the pool stalls.</summary>
-    private sealed class Work(TimerCallback callback, object? state) : IThreadPoolWorkItem
-    {
-        private bool _isQueued;
-
-        public void Queue()
-        {
-            if (!Interlocked.Exchange(ref _isQueued, true))
-                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-        }
-
-        public void Execute()
-        {
-            Interlocked.Exchange(ref _isQueued, false);
-            callback(state);
-        }
     }
 }

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace Grid.Node.Time;
 
 /// <summary>Adjusts the due time and the period of a timer, given the current value of <see cref="Environment.TickCount64"/>.</summary>
@@ -8,12 +10,17 @@ internal delegate (TimeSpan DueTime, TimeSpan Period) TimerAlignment(TimeSpan du
 /// times for each beat, and a pool thread even for checks that cost a tenth of that wake-up.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Callbacks must be short and must not block, because they delay all others. Timers that are due together run in the order in
-/// which they were started. A periodic timer keeps its phase after a stall.
+/// Thread-safe. A periodic timer keeps its phase after a stall.
 /// </remarks>
 internal static class BeatThread
 {
     private const long Never = long.MaxValue;
+
+    /// <summary>How long callbacks wait behind one that blocks its pool thread, before another thread takes them.</summary>
+    private const int MaxBlockedMs = 100;
+
+    /// <summary>The callbacks that wait for the thread pool, at most one for each timer.</summary>
+    private static readonly ConcurrentQueue<BeatTimer> ForPool = new();
 
     /// <summary>The timers that have a due time, or had one at the last wake-up.</summary>
     private static readonly List<BeatTimer> Timers = [];
@@ -22,10 +29,11 @@ internal static class BeatThread
 
     /// <summary>When the thread next checks the timers by itself. Guarded by <see cref="Gate"/>.</summary>
     private static long _wakesAtMs = Never;
+    private static bool _isRunnerQueued;
 
     static BeatThread() => new Thread(Run) { IsBackground = true, Name = "Grid beat" }.UnsafeStart();
 
-    /// <summary>Creates a timer, like <see cref="TimeProvider.CreateTimer"/>.</summary>
+    /// <summary>Creates a timer whose callback runs on the beat thread. It must be short and must not block.</summary>
     /// <param name="callback">The callback.</param>
     /// <param name="state">The callback's argument.</param>
     /// <param name="dueTime">The time until the timer first fires.</param>
@@ -34,6 +42,17 @@ internal static class BeatThread
     public static ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period, TimerAlignment? align = null)
     {
         BeatTimer timer = new(callback, state, align);
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    /// <summary>
+    /// Creates a timer whose callback runs on the thread pool. Callbacks that are due together run in turn on one thread, because a work item
+    /// for each would wake several.
+    /// </summary>
+    public static ITimer CreatePoolTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period, TimerAlignment align)
+    {
+        BeatTimer timer = new(callback, state, align) { UsesPool = true };
         timer.Change(dueTime, period);
         return timer;
     }
@@ -59,10 +78,31 @@ internal static class BeatThread
         {
             long nextMs = TakeDue(due);
             foreach (BeatTimer timer in due)
-                timer.Fire();
+            {
+                if (!timer.UsesPool)
+                    timer.Fire();
+                else if (timer.TryMarkQueued())
+                    ForPool.Enqueue(timer);
+            }
+
             due.Clear();
-            Sooner.WaitOne(nextMs == Never ? Timeout.Infinite : (int)Math.Clamp(nextMs - Environment.TickCount64, 0, int.MaxValue));
+            int maxWaitMs = int.MaxValue;
+            if (!ForPool.IsEmpty)
+            {
+                maxWaitMs = MaxBlockedMs;
+                if (!Interlocked.Exchange(ref _isRunnerQueued, true))
+                    ThreadPool.UnsafeQueueUserWorkItem(static _ => RunQueued(), null);
+            }
+
+            Sooner.WaitOne((int)Math.Clamp(nextMs - Environment.TickCount64, 0, maxWaitMs));
         }
+    }
+
+    private static void RunQueued()
+    {
+        Interlocked.Exchange(ref _isRunnerQueued, false);
+        while (ForPool.TryDequeue(out BeatTimer? timer))
+            timer.Fire();
     }
 
     /// <returns>When the next timer is due.</returns>
@@ -74,8 +114,9 @@ internal static class BeatThread
             _wakesAtMs = Never;
             foreach (BeatTimer timer in Timers)
             {
+                // A timer without a period has a deadline, as the ticks of copies do, and goes ahead of the polls.
                 if (timer.TryTake(nowMs))
-                    due.Add(timer);
+                    due.Insert(timer.DueAtMs == Never ? 0 : due.Count, timer);
                 _wakesAtMs = Math.Min(_wakesAtMs, timer.DueAtMs);
             }
 
@@ -84,17 +125,24 @@ internal static class BeatThread
         }
     }
 
-    /// <summary>A timer. Its fields change only under <see cref="Gate"/>.</summary>
+    /// <summary>A timer. Its schedule changes only under <see cref="Gate"/>.</summary>
     private sealed class BeatTimer(TimerCallback callback, object? state, TimerAlignment? align) : ITimer
     {
         private long _periodMs;
         private bool _isListed;
+        private bool _isQueued;
         private volatile bool _isDisposed;
+
+        public bool UsesPool { get; init; }
 
         public long DueAtMs { get; private set; } = Never;
 
+        /// <summary>Returns false if the callback is already waiting for the thread pool.</summary>
+        public bool TryMarkQueued() => !Interlocked.Exchange(ref _isQueued, true);
+
         public void Fire()
         {
+            Interlocked.Exchange(ref _isQueued, false);
             if (!_isDisposed)
                 callback(state);
         }

@@ -68,6 +68,28 @@ public sealed class BeatThreadTests
     }
 
     [Fact]
+    public async Task A_callback_that_blocks_its_pool_thread_does_not_stop_the_others()
+    {
+        const int Count = 3;
+        using CountdownEvent started = new(Count);
+        TaskCompletionSource[] ended = [.. Enumerable.Range(0, Count).Select(static _ => new TaskCompletionSource())];
+        long dueAtMs = Environment.TickCount64 + 20;
+        ITimer[] timers = [.. ended.Select(end => BeatThread.CreatePoolTimer(Block, end, TimeSpan.Zero, TimeSpan.Zero, AlignTogether))];
+        await Task.WhenAll(ended.Select(static end => end.Task)).WaitAsync(TimeSpan.FromMinutes(2), Ending);
+        Array.ForEach(timers, static timer => timer.Dispose());
+
+        (TimeSpan, TimeSpan) AlignTogether(TimeSpan dueTime, TimeSpan period, long nowMs) =>
+            (TimeSpan.FromMilliseconds(Math.Max(0, dueAtMs - nowMs)), period);
+
+        void Block(object? end)
+        {
+            started.Signal();
+            if (started.WaitHandle.WaitOne(TimeSpan.FromMinutes(2)))
+                ((TaskCompletionSource)end!).SetResult();
+        }
+    }
+
+    [Fact]
     public async Task A_timer_without_a_time_fires_once_it_has_one()
     {
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
