@@ -1,7 +1,10 @@
 namespace Grid.Node.Time;
 
 /// <summary>The pause of a loop, which any thread can end early. The loop always continues on the timer's thread.</summary>
-/// <remarks>Thread-safe, with one waiter at a time. A wake-up between two pauses ends the next one.</remarks>
+/// <remarks>
+/// Thread-safe, with one waiter at a time. A wake-up between two pauses ends the next one. Wake-ups go through the clock so that
+/// a simulation can order them; work queues have a signal of their own, because it must work while an application's test clock is stopped.
+/// </remarks>
 internal sealed class WakeTimer : IDisposable
 {
     private readonly Lock _lock = new();

@@ -14,7 +14,7 @@ namespace Grid.Silo.Keyspaces;
 /// <summary>Keeps this silo in sync with the keyspace settings stored in the cluster.</summary>
 internal sealed partial class ClusterKeyspaces(
     IServiceProvider services, GridSettings settings, SiloMembership membership, IGridSiloServiceClient silos, IOptions<GridOptions> options, TimeProvider time, ILogger<ClusterKeyspaces> logger)
-    : ClusterValue<KeyspacesState>(new SharedValue<KeyspacesState>(services, options.Value.RecordStorage, "keyspaces"), membership, silos, time)
+    : VersionedValue<KeyspacesState>(new(RecordStorages.Open(services, options.Value.RecordStorage), "keyspaces"), membership, silos, time)
 {
     private readonly RoutingCopy _copy = new(options.Value.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies"));
     private readonly Channel<Dictionary<string, IndexDefinition[]>> _indexes =
@@ -130,7 +130,7 @@ internal sealed partial class ClusterKeyspaces(
     }
 
     /// <inheritdoc/>
-    protected override void GoBy(KeyspacesState state)
+    protected override void Apply(KeyspacesState state)
     {
         // No settings were ever stored, so the silo's configuration applies unchanged.
         if (state.Version == 0)

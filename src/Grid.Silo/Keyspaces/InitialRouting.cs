@@ -32,7 +32,7 @@ internal sealed class InitialRouting(
         claim.PendingFormatLevel = FormatLevels.Fourth;
     }
 
-    public async Task<bool> TryApplyAsync(StoredCluster claim)
+    public async Task<bool> TryApplyAsync(StoredValue<ClusterState> claim)
     {
         if (claim.State.PendingFormatLevel != 0 && !await TryDecideAsync(claim))
             return false;
@@ -49,7 +49,7 @@ internal sealed class InitialRouting(
         return await cluster.ReloadEverywhereAsync() is [];
     }
 
-    private async Task<bool> TryDecideAsync(StoredCluster claim)
+    private async Task<bool> TryDecideAsync(StoredValue<ClusterState> claim)
     {
         FormatLevelRefusal? refusal = await format.CheckSilosAsync(claim.State.PendingFormatLevel);
         if (refusal is { IsTransient: true })

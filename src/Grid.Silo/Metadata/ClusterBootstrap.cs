@@ -96,7 +96,7 @@ internal sealed partial class ClusterBootstrap(
     /// to another cluster.</exception>
     public async Task CheckAsync()
     {
-        StoredCluster state = await _store.ReadAsync();
+        StoredValue<ClusterState> state = await _store.ReadAsync();
         if ((_owner.WhyForeign(state.State) ?? _mark.WhyAnother(state.State) ?? await _owner.CheckServiceIdAsync()) is { } foreign)
             throw new OrleansConfigurationException(foreign);
         if ((WhyOtherShards(state) ?? SiloFormat.WhyUnsupported(state.State.RequiredFormatLevel, "The cluster")) is { } other)
@@ -161,7 +161,7 @@ internal sealed partial class ClusterBootstrap(
         }
     }
 
-    private string? WhyOtherShards(StoredCluster state) => !state.IsThere || state.State.ShardCount == settings.Current.ShardCount
+    private string? WhyOtherShards(StoredValue<ClusterState> state) => !state.State.IsClaimed || state.State.ShardCount == settings.Current.ShardCount
         ? null
         : $"{GridConstants.ConfigurationSection}:{nameof(GridOptions.ShardCount)} is {settings.Current.ShardCount}, but this cluster was created with {state.State.ShardCount} shards, and the count cannot be changed. Set it to {state.State.ShardCount}.";
 
@@ -170,7 +170,7 @@ internal sealed partial class ClusterBootstrap(
         // A silo that has seen the cluster restores missing state and never bootstraps again.
         if (Known is not null)
             return true;
-        StoredCluster state = await _store.ReadAsync();
+        StoredValue<ClusterState> state = await _store.ReadAsync();
 
         // Other silos bootstrapped a cluster that does not match this silo. It must stop, or it would look for shards that do not exist, or
         // the others would overwrite the copies on its disk.
@@ -212,7 +212,7 @@ internal sealed partial class ClusterBootstrap(
         }
 
         IInitialRouting? routing = services.GetService<IInitialRouting>();
-        if (!state.IsThere)
+        if (!state.State.IsClaimed)
         {
             ClusterState claim = _owner.Sign(new ClusterState { ShardCount = settings.Current.ShardCount });
             await (routing?.ProposeAsync(claim) ?? Task.CompletedTask);
@@ -241,7 +241,7 @@ internal sealed partial class ClusterBootstrap(
     }
 
     /// <summary>Recreates the metadata from this silo's copies, if the options allow it and nothing points to other silos.</summary>
-    private async Task<bool> TryResumeAsync(StoredCluster state)
+    private async Task<bool> TryResumeAsync(StoredValue<ClusterState> state)
     {
         int shardCount = settings.Current.ShardCount;
         bool isAlone = settings.Current.BootstrapSilos <= 1 && membership.Current.Alive.All(silo => silo == membership.Local);
@@ -262,7 +262,7 @@ internal sealed partial class ClusterBootstrap(
     /// Restores the cluster state when this silo has copies on disk but the metadata is lost. It is no longer known which copies are in
     /// sync.
     /// </summary>
-    private async Task RememberAsync(StoredCluster state, int restored)
+    private async Task RememberAsync(StoredValue<ClusterState> state, int restored)
     {
         ClusterState found = _owner.Sign(new ClusterState
         {
@@ -279,7 +279,7 @@ internal sealed partial class ClusterBootstrap(
     }
 
     /// <summary>Returns whether a claim has stayed unchanged for long enough.</summary>
-    private bool IsClaimStable(StoredCluster claim)
+    private bool IsClaimStable(StoredValue<ClusterState> claim)
     {
         long nowMs = time.NowMs;
         if (_claim.Tag != claim.ETag)
@@ -291,7 +291,7 @@ internal sealed partial class ClusterBootstrap(
     /// Returns whether other silos may belong to a cluster that the store has lost. If they hold copies, withdraws the claim, whose shard
     /// count may differ from theirs.
     /// </summary>
-    private async Task<bool> IsOfOthersAsync(StoredCluster state)
+    private async Task<bool> IsOfOthersAsync(StoredValue<ClusterState> state)
     {
         (string? lost, bool isHeld) = await WhyLostAsync();
 
@@ -303,7 +303,7 @@ internal sealed partial class ClusterBootstrap(
         }
 
         Refuse(lost);
-        if (isHeld && state.IsThere)
+        if (isHeld && state.State.IsClaimed)
             await _store.WriteAsync(state, new ClusterState());
         return true;
     }

@@ -10,7 +10,8 @@ namespace Grid.Silo.Metadata;
 /// <remarks>
 /// An older silo can join at any moment, so the level is first stored as pending, which keeps older silos from starting. The membership
 /// is read after that, and the level is established by a compare-and-set on the same pending state. Every older silo is therefore either
-/// in that membership or refused at its start. Any number of silos can do this concurrently. Thread-safe.
+/// in that membership or refused at its start. Any number of silos can do this concurrently. The second write must fail
+/// if anything followed the first, so this class writes the state itself, whereas <see cref="ClusterValue{T}"/> would retry. Thread-safe.
 /// </remarks>
 internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRoster roster, TimeProvider time, ILogger<ClusterFormat> logger)
 {
@@ -91,7 +92,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
 
     private async Task<FormatLevelRefusal?> TryEstablishAsync(int level)
     {
-        StoredCluster stored = await bootstrap.Store.ReadAsync();
+        StoredValue<ClusterState> stored = await bootstrap.Store.ReadAsync();
         if (stored.State.FormatLevel >= level)
             return null;
         if (!stored.State.Bootstrapped || bootstrap.Owner.WhyForeign(stored.State) is not null)
@@ -111,7 +112,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         return refusal;
     }
 
-    private Task WriteAsync(StoredCluster stored, int level, int pendingLevel)
+    private Task WriteAsync(StoredValue<ClusterState> stored, int level, int pendingLevel)
     {
         ClusterState next = bootstrap.Owner.Sign(stored.State.Copy());
         (next.FormatLevel, next.PendingFormatLevel) = (level, pendingLevel);

@@ -50,6 +50,9 @@ public sealed class ClusterState : IMovable
     /// <summary>The level that a silo must support in order to start.</summary>
     internal int RequiredFormatLevel => Math.Max(FormatLevel, PendingFormatLevel);
 
+    /// <summary>Whether a cluster exists or is being bootstrapped.</summary>
+    internal bool IsClaimed => ShardCount != 0;
+
     internal ClusterState Copy() => (ClusterState)MemberwiseClone();
 
     /// <inheritdoc/>

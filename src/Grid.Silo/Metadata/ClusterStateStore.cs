@@ -1,6 +1,5 @@
 using Grid.Consensus;
 using Grid.Formats.Operations;
-using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
 using Orleans.Storage;
 
@@ -12,27 +11,23 @@ namespace Grid.Silo.Metadata;
 /// level, the stored ID therefore ends with a request to upgrade. Callers of this class never see that suffix.
 /// </remarks>
 internal sealed class ClusterStateStore(IServiceProvider services, string storage, SiloFormat format)
+    : SharedValue<ClusterState>(RecordStorages.Open(services, storage), "cluster")
 {
     private const string LevelSuffix = " (format level ";
-    private const string StateName = "cluster";
-    private static readonly GrainId Id = GrainId.Create("grid-cluster", "0");
-
-    private readonly MovingStorage _storage = RecordStorages.Open(services, storage);
 
     /// <summary>The format level of this silo.</summary>
     public SiloFormat Format => format;
 
     /// <summary>Whether the metadata is in the first silo's memory and is lost only with that silo.</summary>
-    public bool IsDevelopment => _storage.Present is DevelopmentGrainStorage;
+    public bool IsDevelopment => Storage.Present is DevelopmentGrainStorage;
 
     /// <summary>Whether the silos host the store, so that it cannot be emptied while they run.</summary>
-    public bool IsOfSilos => _storage.Present is DevelopmentGrainStorage or RegisterGrainStorage;
+    public bool IsOfSilos => Storage.Present is DevelopmentGrainStorage or RegisterGrainStorage;
 
     /// <summary>Reads the state. <see cref="ClusterState.ShardCount"/> is 0 if there is none.</summary>
-    public async Task<StoredCluster> ReadAsync()
+    public override async Task<StoredValue<ClusterState>> ReadAsync()
     {
-        StoredCluster state = new();
-        await StoreAttempt.RunAsync(cancellation => _storage.ReadStateAsync(StateName, Id, state, cancellation), StoreAttempt.TimeMax);
+        StoredValue<ClusterState> state = await base.ReadAsync();
         if (state.State.RequiredFormatLevel > FormatLevels.Initial
             && state.State.ClusterId.LastIndexOf(LevelSuffix, StringComparison.Ordinal) is >= 0 and var suffix)
         {
@@ -43,26 +38,9 @@ internal sealed class ClusterStateStore(IServiceProvider services, string storag
         return state;
     }
 
-    /// <summary>Migrates the state to the next store.</summary>
-    /// <returns>False if there is no cluster, or if the state was lost and the silos have yet to restore it.</returns>
-    public async Task<bool> MoveAsync()
-    {
-        bool isThere = false;
-        await StoreAttempt.RunAsync(async cancellation => isThere = await _storage.MoveAsync<ClusterState>(StateName, Id, cancellation), StoreAttempt.TimeMax);
-        return isThere;
-    }
-
-    /// <summary>Returns whether the state has been migrated to the next store.</summary>
-    public async Task<bool> HasMovedAsync()
-    {
-        bool hasMoved = false;
-        await StoreAttempt.RunAsync(async cancellation => hasMoved = await _storage.HasMovedAsync<ClusterState>(StateName, Id, cancellation), StoreAttempt.TimeMax);
-        return hasMoved;
-    }
-
     /// <summary>Replaces the state that was read. The format level of a cluster is never lowered, even after a loss.</summary>
     /// <exception cref="InconsistentStateException">The state has changed since it was read.</exception>
-    public async Task WriteAsync(StoredCluster read, ClusterState next)
+    public override async Task WriteAsync(StoredValue<ClusterState> read, ClusterState next)
     {
         int level = Math.Max(format.Level, Math.Max(read.State.FormatLevel, next.FormatLevel));
         if (next.Bootstrapped && level > FormatLevels.Initial)
@@ -74,15 +52,7 @@ internal sealed class ClusterStateStore(IServiceProvider services, string storag
             stored.ClusterId += $"{LevelSuffix}{next.RequiredFormatLevel}: this silo is too old; upgrade it to Grid {version} or later)";
         }
 
-        StoredCluster state = new() { State = stored, ETag = read.ETag, RecordExists = read.RecordExists };
-        await StoreAttempt.RunAsync(cancellation => _storage.WriteStateAsync(StateName, Id, state, cancellation), StoreAttempt.TimeMax);
-        (read.State, read.ETag, read.RecordExists) = (next, state.ETag, true);
+        await base.WriteAsync(read, stored);
+        read.State = next;
     }
-}
-
-/// <summary>The cluster state with its ETag.</summary>
-internal sealed class StoredCluster : StoredValue<ClusterState>
-{
-    /// <summary>Whether a cluster exists or is being bootstrapped.</summary>
-    public bool IsThere => State.ShardCount != 0;
 }

@@ -1,38 +1,37 @@
 using Grid.Node.Time;
-using Grid.Silo.Contracts;
-using Grid.Silo.Membership;
 using Grid.Silo.Metadata.Migration;
-using Grid.Silo.Services;
 using Grid.Silo.Time;
 using Orleans.Storage;
 
 namespace Grid.Silo.Metadata;
 
 /// <summary>
-/// Keeps this silo in sync with a value in the metadata store. A silo that changes the value notifies all others, and every silo also polls
-/// it. If the store loses the value or recent changes, any silo that knows them restores them.
+/// Keeps this silo in sync with a cluster-wide value in the metadata store. A silo that changes the value notifies the others, and every
+/// silo also polls it. If the store loses the value or recent changes, any silo that knows them can restore them.
 /// </summary>
+/// <remarks>
+/// Derive from this class for any state that all silos must agree on. Three other kinds exist for a reason. Shard records
+/// (<see cref="ShardRecordStore"/>) have a single writer, which must learn the outcome of every write, and no silo keeps them all. A silo's
+/// own facts, usage and the values of CONFIG SET pass from silo to silo, because they end with their processes and must spread while the
+/// store is unavailable. The keys of links do the same, because they protect credentials from readers of the store.
+/// </remarks>
 /// <param name="store">The store for the value.</param>
-/// <param name="membership">The cluster membership.</param>
-/// <param name="silos">The client for calls to other silos.</param>
-/// <param name="time">The clock.</param>
-internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership membership, IGridSiloServiceClient silos, TimeProvider time) : SiloLoop
-    where T : class, IVersioned, new()
+/// <param name="time">The clock of the polls.</param>
+internal abstract class ClusterValue<T>(SharedValue<T> store, TimeProvider time) : SiloLoop
+    where T : class, IMovable, new()
 {
     /// <summary>The limit on compare-and-set conflicts. One of the concurrent writers succeeds in every round.</summary>
     private const int AttemptsMax = 100;
 
-    private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(10);
-
-    private readonly Lock _lock = new();
-    private T _known = new();
-    private bool _isKnown;
-
     /// <summary>The value as known to this silo.</summary>
-    protected T Known => Volatile.Read(ref _known);
+    protected abstract T Known { get; }
 
-    /// <summary>How long another silo has to reload the value after it is notified.</summary>
-    protected abstract TimeSpan AnswerTime { get; }
+    /// <summary>The time between two polls.</summary>
+    protected virtual TimeSpan PollPeriod => TimeSpan.FromSeconds(10);
+
+    protected SharedValue<T> Store => store;
+
+    protected TimeProvider Time => time;
 
     /// <summary>Reads the value, repairs the store if it is out of date, and applies the value.</summary>
     /// <returns>The stored value.</returns>
@@ -44,7 +43,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
         {
             // Read the known value first, so that the store can be older only if it lost data.
             T known = Known;
-            StoredValue<T> read = await store.ReadAsync();
+            StoredValue<T> read = await ReadAsync();
             if (Correct(read, known) is not { } correction)
             {
                 Learn(read.State);
@@ -53,7 +52,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
                 return read;
             }
 
-            if (!await TryWriteAsync(read, correction.Next))
+            if (!await store.TryWriteAsync(read, correction.Next))
                 continue;
             correction.OnWritten();
             isChanged |= correction.IsChange;
@@ -61,9 +60,6 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
 
         throw TooManyConflicts();
     }
-
-    /// <summary>Migrates the value to the next store.</summary>
-    public Task MoveAsync() => store.MoveAsync(new T { Version = 1 });
 
     /// <summary>Updates the value.</summary>
     /// <param name="change">Computes the new value, or returns null for no change. It is called again with the current value after a
@@ -77,7 +73,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
             StoredValue<T> read = await InspectAsync();
             if (await change(read.State) is not { } next)
                 return [];
-            if (!await TryWriteAsync(read, next))
+            if (!await store.TryWriteAsync(read, next))
                 continue;
             Learn(next);
             return await NotifyOthersAsync();
@@ -85,10 +81,6 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
 
         throw TooManyConflicts();
     }
-
-    /// <summary>Asks all other silos to reload the value.</summary>
-    /// <returns>The silos that did not.</returns>
-    protected Task<string[]> NotifyOthersAsync() => silos.NotifyAllAsync(membership.Current.Alive.Where(silo => silo != membership.Local), Announce, AnswerTime, OnNotifyFailed);
 
     /// <summary>Polls the store.</summary>
     protected override async Task RunAsync(CancellationToken stopping)
@@ -98,7 +90,7 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
         {
             try
             {
-                await InspectAsync();
+                await PollAsync(stopping);
             }
             catch (Exception failure) when (!stopping.IsCancellationRequested)
             {
@@ -107,60 +99,29 @@ internal abstract class ClusterValue<T>(SharedValue<T> store, SiloMembership mem
         }
     }
 
-    /// <summary>Returns the correction that the store needs.</summary>
+    /// <summary>Polls once.</summary>
+    protected virtual Task PollAsync(CancellationToken stopping) => InspectAsync();
+
+    /// <summary>Reads the stored value.</summary>
+    protected virtual Task<StoredValue<T>> ReadAsync() => store.ReadAsync();
+
+    /// <summary>Returns the correction that the store needs, or null if it needs none.</summary>
     /// <param name="read">The stored value.</param>
     /// <param name="known">The value known to this silo.</param>
-    /// <returns>Null if the store is up to date.</returns>
-    protected abstract Correction<T>? Correct(StoredValue<T> read, T known);
+    protected virtual Correction<T>? Correct(StoredValue<T> read, T known) => null;
 
-    /// <summary>Applies a newer value. Called under a lock in version order, starting with the value stored when the silo starts.</summary>
-    protected abstract void GoBy(T state);
+    /// <summary>Receives every value that was read or written. Concurrent calls can be out of order.</summary>
+    protected abstract void Learn(T state);
 
-    /// <summary>Called after every read, even if the value is unchanged.</summary>
-    protected virtual void OnPolled(T state)
-    {
-    }
-
-    /// <summary>Asks another silo to reload the value.</summary>
-    protected abstract ValueTask Announce(IGridSiloService there);
-
-    /// <summary>Called when a silo could not be notified.</summary>
-    protected abstract void OnNotifyFailed(string silo, string reason);
+    /// <summary>Notifies the other silos of a change. By default, they find it with their next poll.</summary>
+    /// <returns>The silos that could not be notified.</returns>
+    protected virtual Task<string[]> NotifyOthersAsync() => Task.FromResult<string[]>([]);
 
     /// <summary>Called when a poll fails. The next poll retries.</summary>
     protected abstract void OnPollFailed(Exception failure);
 
-    private static InconsistentStateException TooManyConflicts() => new($"The value in the metadata store was changed concurrently {AttemptsMax} times in a row. Try again.");
-
-    /// <returns>False if another writer changed the value first.</returns>
-    private async Task<bool> TryWriteAsync(StoredValue<T> read, T next)
-    {
-        try
-        {
-            await store.WriteAsync(read, next);
-            return true;
-        }
-        catch (InconsistentStateException)
-        {
-            return false;
-        }
-    }
-
-    private void Learn(T state)
-    {
-        lock (_lock)
-        {
-            if (!_isKnown || state.Version > _known.Version)
-            {
-                // Record the value only after it is applied, so that the next poll retries a failure.
-                GoBy(state);
-                _isKnown = true;
-                Volatile.Write(ref _known, state);
-            }
-        }
-
-        OnPolled(state);
-    }
+    private static InconsistentStateException TooManyConflicts() =>
+        new($"The value in the metadata store was changed concurrently {AttemptsMax} times in a row. Try again.");
 }
 
 /// <summary>A value that should replace the stored one.</summary>

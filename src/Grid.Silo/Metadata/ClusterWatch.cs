@@ -8,7 +8,6 @@ using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Storage;
 
 namespace Grid.Silo.Metadata;
 
@@ -16,8 +15,10 @@ namespace Grid.Silo.Metadata;
 /// Polls the store for the cluster state, and immediately restores and reports it if it is missing. A store that evicts keys or was emptied
 /// has also lost the membership and the shard records, so the next silo to start would bootstrap a second, empty cluster.
 /// </summary>
+/// <remarks>The shard supervisor runs this loop, because it must not start before the cluster is bootstrapped.</remarks>
 internal sealed partial class ClusterWatch(
     IServiceProvider services, ClusterBootstrap bootstrap, ShardRecordStore records, CopyHost host, TimeProvider time, ILogger<ClusterWatch> logger)
+    : ClusterValue<ClusterState>(bootstrap.Store, time)
 {
     /// <summary>The store counts as healthy again after this long without another loss.</summary>
     private const int QuietMs = 5000;
@@ -45,36 +46,92 @@ internal sealed partial class ClusterWatch(
     private long _renewedAtMs = long.MinValue / 2;
     private long _renewals;
     private (string? Tag, long Since) _pending;
+    private CancellationToken _stopping;
 
     /// <summary>The unrepaired problem with the cluster state, or null if there is none.</summary>
     public string? Problem => _problem;
 
+    /// <inheritdoc/>
+    protected override ILogger Logger => logger;
+
+    /// <inheritdoc/>
+    protected override ClusterState Known => bootstrap.Known!;
+
+    /// <inheritdoc/>
+    protected override TimeSpan PollPeriod => Period;
+
     /// <summary>Polls until the silo stops.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    public Task WatchAsync(CancellationToken stopping)
     {
         // Do not wait for the first poll: the silo may stop before it, with acknowledged writes on its disk.
         if (bootstrap.Known is { } known)
             Keep(known);
-        using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
-        while (await timer.WaitForNextTickAsync(stopping))
+        return RunAsync(stopping);
+    }
+
+    /// <summary>Checks the cluster state, and then the membership table.</summary>
+    internal async Task InspectAsync(CancellationToken stopping)
+    {
+        _stopping = stopping;
+        await InspectAsync();
+        if (!bootstrap.Store.IsDevelopment)
+            await _members.InspectAsync(isLost: Time.NowMs - records.LostAtMs <= QuietMs, stopping);
+    }
+
+    /// <inheritdoc/>
+    protected override async Task PollAsync(CancellationToken stopping)
+    {
+        long nowMs = Time.NowMs;
+        if (!IsDue(nowMs))
+            return;
+        await InspectAsync(stopping);
+        _polledAtMs = nowMs;
+    }
+
+    /// <inheritdoc/>
+    protected override void OnPollFailed(Exception failure) => LogLoadFailed(failure);
+
+    /// <summary>
+    /// Reads the state and reports the outcome. This detects a store outage quickly, because shard records are read only on a change or
+    /// every ten seconds.
+    /// </summary>
+    protected override async Task<StoredValue<ClusterState>> ReadAsync()
+    {
+        try
         {
-            long nowMs = time.NowMs;
-            if (!IsDue(nowMs))
-                continue;
-            try
-            {
-                await InspectAsync(stopping);
-                _polledAtMs = nowMs;
-            }
-            catch (InconsistentStateException)
-            {
-                // Another silo restored the state. The next poll reads it.
-            }
-            catch (Exception failure) when (!stopping.IsCancellationRequested)
-            {
-                LogLoadFailed(failure);
-            }
+            StoredValue<ClusterState> found = await base.ReadAsync();
+            records.NoteRead();
+            return found;
         }
+        catch (Exception failure) when (!_stopping.IsCancellationRequested)
+        {
+            records.NoteNotRead(null, failure);
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override Correction<ClusterState>? Correct(StoredValue<ClusterState> read, ClusterState known)
+    {
+        if (!read.State.Bootstrapped)
+            return WriteBack(known);
+        return bootstrap.Owner.WhyForeign(read.State) is null ? Complete(read, known) : null;
+    }
+
+    /// <inheritdoc/>
+    protected override void Learn(ClusterState state)
+    {
+        if (bootstrap.Owner.WhyForeign(state) is { } foreign)
+        {
+            Announce(foreign);
+            return;
+        }
+
+        bootstrap.Known = state;
+        Keep(state);
+        AdoptLevel(state);
+        if (Time.NowMs - records.LostAtMs > QuietMs)
+            records.NoteKept();
     }
 
     private bool IsDue(long nowMs)
@@ -86,86 +143,52 @@ internal sealed partial class ClusterWatch(
         return nowMs - _polledAtMs >= SeldomMs || nowMs - Math.Max(_renewedAtMs, records.LostAtMs) <= QuietMs;
     }
 
-    /// <summary>Polls once.</summary>
-    internal async Task InspectAsync(CancellationToken stopping)
-    {
-        StoredCluster found = await ReadAsync(stopping);
-        if (!found.State.Bootstrapped)
-            await WriteBackAsync(found);
-        else if (bootstrap.Owner.WhyForeign(found.State) is { } foreign)
-            Announce(foreign);
-        else
-            await AcceptAsync(found);
-        if (!bootstrap.Store.IsDevelopment)
-            await _members.InspectAsync(isLost: time.NowMs - records.LostAtMs <= QuietMs, stopping);
-    }
-
-    /// <summary>
-    /// Reads the state and reports the outcome. This detects a store outage quickly, because shard records are read only on a change or
-    /// every ten seconds.
-    /// </summary>
-    private async Task<StoredCluster> ReadAsync(CancellationToken stopping)
-    {
-        try
-        {
-            StoredCluster found = await bootstrap.Store.ReadAsync();
-            records.NoteRead();
-            return found;
-        }
-        catch (Exception failure) when (!stopping.IsCancellationRequested)
-        {
-            records.NoteNotRead(null, failure);
-            throw;
-        }
-    }
-
-    private async Task AcceptAsync(StoredCluster found)
+    /// <summary>Returns the rewrite that the cluster's own state needs, if any.</summary>
+    private Correction<ClusterState>? Complete(StoredValue<ClusterState> found, ClusterState known)
     {
         _problem = null;
         ClusterState state = found.State;
-        if (state.LostUnixMs > bootstrap.Known!.LostUnixMs)
+        if (state.LostUnixMs > known.LostUnixMs)
         {
             records.NoteLost(EventSeverity.Error, null, "another silo found that the metadata store lost data; this silo is checking its shard records");
             _reportedAtMs = records.LostAtMs;
         }
 
         // Only primaries notice a missing shard record. The timestamp in the state notifies the other silos.
-        bool isLost = records.LostAtMs > _reportedAtMs;
+        long lostAtMs = records.LostAtMs;
+        bool isLost = lostAtMs > _reportedAtMs;
         bool isUnsigned = state.ClusterId.Length == 0 && HasPrimaries();
         bool isUnnamed = state.Founding.Length == 0 && HasPrimaries();
 
         // Any rewrite withdraws a pending format level, and restores a level that the store has lost.
         bool isLevelLost = bootstrap.Store.Format.Level > Math.Max(state.FormatLevel, FormatLevels.Initial);
-        if (isLost || isUnsigned || isUnnamed || isLevelLost || IsAbandoned(found))
+        if (!isLost && !isUnsigned && !isUnnamed && !isLevelLost && !IsAbandoned(found))
+            return null;
+        ClusterState next = new()
         {
-            long lostAtMs = records.LostAtMs;
-            ClusterState next = new()
-            {
-                ShardCount = state.ShardCount,
-                Bootstrapped = true,
-                ServiceId = state.ServiceId,
-                ClusterId = state.ClusterId,
-                LostUnixMs = isLost ? NextLoss(state) : state.LostUnixMs,
-                Founding = isUnnamed ? ClusterIdentity() : state.Founding,
-            };
-            await bootstrap.Store.WriteAsync(found, isUnsigned ? bootstrap.Owner.Sign(next) : next);
+            ShardCount = state.ShardCount,
+            Bootstrapped = true,
+            ServiceId = state.ServiceId,
+            ClusterId = state.ClusterId,
+            LostUnixMs = isLost ? NextLoss(state) : state.LostUnixMs,
+            Founding = isUnnamed ? ClusterIdentity() : state.Founding,
+        };
+        if (isUnsigned)
+            next = bootstrap.Owner.Sign(next);
+        return new Correction<ClusterState>(next, IsChange: false, () =>
+        {
+            bootstrap.Known = next;
             _reportedAtMs = lostAtMs;
-        }
-
-        bootstrap.Known = found.State;
-        Keep(found.State);
-        AdoptLevel(found.State);
-        if (time.NowMs - records.LostAtMs > QuietMs)
-            records.NoteKept();
+        });
     }
 
-    private bool IsAbandoned(StoredCluster found)
+    private bool IsAbandoned(StoredValue<ClusterState> found)
     {
         if (found.State.PendingFormatLevel == 0)
             return false;
         if (_pending.Tag != found.ETag)
-            _pending = (found.ETag, time.GetTimestamp());
-        return time.GetElapsedTime(_pending.Since).TotalMilliseconds >= AbandonedMs;
+            _pending = (found.ETag, Time.GetTimestamp());
+        return Time.GetElapsedTime(_pending.Since).TotalMilliseconds >= AbandonedMs;
     }
 
     private void AdoptLevel(ClusterState state)
@@ -195,7 +218,7 @@ internal sealed partial class ClusterWatch(
     /// <summary>
     /// Returns a timestamp later than the previous loss even if the clock was set back, so that other silos notice the new loss.
     /// </summary>
-    private long NextLoss(ClusterState state) => Math.Max(state.LostUnixMs + 1, time.GetUtcNow().ToUnixTimeMilliseconds());
+    private long NextLoss(ClusterState state) => Math.Max(state.LostUnixMs + 1, Time.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <summary>
     /// Only a silo of the owning cluster can host primaries. A silo of another cluster would consider all of their silos dead.
@@ -203,23 +226,25 @@ internal sealed partial class ClusterWatch(
     private bool HasPrimaries() => host.All.Any(static copy => copy.Primary is { IsDown: false });
 
     /// <summary>Restores the state. The first writer wins, and any claim for a new cluster is overwritten.</summary>
-    private async Task WriteBackAsync(StoredCluster found)
+    private Correction<ClusterState> WriteBack(ClusterState known)
     {
         const string lost = "the metadata store has lost the cluster state: it evicts keys, was emptied, or restarted empty. The silos are restoring what they know; until then, a restart may lose shards";
         _problem = lost;
         records.NoteLost(EventSeverity.Error, null, lost);
         ClusterState next = bootstrap.Owner.Sign(new ClusterState
         {
-            ShardCount = bootstrap.Known!.ShardCount,
+            ShardCount = known.ShardCount,
             Bootstrapped = true,
-            LostUnixMs = NextLoss(bootstrap.Known),
-            Founding = bootstrap.Known.Founding,
+            LostUnixMs = NextLoss(known),
+            Founding = known.Founding,
         });
-        await bootstrap.Store.WriteAsync(found, next);
-        bootstrap.Known = next;
-        _reportedAtMs = records.LostAtMs;
-        _problem = null;
-        LogWrittenBack(next.ShardCount);
+        return new Correction<ClusterState>(next, IsChange: false, () =>
+        {
+            bootstrap.Known = next;
+            _reportedAtMs = records.LostAtMs;
+            _problem = null;
+            LogWrittenBack(next.ShardCount);
+        });
     }
 
     private void Announce(string problem)

@@ -11,5 +11,5 @@ internal interface IInitialRouting
     /// <summary>Decides a stored claim's proposal, and makes every silo load the result. No shard record may be created before.</summary>
     /// <returns>False if a silo did not respond, so that the call must be repeated.</returns>
     /// <exception cref="Orleans.Storage.InconsistentStateException">Another silo has changed the claim.</exception>
-    Task<bool> TryApplyAsync(StoredCluster claim);
+    Task<bool> TryApplyAsync(StoredValue<ClusterState> claim);
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats;
 using Grid.Node.Copies;
@@ -26,8 +27,6 @@ namespace Grid.Silo.Metadata;
 internal sealed partial class ShardRecordStore(
     IServiceProvider services, IOptions<GridOptions> options, FailureReporter failureReporter, ILogger<ShardRecordStore> logger, TimeProvider time)
 {
-    private const string StateName = "shard-record";
-
     /// <summary>Reads and writes fail independently: a store that is full, or is a read-only replica, still serves reads.</summary>
     private const string Reads = "record store, reads";
     private const string Writes = "record store, writes";
@@ -52,10 +51,10 @@ internal sealed partial class ShardRecordStore(
     /// <summary>Reads a record. Returns null if there is none.</summary>
     public async Task<StoredRecord?> ReadAsync(int shard)
     {
-        GrainState<ShardRecordState> state = new(new ShardRecordState());
+        StoredValue<ShardRecordState> state;
         try
         {
-            await StoreAttempt.RunAsync(cancellation => _storage.ReadStateAsync(StateName, IdOf(shard), state, cancellation), AttemptTimeMax);
+            state = await ValueOf(shard).ReadAsync();
         }
         catch (Exception failure)
         {
@@ -85,10 +84,10 @@ internal sealed partial class ShardRecordStore(
     {
         for (int attempt = 0; ; attempt++)
         {
-            GrainState<ShardRecordState> state = new(ShardRecordState.From(next), etag) { RecordExists = etag is not null };
+            StoredValue<ShardRecordState> state = new() { ETag = etag, RecordExists = etag is not null };
             try
             {
-                await StoreAttempt.RunAsync(limit => _storage.WriteStateAsync(StateName, IdOf(next.Shard), state, limit), AttemptTimeMax);
+                await ValueOf(next.Shard).WriteAsync(state, ShardRecordState.From(next));
                 failureReporter.Works(Writes, null, "the metadata store accepts writes again");
                 return new RecordWrite(true, new StoredRecord(next, state.ETag));
             }
@@ -119,37 +118,21 @@ internal sealed partial class ShardRecordStore(
         if (!_witness.Confirms(known))
             return default;
         NoteLost(known, found?.Record);
-        GrainState<ShardRecordState> state = new(ShardRecordState.From(known), found?.ETag) { RecordExists = found is not null };
-        try
-        {
-            await StoreAttempt.RunAsync(limit => _storage.WriteStateAsync(StateName, IdOf(known.Shard), state, limit), AttemptTimeMax);
-        }
-        catch (InconsistentStateException)
-        {
-            // Another writer was first. The next check reads the result.
-            return default;
-        }
+        StoredValue<ShardRecordState> state = new() { ETag = found?.ETag, RecordExists = found is not null };
 
+        // If another writer was first, the next check reads the result.
+        if (!await ValueOf(known.Shard).TryWriteAsync(state, ShardRecordState.From(known)))
+            return default;
         LogWrittenBack(known);
         return new KeptRecord(new StoredRecord(known, state.ETag), null);
     }
 
     /// <summary>Migrates a record to the next store.</summary>
     /// <returns>False if the record is missing and its primary has yet to restore it.</returns>
-    public async Task<bool> MoveAsync(int shard)
-    {
-        bool isThere = false;
-        await StoreAttempt.RunAsync(async cancellation => isThere = await _storage.MoveAsync<ShardRecordState>(StateName, IdOf(shard), cancellation), AttemptTimeMax);
-        return isThere;
-    }
+    public Task<bool> MoveAsync(int shard) => ValueOf(shard).MoveAsync();
 
     /// <summary>Returns whether a record has been migrated to the next store.</summary>
-    public async Task<bool> HasMovedAsync(int shard)
-    {
-        bool hasMoved = false;
-        await StoreAttempt.RunAsync(async cancellation => hasMoved = await _storage.HasMovedAsync<ShardRecordState>(StateName, IdOf(shard), cancellation), AttemptTimeMax);
-        return hasMoved;
-    }
+    public Task<bool> HasMovedAsync(int shard) => ValueOf(shard).HasMovedAsync();
 
     /// <summary>
     /// Reports a failed read. All readers of the store call this, so that a silo without primaries also reports an outage.
@@ -227,7 +210,8 @@ internal sealed partial class ShardRecordStore(
     /// </summary>
     private bool IsPrimaryHere(ShardRecord record) => services.GetService<CopyHost>()?.Find(record.Shard)?.Primary is { IsDown: false } primary && primary.Epoch == record.Epoch;
 
-    private static GrainId IdOf(int shard) => GrainId.Create("grid-shard-record", shard.ToString(System.Globalization.CultureInfo.InvariantCulture));
+    private SharedValue<ShardRecordState> ValueOf(int shard) =>
+        new(_storage, "shard-record", shard.ToString(CultureInfo.InvariantCulture)) { Timeout = AttemptTimeMax };
 
     [LoggerMessage(EventId = 2233, Level = LogLevel.Warning,
         Message = "Shard {Shard}: failed to write the shard record (attempt {Attempt}) and the outcome is unknown; retrying")]

@@ -3,40 +3,74 @@ using Orleans.Storage;
 
 namespace Grid.Silo.Metadata;
 
-/// <summary>A cluster-wide value in the metadata store, updated by compare-and-set.</summary>
-/// <param name="services">The silo's services.</param>
-/// <param name="storage">The name of the grain storage.</param>
-/// <param name="name">The value's storage key, which must never change.</param>
-/// <param name="time">The clock for timeouts, or null for the system's.</param>
-internal sealed class SharedValue<T>(IServiceProvider services, string storage, string name, TimeProvider? time = null)
+/// <summary>One value in the metadata store, updated by compare-and-set. All of Grid's own metadata is read and written here.</summary>
+/// <remarks>Thread-safe. An operation that times out throws <see cref="TimeoutException"/>, and a write may then still be applied.</remarks>
+/// <param name="storage">The store.</param>
+/// <param name="name">The kind of value. It is part of the storage key, and must never change.</param>
+/// <param name="key">Distinguishes the values of one kind.</param>
+internal class SharedValue<T>(MovingStorage storage, string name, string key = "0")
     where T : class, IMovable, new()
 {
-    private readonly GrainId _id = GrainId.Create($"grid-{name}", "0");
-    private readonly MovingStorage _storage = RecordStorages.Open(services, storage);
+    private readonly GrainId _id = GrainId.Create($"grid-{name}", key);
 
-    /// <summary>Reads the value.</summary>
-    public async Task<StoredValue<T>> ReadAsync()
+    /// <summary>The timeout for one operation.</summary>
+    public TimeSpan Timeout { get; init; } = StoreAttempt.TimeMax;
+
+    /// <summary>The clock for timeouts, or null for the system's.</summary>
+    public TimeProvider? Time { get; init; }
+
+    protected MovingStorage Storage => storage;
+
+    /// <summary>Reads the value, which is empty if there is none.</summary>
+    public virtual async Task<StoredValue<T>> ReadAsync()
     {
         StoredValue<T> read = new();
-        await StoreAttempt.RunAsync(cancellation => _storage.ReadStateAsync(name, _id, read, cancellation), StoreAttempt.TimeMax, time);
+        await StoreAttempt.RunAsync(cancellation => storage.ReadStateAsync(name, _id, read, cancellation), Timeout, Time);
         return read;
     }
 
-    /// <summary>Replaces the value that was read.</summary>
+    /// <summary>Replaces the value that was read, and updates <paramref name="read"/> for the next write.</summary>
     /// <exception cref="InconsistentStateException">The value has changed since it was read.</exception>
-    public async Task WriteAsync(StoredValue<T> read, T next)
+    public virtual async Task WriteAsync(StoredValue<T> read, T next)
     {
-        StoredValue<T> state = new() { State = next, ETag = read.ETag, RecordExists = read.RecordExists };
-        await StoreAttempt.RunAsync(cancellation => _storage.WriteStateAsync(name, _id, state, cancellation), StoreAttempt.TimeMax, time);
+        StoredValue<T> written = new() { State = next, ETag = read.ETag, RecordExists = read.RecordExists };
+        await StoreAttempt.RunAsync(cancellation => storage.WriteStateAsync(name, _id, written, cancellation), Timeout, Time);
+        read.State = next;
+        read.ETag = written.ETag;
+        read.RecordExists = true;
+    }
+
+    /// <summary>Like <see cref="WriteAsync"/>, but returns false if the value has changed since it was read.</summary>
+    public async Task<bool> TryWriteAsync(StoredValue<T> read, T next)
+    {
+        try
+        {
+            await WriteAsync(read, next);
+            return true;
+        }
+        catch (InconsistentStateException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Migrates the value to the next store.</summary>
     /// <param name="first">The value to migrate if none exists, so that later writes go to the next store.</param>
-    public async Task MoveAsync(T first)
+    /// <returns>False if there is no value to migrate.</returns>
+    public async Task<bool> MoveAsync(T? first = null)
     {
-        StoredValue<T> read = await ReadAsync();
-        if (!read.State.IsThere)
-            await WriteAsync(read, first);
-        await StoreAttempt.RunAsync(cancellation => _storage.MoveAsync<T>(name, _id, cancellation), StoreAttempt.TimeMax, time);
+        if (first is not null && await ReadAsync() is { State.IsThere: false } none)
+            await WriteAsync(none, first);
+        return await CheckAsync(storage.MoveAsync<T>);
+    }
+
+    /// <summary>Returns whether the value has been migrated to the next store.</summary>
+    public Task<bool> HasMovedAsync() => CheckAsync(storage.HasMovedAsync<T>);
+
+    private async Task<bool> CheckAsync(Func<string, GrainId, CancellationToken, Task<bool>> operation)
+    {
+        bool result = false;
+        await StoreAttempt.RunAsync(async cancellation => result = await operation(name, _id, cancellation), Timeout, Time);
+        return result;
     }
 }

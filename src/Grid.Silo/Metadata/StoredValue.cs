@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Grid.Silo.Metadata;
 
 /// <summary>A stored value with its ETag. Replaces the null that some providers return for a missing value with an empty value.</summary>
-internal class StoredValue<T> : IGrainState<T>
+internal sealed class StoredValue<T> : IGrainState<T>
     where T : class, new()
 {
     private T _state = new();

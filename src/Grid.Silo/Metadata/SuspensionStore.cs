@@ -1,57 +1,67 @@
 using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
+using Grid.Silo.Membership.Peers;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using Orleans.Storage;
 
 namespace Grid.Silo.Metadata;
 
-/// <summary>Reads and changes the cluster's <see cref="Suspensions"/>, and passes every value that it sees to the membership view.</summary>
+/// <summary>Keeps the cluster's <see cref="Suspensions"/> in the membership view, and changes them.</summary>
 /// <remarks>
 /// Thread-safe. If the store has lost the value, the newest version that this silo knows stays in effect and the next change restores it.
 /// </remarks>
-internal sealed class SuspensionStore(IServiceProvider services, SiloMembership membership, IOptions<GridOptions> options)
+internal sealed partial class SuspensionStore(
+    IServiceProvider services, SiloMembership membership, IOptions<GridOptions> options, TimeProvider time, ILogger<SuspensionStore> logger)
+    : ClusterValue<SuspensionsState>(Open(services, options.Value), time)
 {
-    private readonly SharedValue<SuspensionsState> _value =
-        new(services, options.Value.RecordStorage, "suspensions", services.GetService<IGridSiloServiceClient>()?.Time);
+    /// <inheritdoc/>
+    protected override ILogger Logger => logger;
 
-    /// <summary>Brings the membership view up to date with the store.</summary>
-    public Task RefreshAsync() => ReadAsync();
+    /// <inheritdoc/>
+    protected override SuspensionsState Known => ToState(membership.Current.Suspensions);
 
     /// <summary>Replaces the stored value with its successor.</summary>
     /// <returns>False if the value has changed since the successor was derived from it.</returns>
     /// <exception cref="TimeoutException">The outcome is unknown; a later read shows it.</exception>
     public async Task<bool> TryWriteAsync(Suspensions next)
     {
-        StoredValue<SuspensionsState> read = await ReadAsync().ConfigureAwait(false);
-        if (membership.Current.Suspensions.Version != next.Version - 1)
-            return false;
-        try
+        bool isSuccessor = false;
+        await ChangeAsync(_ =>
         {
-            await _value.WriteAsync(read, new SuspensionsState { Version = next.Version, Silos = [.. next.Silos] }).ConfigureAwait(false);
-        }
-        catch (InconsistentStateException)
-        {
-            await ReadAsync().ConfigureAwait(false);
-            return false;
-        }
-
-        membership.Learn(next, isStored: true);
-        return true;
+            isSuccessor = Known.Version == next.Version - 1;
+            return Task.FromResult(isSuccessor ? ToState(next) : null);
+        });
+        return isSuccessor;
     }
 
-    /// <summary>Moves the value to the next store.</summary>
+    /// <summary>Migrates the value to the next store.</summary>
     public Task MoveAsync()
     {
-        Suspensions known = membership.Current.Suspensions;
-        return _value.MoveAsync(new SuspensionsState { Version = known.Version + 1, Silos = [.. known.Silos] });
+        SuspensionsState first = Known;
+        first.Version++;
+        return Store.MoveAsync(first);
     }
 
-    private async Task<StoredValue<SuspensionsState>> ReadAsync()
+    /// <inheritdoc/>
+    protected override void Learn(SuspensionsState state) => membership.Learn(new Suspensions(state.Version, [.. state.Silos]), isStored: true);
+
+    /// <summary>The silo's facts carry the value itself, so a failover waits neither for the silent silo nor for a read by each other one.</summary>
+    protected override Task<string[]> NotifyOthersAsync()
     {
-        StoredValue<SuspensionsState> read = await _value.ReadAsync().ConfigureAwait(false);
-        membership.Learn(new Suspensions(read.State.Version, [.. read.State.Silos]), isStored: true);
-        return read;
+        services.GetService<SiloFactsCache>()?.AnnounceAsync().Ignore();
+        return base.NotifyOthersAsync();
     }
+
+    /// <inheritdoc/>
+    protected override void OnPollFailed(Exception failure) => LogLoadFailed(failure);
+
+    private static SharedValue<SuspensionsState> Open(IServiceProvider services, GridOptions options) =>
+        new(RecordStorages.Open(services, options.RecordStorage), "suspensions") { Time = services.GetService<IGridSiloServiceClient>()?.Time };
+
+    private static SuspensionsState ToState(Suspensions value) => new() { Version = value.Version, Silos = [.. value.Silos] };
+
+    [LoggerMessage(EventId = 2523, Level = LogLevel.Debug, Message = "Failed to load the suspended silos; retrying")]
+    private partial void LogLoadFailed(Exception failure);
 }

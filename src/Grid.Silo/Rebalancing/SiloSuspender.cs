@@ -68,7 +68,7 @@ internal sealed partial class SiloSuspender(
         try
         {
             long readAtMs = time.NowMs;
-            await store.RefreshAsync();
+            await store.InspectAsync();
             suspicions.OnSuspensionsRead(readAtMs);
             if (membership.Current.Suspensions.Contains(membership.Local))
             {
@@ -95,7 +95,6 @@ internal sealed partial class SiloSuspender(
         Dictionary<string, List<string>> witnesses = await FindWitnessesAsync(view, responsive, candidates);
         if (view.Suspensions.SuspendAll(witnesses, view.Joined) is not { } next || !await store.TryWriteAsync(next))
             return;
-        _ = siloFacts.AnnounceAsync();
         foreach (string silo in candidates.Where(next.Contains))
         {
             LogSuspended(silo, heartbeat.SilenceMs(silo));
@@ -156,7 +155,6 @@ internal sealed partial class SiloSuspender(
         stalls.Forget();
         if (!await store.TryWriteAsync(next))
             return;
-        _ = siloFacts.AnnounceAsync();
         LogResumed();
         Report(EventKind.SiloResumed, EventSeverity.Info, membership.Local, "is responding again and has resumed");
     }

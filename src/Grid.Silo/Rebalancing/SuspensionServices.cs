@@ -17,7 +17,7 @@ internal static class SuspensionServices
             provider.GetRequiredService<IOptions<GridOptions>>().Value,
             provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value));
         services.TryAddSingleton<HeartbeatTimes>();
-        services.AddSingleton<SuspensionStore>();
+        services.AddLoop<SuspensionStore>();
         services.AddLoop<SiloSuspender>();
         services.AddLoop<CopyReattacher>();
         services.AddLoop<DeathVotes>();

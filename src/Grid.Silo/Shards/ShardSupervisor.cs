@@ -81,7 +81,13 @@ internal sealed partial class ShardSupervisor(
     protected override async Task RunAsync(CancellationToken stopping)
     {
         await bootstrap.RunAsync(stopping);
-        await RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync, _watch.RunAsync);
+        await RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync, _watch.WatchAsync);
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        base.Dispose(disposing);
+        _watch.Dispose();
     }
 
     private async Task LoadMetadataAsync()

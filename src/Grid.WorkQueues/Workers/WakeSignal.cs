@@ -3,6 +3,7 @@ using System.Threading.Channels;
 namespace Grid.WorkQueues.Workers;
 
 /// <summary>Wakes one loop on demand or at a deadline. Any thread can set it, and a signal is kept until the next wait.</summary>
+/// <remarks>Unlike the silo's <c>WakeTimer</c>, a signal bypasses the clock, which an application's test may have stopped.</remarks>
 internal sealed class WakeSignal : IDisposable
 {
     private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);

@@ -11,6 +11,7 @@ using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
+using Grid.Silo.Records;
 using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -53,7 +54,7 @@ public sealed class SingleShardTests
         Assert.Equal(":1\r\n", await deleted);
         Assert.Equal("after", (await strings.GetAsync("k", cancellationToken: Token)).Value);
         Assert.Equal(FormatLevels.Commands, (await cluster.StatusAsync()).FormatLevel);
-        StoredCluster stored = await cluster.ServicesOf(cluster.Silos[1]).GetRequiredService<ClusterBootstrap>().Store.ReadAsync();
+        StoredValue<ClusterState> stored = await cluster.ServicesOf(cluster.Silos[1]).GetRequiredService<ClusterBootstrap>().Store.ReadAsync();
         Assert.Equal((FormatLevels.Commands, 0), (stored.State.FormatLevel, stored.State.PendingFormatLevel));
     }
 

@@ -71,7 +71,7 @@ public sealed class NewClusterTests
         });
         IServiceProvider services = cluster.ServicesOf(cluster.Silos[0]);
         ClusterBootstrap bootstrap = services.GetRequiredService<ClusterBootstrap>();
-        StoredCluster none = await bootstrap.Store.ReadAsync();
+        StoredValue<ClusterState> none = await bootstrap.Store.ReadAsync();
         await bootstrap.Store.WriteAsync(none, bootstrap.Owner.Sign(new ClusterState { ShardCount = 2 * Shards, Bootstrapped = true }));
         TaskCompletionSource stops = new();
         await using (services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(stops.SetResult))
@@ -85,8 +85,8 @@ public sealed class NewClusterTests
         await using GridCluster cluster = await GridCluster.StartAsync(1, Small, claimTime: TimeSpan.FromDays(1));
         IServiceProvider services = cluster.ServicesOf(cluster.Silos[0]);
         ClusterStateStore store = services.GetRequiredService<ClusterBootstrap>().Store;
-        StoredCluster claim = new();
-        await Until.AnswersAsync("the silo claims the cluster", async () => (claim = await store.ReadAsync()).IsThere);
+        StoredValue<ClusterState> claim = new();
+        await Until.AnswersAsync("the silo claims the cluster", async () => (claim = await store.ReadAsync()).State.IsClaimed);
         Assert.False(claim.State.Bootstrapped);
         Assert.Null(await services.GetRequiredService<ShardRecordStore>().ReadAsync(0));
 

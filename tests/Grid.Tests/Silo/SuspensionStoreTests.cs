@@ -6,6 +6,7 @@ using Grid.Silo.Metadata;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Storage;
@@ -43,7 +44,7 @@ public sealed class SuspensionStoreTests
         (SuspensionStore store, SiloMembership seen) = Silo();
         await store.TryWriteAsync(new Suspensions(1, ["b"]));
         _storage.Value = null;
-        await store.RefreshAsync();
+        await store.InspectAsync();
         Assert.True(seen.Current.Suspensions.Contains("b"));
         Assert.True(await store.TryWriteAsync(new Suspensions(2, [])));
         Assert.Equal(2, Assert.IsType<SuspensionsState>(_storage.Value).Version);
@@ -72,7 +73,7 @@ public sealed class SuspensionStoreTests
             .AddKeyedSingleton<IGrainStorage>(options.Value.RecordStorage, _storage)
             .BuildServiceProvider();
         SiloMembership membership = new(new FakeMembership(), new FakeSilo());
-        return (new SuspensionStore(services, membership, options), membership);
+        return (new SuspensionStore(services, membership, options, TimeProvider.System, NullLogger<SuspensionStore>.Instance), membership);
     }
 
     private static string Golden([CallerFilePath] string path = "") =>

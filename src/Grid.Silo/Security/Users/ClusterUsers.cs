@@ -26,7 +26,8 @@ internal sealed partial class ClusterUsers(
     IGridSiloServiceClient silos,
     IOptions<GridOptions> options,
     TimeProvider time,
-    ILogger<ClusterUsers> logger) : ClusterValue<UserState>(new SharedValue<UserState>(services, options.Value.RecordStorage, "users"), membership, silos, time)
+    ILogger<ClusterUsers> logger)
+    : VersionedValue<UserState>(new(RecordStorages.Open(services, options.Value.RecordStorage), "users"), membership, silos, time)
 {
     private const string Copying = "users' copy";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
@@ -100,7 +101,7 @@ internal sealed partial class ClusterUsers(
     }
 
     /// <inheritdoc/>
-    protected override void GoBy(UserState state) => callers.Learn(new UserTable(state.Users));
+    protected override void Apply(UserState state) => callers.Learn(new UserTable(state.Users));
 
     /// <summary>Saves the users to disk after every load, because an earlier save may have failed.</summary>
     protected override void OnPolled(UserState state)
