@@ -19,6 +19,9 @@ internal static class BeatThread
     /// <summary>How long callbacks wait behind one that blocks its pool thread, before another thread takes them.</summary>
     private const int MaxBlockedMs = 100;
 
+    /// <summary>The clock usually advances in steps of this size. A wait that ends before the next step would need a second wake-up.</summary>
+    private const int ClockStepMs = 4;
+
     /// <summary>The callbacks that wait for the thread pool, at most one for each timer.</summary>
     private static readonly ConcurrentQueue<BeatTimer> ForPool = new();
 
@@ -86,7 +89,7 @@ internal static class BeatThread
             }
 
             due.Clear();
-            int maxWaitMs = int.MaxValue;
+            int maxWaitMs = int.MaxValue - ClockStepMs;
             if (!ForPool.IsEmpty)
             {
                 maxWaitMs = MaxBlockedMs;
@@ -94,7 +97,8 @@ internal static class BeatThread
                     ThreadPool.UnsafeQueueUserWorkItem(static _ => RunQueued(), null);
             }
 
-            Sooner.WaitOne((int)Math.Clamp(nextMs - Environment.TickCount64, 0, maxWaitMs));
+            int waitMs = (int)Math.Clamp(nextMs - Environment.TickCount64, 0, maxWaitMs);
+            Sooner.WaitOne(waitMs > 2 * ClockStepMs ? waitMs + ClockStepMs : waitMs);
         }
     }
 

@@ -32,6 +32,9 @@ internal sealed partial class ShardSupervisor(
     /// <summary>A shard with a known primary is checked only once in this many ticks.</summary>
     internal const int TicksPerRound = 20;
 
+    /// <summary>Such shards are checked in this many groups. Checks that run together share their wake-ups and the writes to the voters.</summary>
+    private const int Groups = 4;
+
     /// <summary>For this long after metadata loss, all primaries are called on every tick, which makes them check their records.</summary>
     private const int LossMs = 10_000;
 
@@ -120,7 +123,8 @@ internal sealed partial class ShardSupervisor(
     /// Returns whether a shard is checked on a tick. Available shards are staggered, so that an idle silo does not call all of them every
     /// second.
     /// </summary>
-    internal static bool IsDue(int shard, int poll, bool isServed) => !isServed || (shard + poll) % TicksPerRound == 0;
+    internal static bool IsDue(int shard, int poll, bool isServed) =>
+        !isServed || (poll + (shard % Groups * (TicksPerRound / Groups))) % TicksPerRound == 0;
 
     private Task EnsureMineAsync(Func<int, bool> isDue, CancellationToken stopping)
     {
@@ -129,7 +133,9 @@ internal sealed partial class ShardSupervisor(
             _problems.TryRemove(others, out _);
 
         // Ranking costs more than the other test, and few shards are due.
-        IEnumerable<int> due = Enumerable.Range(0, options.Value.ShardCount).Where(shard => isDue(shard) && IsMine(shard));
+        int[] due = [.. Enumerable.Range(0, options.Value.ShardCount).Where(shard => isDue(shard) && IsMine(shard))];
+        if (due.Length == 0)
+            return Task.CompletedTask;
         return Parallel.ForEachAsync(due, new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = stopping }, EnsureAsync);
 
         bool IsMine(int shard) => ReplicaPlacement.Rank(shard, active).FirstOrDefault() == membership.Local;
