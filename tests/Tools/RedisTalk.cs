@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Grid.Tests.Engine;
 
 namespace Grid.Testing;
 
@@ -17,7 +18,7 @@ internal sealed class RedisTalk(BufferedStream connection)
         foreach (object[] command in commands)
             Send(command);
         connection.Flush();
-        List<object?> replies = [.. commands.Select(_ => Reply())];
+        List<object?> replies = [.. commands.Select(_ => ToObject(Reply.Read(connection)))];
         return replies.OfType<InvalidOperationException>().FirstOrDefault() is { } refused ? throw refused : replies;
     }
 
@@ -33,44 +34,13 @@ internal sealed class RedisTalk(BufferedStream connection)
         }
     }
 
-    private object? Reply()
+    private static object? ToObject(Reply reply) => reply switch
     {
-        string line = ReadLine();
-        string rest = line[1..];
-        switch (line[0])
-        {
-            case '+':
-                return rest;
-            case '-':
-                return new InvalidOperationException(rest);
-            case ':':
-                return long.Parse(rest, CultureInfo.InvariantCulture);
-            case '*' when rest == "-1":
-                return null;
-            case '*':
-                return Enumerable.Range(0, int.Parse(rest, CultureInfo.InvariantCulture)).Select(_ => Reply()).ToList();
-            default:
-                int length = int.Parse(rest, CultureInfo.InvariantCulture);
-                if (length < 0)
-                    return null;
-                byte[] bytes = new byte[length];
-                connection.ReadExactly(bytes);
-                ReadLine();
-                return bytes;
-        }
-    }
-
-    private string ReadLine()
-    {
-        StringBuilder line = new();
-        for (int value; (value = connection.ReadByte()) != '\n';)
-        {
-            if (value < 0)
-                throw new EndOfStreamException("redis-server closed the connection.");
-            if (value != '\r')
-                line.Append((char)value);
-        }
-
-        return line.ToString();
-    }
+        { Items: { } items } => items.Select(ToObject).ToList(),
+        { Text: null } => null,
+        { IsError: true } => new InvalidOperationException(reply.Text),
+        { Type: ':' } => long.Parse(reply.Text, CultureInfo.InvariantCulture),
+        { Type: '$' } => Encoding.Latin1.GetBytes(reply.Text),
+        _ => reply.Text,
+    };
 }

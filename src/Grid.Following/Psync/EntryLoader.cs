@@ -167,7 +167,7 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     public void OnLibrary(ReadOnlySpan<byte> code) => Functions.Load(code.ToArray());
 
     /// <summary>Replaces an entry of the selected database with a payload of DUMP, or deletes it if there is none.</summary>
-    public void Restore(byte[] key, SourceReply dump, long? expiryUnixMs)
+    public void Restore(byte[] key, RespReply dump, long? expiryUnixMs)
     {
         Stale.Remove(_keyspace!, key);
         if (dump.IsNull)

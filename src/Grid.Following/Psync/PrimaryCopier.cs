@@ -1,4 +1,5 @@
 using Grid.Following.Links;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -105,7 +106,7 @@ internal sealed class PrimaryCopier : IDisposable
         _keys.Dispose();
     }
 
-    private ValueTask RestoreAsync(byte[] key, SourceReply dump, long? expiryUnixMs, CancellationToken cancellation)
+    private ValueTask RestoreAsync(byte[] key, RespReply dump, long? expiryUnixMs, CancellationToken cancellation)
     {
         _loader.Restore(key, dump, expiryUnixMs);
         return _loader.SendAsync(cancellation);

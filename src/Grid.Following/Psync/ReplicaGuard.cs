@@ -1,4 +1,5 @@
 using System.Globalization;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -11,7 +12,7 @@ internal readonly record struct WriteQuorum(long Replicas, long MaxLagSeconds)
     /// <summary>Returns null if the server refuses to show its settings.</summary>
     public static async Task<WriteQuorum?> ReadAsync(SourceConnection connection, CancellationToken cancellation)
     {
-        SourceReply reply = await connection.TryCallAsync(["CONFIG", "GET", "min-replicas-*"], cancellation).ConfigureAwait(false);
+        RespReply reply = await connection.TryCallAsync(["CONFIG", "GET", "min-replicas-*"], cancellation).ConfigureAwait(false);
         long? replicas = Find("min-replicas-to-write");
         long? maxLag = Find("min-replicas-max-lag");
         return replicas is null || maxLag is null ? null : new WriteQuorum(replicas.Value, maxLag.Value);

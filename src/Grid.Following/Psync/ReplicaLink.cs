@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.IO.Pipelines;
 using Grid.Following.Links;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -143,7 +144,7 @@ internal sealed class ReplicaLink : IDisposable
             throw new IOException(obstacle);
 
         await _connection.TryCallAsync(["REPLCONF", "capa", "eof", "capa", "psync2", "capa", "lz4"], cancellation).ConfigureAwait(false);
-        SourceReply version = await _connection.TryCallAsync(["REPLCONF", "version", ValkeyVersion], cancellation).ConfigureAwait(false);
+        RespReply version = await _connection.TryCallAsync(["REPLCONF", "version", ValkeyVersion], cancellation).ConfigureAwait(false);
 
         // The format of the snapshot is settled by the first heartbeat. An option gets no reply if an acknowledgement follows it.
         if (!version.IsError && primary.IsInCluster)
@@ -153,7 +154,7 @@ internal sealed class ReplicaLink : IDisposable
         _connection.Timeout = SilenceTimeout;
         _ = GuardAsync(layout, primary, guard, _disposed.Token);
         object[] request = resumeOffset(info) is { } applied ? ["PSYNC", info.ReplicationId, applied + 1] : ["PSYNC", "?", -1];
-        SourceReply reply = await _connection.TryCallAsync(request, cancellation).ConfigureAwait(false);
+        RespReply reply = await _connection.TryCallAsync(request, cancellation).ConfigureAwait(false);
         switch (reply.Text.Split(' '))
         {
             case ["FULLRESYNC", var id, var offset]:

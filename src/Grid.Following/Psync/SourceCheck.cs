@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -106,8 +107,8 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
     private async Task CheckReplicationAsync(SourceConnection connection, SourceInfo info, CancellationToken cancellation)
     {
         // Without arguments, PSYNC shows whether it exists, and starts nothing. Permissions are checked only for a valid command.
-        SourceReply psync = await connection.TryCallAsync(["PSYNC"], cancellation).ConfigureAwait(false);
-        SourceReply replconf = await connection.TryCallAsync(["REPLCONF", "capa", "psync2"], cancellation).ConfigureAwait(false);
+        RespReply psync = await connection.TryCallAsync(["PSYNC"], cancellation).ConfigureAwait(false);
+        RespReply replconf = await connection.TryCallAsync(["REPLCONF", "capa", "psync2"], cancellation).ConfigureAwait(false);
         bool hasPsync = psync.Text.Contains("wrong number of arguments", StringComparison.Ordinal);
         if (hasPsync && !replconf.IsError)
         {
@@ -133,7 +134,7 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
         const string Advice = "Set notify-keyspace-events to AE at the source";
         _warnings.Add("Without PSYNC, Grid copies whole keys when they change. Transactions are not atomic in the copy, and some changes " +
             "arrive only with `grid follow verify` or the promotion, which compares all keys.");
-        SourceReply setting = await connection.TryCallAsync(["CONFIG", "GET", "notify-keyspace-events"], cancellation).ConfigureAwait(false);
+        RespReply setting = await connection.TryCallAsync(["CONFIG", "GET", "notify-keyspace-events"], cancellation).ConfigureAwait(false);
         if (setting.Items is not [_, { Text: var flags }])
             _warnings.Add($"Grid cannot read the source's settings. {Advice}, or keys are copied only by comparisons.");
         else if (!flags.Contains('A', StringComparison.Ordinal) || !flags.AsSpan().ContainsAny('K', 'E'))
@@ -145,7 +146,7 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
     {
         foreach (string name in info.UsedCommands.Where(static name => !CommandTranslator.Supports(name.Split('|')[0])))
         {
-            SourceReply reply = await connection.TryCallAsync(["COMMAND", "INFO", name], cancellation).ConfigureAwait(false);
+            RespReply reply = await connection.TryCallAsync(["COMMAND", "INFO", name], cancellation).ConfigureAwait(false);
             if (reply.IsError)
             {
                 _warnings.Add("Grid cannot check the source's commands, because it refuses COMMAND INFO.");
@@ -185,13 +186,13 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
 
         if ((await connection.TryCallAsync(["SELECT", database], cancellation).ConfigureAwait(false)).IsError && database != 0)
             return;
-        SourceReply page = await connection.TryCallAsync(["SCAN", 0, "COUNT", SampledKeys], cancellation).ConfigureAwait(false);
-        IReadOnlyList<SourceReply> keys = page.IsError ? [] : page.Items[1].Items;
-        foreach (SourceReply key in keys)
+        RespReply page = await connection.TryCallAsync(["SCAN", 0, "COUNT", SampledKeys], cancellation).ConfigureAwait(false);
+        IReadOnlyList<RespReply> keys = page.IsError ? [] : page.Items[1].Items;
+        foreach (RespReply key in keys)
             connection.Send("TYPE", key.Bytes);
         await connection.FlushAsync(cancellation).ConfigureAwait(false);
         HashSet<string> seen = ["none", "string", "hash", "list", "set", "zset", "stream"];
-        foreach (SourceReply key in keys)
+        foreach (RespReply key in keys)
         {
             if (await connection.ReadReplyAsync(cancellation).ConfigureAwait(false) is { IsError: false } type && seen.Add(type.Text))
                 _problems.Add($"Key '{CommandException.Quote(key.Bytes)}' of database {database} has the type {type.Text}, which Grid lacks.");

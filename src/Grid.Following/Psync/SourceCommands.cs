@@ -1,5 +1,6 @@
 using Grid.Following.Links;
 using Grid.Formats.Aof;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
@@ -7,13 +8,13 @@ namespace Grid.Following.Psync;
 internal sealed class SourceCommands
 {
     /// <summary>The replies to COMMAND INFO. They are limited to the commands that the source has.</summary>
-    private readonly Dictionary<string, SourceReply> _infos = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, RespReply> _infos = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Returns the keys that a command names, at least one.</summary>
     /// <exception cref="FollowException">The command is no write of keys, or the source does not describe it.</exception>
     public async Task<byte[][]> FindKeysAsync(SourceConnection connection, LoggedCommand command, CancellationToken cancellation)
     {
-        if (!_infos.TryGetValue(command.Name, out SourceReply? info))
+        if (!_infos.TryGetValue(command.Name, out RespReply? info))
         {
             info = await connection.TryCallAsync(["COMMAND", "INFO", command.Name], cancellation).ConfigureAwait(false);
             _infos.Add(command.Name, info);
@@ -26,15 +27,15 @@ internal sealed class SourceCommands
             return Select(command, first.Number, last.Number < 0 ? command.Count + last.Number : last.Number, step.Number);
 
         object[] request = ["COMMAND", "GETKEYS", .. Enumerable.Range(0, command.Count).Select(index => command[index].ToArray())];
-        SourceReply keys = await connection.TryCallAsync(request, cancellation).ConfigureAwait(false);
+        RespReply keys = await connection.TryCallAsync(request, cancellation).ConfigureAwait(false);
         return keys.Items.Count > 0
             ? [.. keys.Items.Select(static key => key.Bytes)]
             : throw CommandTranslator.Unsupported(command, Explain(keys, "COMMAND GETKEYS"));
     }
 
-    private static bool Has(SourceReply flags, string name) => flags.Items.Any(flag => flag.Text == name);
+    private static bool Has(RespReply flags, string name) => flags.Items.Any(flag => flag.Text == name);
 
-    private static string Explain(SourceReply reply, string request) => reply.Text.StartsWith("NOPERM", StringComparison.Ordinal)
+    private static string Explain(RespReply reply, string request) => reply.Text.StartsWith("NOPERM", StringComparison.Ordinal)
         ? $"Grid has no such command, and cannot copy its keys because the link's user may not call {request}"
         : "Grid has no such command, and the source does not name the keys that it writes";
 

@@ -8,6 +8,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
+using Grid.Formats.Binary;
 using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
@@ -23,20 +24,21 @@ internal sealed class SourceConnection : IDisposable
     public const int MaxReplyBytes = 256 << 20;
 
     private const int BufferBytes = 64 << 10;
-    private const int MaxItems = 1 << 24;
-    private const int MaxDepth = 16;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Stream _stream;
     private readonly byte[] _buffer = new byte[BufferBytes];
     private readonly ArrayBufferWriter<byte> _output = new();
-    private int _start;
-    private int _end;
-    private long _replyBytes;
+    private readonly RespReplyCollector _replies = new(MaxReplyBytes);
+    private ReadOnlyMemory<byte> _unread;
     private bool _hasReplied;
 
-    private SourceConnection(SourceAddress address, Stream stream) => (Address, _stream) = (address, stream);
+    private SourceConnection(SourceAddress address, Stream stream)
+    {
+        Address = address;
+        _stream = stream;
+    }
 
     public SourceAddress Address { get; }
 
@@ -63,7 +65,7 @@ internal sealed class SourceConnection : IDisposable
                 if (await connection.TryCallAsync(login, cancellation).ConfigureAwait(false) is { IsError: true } refusal)
                 {
                     // A Sentinel has its own users, and often none.
-                    SourceReply info = await connection.TryCallAsync(["INFO", "default"], cancellation).ConfigureAwait(false);
+                    RespReply info = await connection.TryCallAsync(["INFO", "default"], cancellation).ConfigureAwait(false);
                     connection.DemandDataServer(new SourceInfo(info.Text));
 
                     // The rest of the error can repeat the arguments.
@@ -116,7 +118,7 @@ internal sealed class SourceConnection : IDisposable
     }
 
     /// <summary>Sends a command and returns its reply, which can be an error.</summary>
-    public async Task<SourceReply> TryCallAsync(object[] words, CancellationToken cancellation)
+    public async Task<RespReply> TryCallAsync(object[] words, CancellationToken cancellation)
     {
         Send(words);
         await FlushAsync(cancellation).ConfigureAwait(false);
@@ -124,11 +126,11 @@ internal sealed class SourceConnection : IDisposable
     }
 
     /// <summary>Sends a command that must succeed.</summary>
-    public async Task<SourceReply> CallAsync(object[] words, CancellationToken cancellation) =>
+    public async Task<RespReply> CallAsync(object[] words, CancellationToken cancellation) =>
         Require(words[0], await TryCallAsync(words, cancellation).ConfigureAwait(false));
 
     /// <summary>Returns a reply unless it is an error.</summary>
-    public SourceReply Require(object command, SourceReply reply)
+    public RespReply Require(object command, RespReply reply)
     {
         if (!reply.IsError)
             return reply;
@@ -142,20 +144,22 @@ internal sealed class SourceConnection : IDisposable
         };
     }
 
-    public ValueTask<SourceReply> ReadReplyAsync(CancellationToken cancellation)
+    public async ValueTask<RespReply> ReadReplyAsync(CancellationToken cancellation)
     {
-        _replyBytes = 0;
-        return ReadValueAsync(depth: 0, cancellation);
+        RespReply? reply;
+        while ((reply = CollectReply()) is null)
+            _unread = _buffer.AsMemory(0, await ReceiveAsync(_buffer, cancellation).ConfigureAwait(false));
+        return reply;
     }
 
     /// <summary>Reads at least one of the bytes that follow the last reply.</summary>
     public ValueTask<int> ReadAsync(Memory<byte> destination, CancellationToken cancellation)
     {
-        if (_start == _end)
+        if (_unread.IsEmpty)
             return ReceiveAsync(destination, cancellation);
-        int count = Math.Min(destination.Length, _end - _start);
-        _buffer.AsSpan(_start, count).CopyTo(destination.Span);
-        _start += count;
+        int count = Math.Min(destination.Length, _unread.Length);
+        _unread[..count].CopyTo(destination);
+        _unread = _unread[count..];
         return new ValueTask<int>(count);
     }
 
@@ -228,73 +232,19 @@ internal sealed class SourceConnection : IDisposable
         return options;
     }
 
-    private async ValueTask<SourceReply> ReadValueAsync(int depth, CancellationToken cancellation)
+    private RespReply? CollectReply()
     {
-        byte[] line = await ReadLineAsync(cancellation).ConfigureAwait(false);
-        var type = (RespType)line[0];
-        if (type is RespType.Status or RespType.Error)
-            return new SourceReply(type) { Bytes = line[1..] };
-        if (type is not (RespType.Integer or RespType.Bulk or RespType.Array) || !NumberText.TryParse(line.AsSpan(1), out long number))
-            throw NotRedis();
-        if (type == RespType.Integer)
-            return new SourceReply(type) { Number = number };
-        if (number < 0)
-            return new SourceReply(RespType.Null);
-        if (type == RespType.Bulk)
-            return await ReadBulkAsync(number, cancellation).ConfigureAwait(false);
-        if (number > MaxItems || depth == MaxDepth)
-            throw NotRedis();
-        List<SourceReply> items = [];
-        while (items.Count < number)
-            items.Add(await ReadValueAsync(depth + 1, cancellation).ConfigureAwait(false));
-        return new SourceReply(type) { Items = items };
-    }
-
-    /// <summary>Leaves the line end after the string to the next read, which skips empty lines.</summary>
-    private async ValueTask<SourceReply> ReadBulkAsync(long length, CancellationToken cancellation)
-    {
-        bool isKept = length <= MaxReplyBytes - _replyBytes;
-        byte[] bytes = new byte[isKept ? length : 0];
-        _replyBytes += bytes.Length;
-        for (long read = 0; read < length;)
+        try
         {
-            if (_start == _end)
-                await FillAsync(cancellation).ConfigureAwait(false);
-            int count = (int)Math.Min(length - read, _end - _start);
-            if (isKept)
-                Array.Copy(_buffer, _start, bytes, read, count);
-            (_start, read) = (_start + count, read + count);
+            ReadOnlySpan<byte> input = _unread.Span;
+            RespReply? reply = _replies.Read(ref input);
+            _unread = _unread[^input.Length..];
+            return reply;
         }
-
-        return new SourceReply(RespType.Bulk) { Bytes = bytes, IsOversized = !isKept };
-    }
-
-    /// <summary>Reads the next line that is not empty. A primary sends empty ones while it prepares a snapshot.</summary>
-    private async ValueTask<byte[]> ReadLineAsync(CancellationToken cancellation)
-    {
-        while (true)
+        catch (MalformedException invalid)
         {
-            int length = _buffer.AsSpan(_start.._end).IndexOf((byte)'\n');
-            if (length < 0)
-            {
-                await FillAsync(cancellation).ConfigureAwait(false);
-                continue;
-            }
-
-            byte[] line = _buffer.AsSpan(_start, length).TrimEnd((byte)'\r').ToArray();
-            _start += length + 1;
-            if (line.Length > 0)
-                return line;
+            throw new SourceRefusedException($"{Address} does not speak the Redis protocol. If it uses TLS, use a rediss:// URL.", invalid);
         }
-    }
-
-    private async ValueTask FillAsync(CancellationToken cancellation)
-    {
-        _buffer.AsSpan(_start.._end).CopyTo(_buffer);
-        (_start, _end) = (0, _end - _start);
-        if (_end == BufferBytes)
-            throw NotRedis();
-        _end += await ReceiveAsync(_buffer.AsMemory(_end), cancellation).ConfigureAwait(false);
     }
 
     private async ValueTask<int> ReceiveAsync(Memory<byte> destination, CancellationToken cancellation)
@@ -319,6 +269,4 @@ internal sealed class SourceConnection : IDisposable
             throw new IOException($"The connection to {Address} failed. {reason}{TlsAdvice}", failure);
         }
     }
-
-    private SourceRefusedException NotRedis() => new($"{Address} does not speak the Redis protocol. If it uses TLS, use a rediss:// URL.");
 }

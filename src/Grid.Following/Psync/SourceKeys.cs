@@ -1,19 +1,20 @@
 using System.Runtime.CompilerServices;
+using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
 
 /// <summary>Receives a key's DUMP, which is null if the key does not exist, and its expiry.</summary>
-internal delegate ValueTask DumpReceiver(byte[] key, SourceReply dump, long? expiryUnixMs);
+internal delegate ValueTask DumpReceiver(byte[] key, RespReply dump, long? expiryUnixMs);
 
 /// <summary>A key's DUMP, which is null if the key does not exist, and its expiry.</summary>
-internal readonly record struct SourceValue(SourceReply Dump, long? ExpiryUnixMs);
+internal readonly record struct SourceValue(RespReply Dump, long? ExpiryUnixMs);
 
 /// <summary>Reads the keys of one server with ordinary commands. Not thread-safe.</summary>
 internal sealed class SourceKeys(SourceConnection connection, Version version, TimeProvider time) : IDisposable
 {
     public const int PageKeys = 256;
 
-    private static readonly SourceReply Missing = new(Formats.Commands.RespType.Null);
+    private static readonly RespReply Missing = new(RespType.Null);
 
     private int _database;
 
@@ -42,7 +43,7 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
             do
             {
                 await SelectAsync(database, cancellation).ConfigureAwait(false);
-                SourceReply page = await connection.CallAsync(["SCAN", cursor, "COUNT", PageKeys], cancellation).ConfigureAwait(false);
+                RespReply page = await connection.CallAsync(["SCAN", cursor, "COUNT", PageKeys], cancellation).ConfigureAwait(false);
                 cursor = page.Items[0].Text;
                 yield return (database, [.. page.Items[1].Items.Select(static key => key.Bytes).Where(key => primary.Owns(key))]);
             }
@@ -72,7 +73,7 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
         await connection.FlushAsync(cancellation).ConfigureAwait(false);
         foreach (byte[] key in keys)
         {
-            SourceReply dump = await connection.ReadReplyAsync(cancellation).ConfigureAwait(false);
+            RespReply dump = await connection.ReadReplyAsync(cancellation).ConfigureAwait(false);
             (dump, long? expiry) = Interpret(dump, await connection.ReadReplyAsync(cancellation).ConfigureAwait(false));
             await receiver(key, dump, expiry).ConfigureAwait(false);
         }
@@ -84,7 +85,7 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
         await DumpAsync(keys, Add, cancellation).ConfigureAwait(false);
         return [.. digests];
 
-        ValueTask Add(byte[] key, SourceReply dump, long? expiryUnixMs)
+        ValueTask Add(byte[] key, RespReply dump, long? expiryUnixMs)
         {
             digests.Add(DigestOf(new SourceValue(dump, expiryUnixMs)));
             return default;
@@ -114,7 +115,7 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
     /// <summary>Reads the replies to one <see cref="RequestAtomically"/>.</summary>
     public async Task<(SourceInfo Info, SourceValue[] Values)> ReadAtomicallyAsync(int keyCount, CancellationToken cancellation)
     {
-        SourceReply reply = Missing;
+        RespReply reply = Missing;
         for (int i = 0; i < (2 * keyCount) + 3; i++)
             reply = connection.Require("a transaction of reads", await connection.ReadReplyAsync(cancellation).ConfigureAwait(false));
         return (
@@ -130,7 +131,7 @@ internal sealed class SourceKeys(SourceConnection connection, Version version, T
         connection.Send(HasAbsoluteExpiry ? "PEXPIRETIME" : "PTTL", key);
     }
 
-    private SourceValue Interpret(SourceReply dump, SourceReply expiry) => connection.Require("PTTL", expiry).Number switch
+    private SourceValue Interpret(RespReply dump, RespReply expiry) => connection.Require("PTTL", expiry).Number switch
     {
         -2 => new(Missing, null),
         -1 => new(connection.Require("DUMP", dump), null),

@@ -172,7 +172,7 @@ internal sealed class StaleKeyCopier(
     /// <summary>Queues a value, or its key again if the value does not fit. Returns the size of what it has kept.</summary>
     private int Hold(Copy copy, long heldBytes, bool isAlone)
     {
-        SourceReply dump = copy.Value.Dump;
+        RespReply dump = copy.Value.Dump;
         if (!isAlone && (dump.IsOversized || heldBytes + dump.Bytes.Length > SourceConnection.MaxReplyBytes))
         {
             copy.Key.IsLarge = true;

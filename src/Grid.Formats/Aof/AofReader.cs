@@ -6,7 +6,8 @@ namespace Grid.Formats.Aof;
 /// </summary>
 /// <remarks>
 /// Memory grows only as data arrives. Arguments over the limits are counted but not stored. After an error, every call throws it again. Not
-/// thread-safe.
+/// thread-safe. It is separate from the Redis port's request parser, which would run a corrupt line as an inline command, refuses large
+/// arguments, and does not know the offset of an error.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AofReader

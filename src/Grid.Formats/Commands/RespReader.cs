@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 
 namespace Grid.Formats.Commands;
@@ -34,6 +35,9 @@ internal readonly ref struct RespValue(RespType type, ReadOnlySpan<byte> text, l
 
     public bool IsNull => Type == RespType.Null;
 
+    /// <summary>Whether the contents follow the line that has their length.</summary>
+    public bool IsString => Type is RespType.Bulk or RespType.Verbatim;
+
     /// <summary>The number of values that follow as this aggregate's elements; 0 for a scalar.</summary>
     public long Elements => Type switch
     {
@@ -42,11 +46,34 @@ internal readonly ref struct RespValue(RespType type, ReadOnlySpan<byte> text, l
         _ => 0,
     };
 
+    /// <summary>Parses the first line of a value, without its line break. A string has its length in place of its contents.</summary>
+    /// <exception cref="MalformedException">The line is invalid.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static RespValue ParseLine(ReadOnlySpan<byte> line)
+    {
+        var type = (RespType)line[0];
+        ReadOnlySpan<byte> text = line[1..];
+        if (type is RespType.Status or RespType.Error or RespType.Double or RespType.Null or RespType.Boolean or RespType.BigNumber)
+            return new RespValue(type, text, 0);
+        bool isKnown = type
+            is RespType.Bulk or RespType.Verbatim or RespType.Integer or RespType.Array or RespType.Set or RespType.Map or RespType.Push;
+        if (!isKnown || !NumberText.TryParse(text, out long number))
+            throw Invalid(type);
+        if (type == RespType.Integer)
+            return new RespValue(type, text, number);
+        return number < 0 ? new RespValue(RespType.Null, [], 0) : new RespValue(type, [], number);
+    }
+
     /// <exception cref="MalformedException">The value is not a number.</exception>
-    public double ToDouble() => NumberText.TryParse(Text, out double number) ? number : throw new MalformedException("A reply is not a number.");
+    public double ToDouble() =>
+        NumberText.TryParse(Text, out double number) ? number : throw new MalformedException("A reply is not a number.");
+
+    private static MalformedException Invalid(RespType type) =>
+        new($"A reply of type {(byte)type:x2} is invalid or not known to this version.");
 }
 
 /// <summary>Reads a complete reply that <see cref="RespWriter"/> wrote. The elements of an aggregate follow it.</summary>
+/// <remarks>For replies that arrive in pieces, use <see cref="RespReplyCollector"/>.</remarks>
 internal ref struct RespReader(ReadOnlySpan<byte> reply)
 {
     /// <summary>The bytes that have not been read.</summary>
@@ -58,26 +85,11 @@ internal ref struct RespReader(ReadOnlySpan<byte> reply)
         int end = Rest.IndexOf("\r\n"u8);
         if (end < 1)
             throw new MalformedException("A reply is incomplete.");
-        var type = (RespType)Rest[0];
-        ReadOnlySpan<byte> text = Rest[1..end];
+        RespValue value = RespValue.ParseLine(Rest[..end]);
         Rest = Rest[(end + 2)..];
-        if (type is RespType.Status or RespType.Error or RespType.Double or RespType.Null or RespType.Boolean or RespType.BigNumber)
-            return new RespValue(type, text, 0);
-        bool isString = type is RespType.Bulk or RespType.Verbatim;
-        bool isKnown = isString || type is RespType.Integer or RespType.Array or RespType.Set or RespType.Map or RespType.Push;
-        if (!isKnown || !NumberText.TryParse(text, out long number))
-            throw new MalformedException($"A reply of type {(byte)type:x2} is invalid or not known to this version.");
-        if (type == RespType.Integer)
-            return new RespValue(type, text, number);
-        if (number < 0)
-            return new RespValue(RespType.Null, [], 0);
-        if (number > Rest.Length - (isString ? 2 : 0))
-            throw new MalformedException($"A reply declares a length of {number}, but only {Rest.Length} bytes remain.");
-        if (!isString)
-            return new RespValue(type, [], number);
-        text = Rest[..(int)number];
-        Rest = Rest[((int)number + 2)..];
-        return new RespValue(type, text, 0);
+        if (value.IsString)
+            return ReadString(value.Type, value.Number);
+        return value.Type == RespType.Integer || value.Number <= Rest.Length ? value : throw TooLong(value.Number);
     }
 
     /// <summary>Reads the next value with all of its elements, and returns its encoded bytes.</summary>
@@ -89,4 +101,17 @@ internal ref struct RespReader(ReadOnlySpan<byte> reply)
             pending += Read().Elements;
         return start[..^Rest.Length];
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private RespValue ReadString(RespType type, long length)
+    {
+        if (length > Rest.Length - 2)
+            throw TooLong(length);
+        ReadOnlySpan<byte> text = Rest[..(int)length];
+        Rest = Rest[((int)length + 2)..];
+        return new RespValue(type, text, 0);
+    }
+
+    private readonly MalformedException TooLong(long length) =>
+        new($"A reply declares a length of {length}, but only {Rest.Length} bytes remain.");
 }

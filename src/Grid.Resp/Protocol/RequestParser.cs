@@ -8,7 +8,10 @@ using Grid.Formats.Commands;
 namespace Grid.Resp.Protocol;
 
 /// <summary>Converts RESP requests and inline commands, split at any byte, to the encoding of <see cref="CommandWriter"/>.</summary>
-/// <remarks>Memory grows with the bytes received, never with a declared length. Not thread-safe.</remarks>
+/// <remarks>
+/// Memory grows with the bytes received, never with a declared length. Not thread-safe. It does not use <see cref="RespReader"/>, because
+/// requests have another grammar, clients expect the error texts of Redis, and the port cannot afford an allocation for each argument.
+/// </remarks>
 internal sealed class RequestParser
 {
     public const int MaxArguments = 1 << 20;

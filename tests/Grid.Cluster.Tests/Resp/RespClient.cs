@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Grid.Tests.Engine;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp;
@@ -8,7 +9,7 @@ namespace Grid.Cluster.Tests.Resp;
 /// <summary>A minimal client of the RESP port. It sends inline commands and flattens each reply to words.</summary>
 internal sealed class RespClient(Stream stream) : IDisposable
 {
-    private readonly StreamReader _reader = new(stream, Encoding.Latin1);
+    private readonly BufferedStream _replies = new(stream);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -38,7 +39,10 @@ internal sealed class RespClient(Stream stream) : IDisposable
     {
         try
         {
-            return await ReadValueAsync().WaitAsync(Until.Limit, Token);
+            // The read blocks, and the silos in this process need the thread pool.
+            Task<Reply> read =
+                Task.Factory.StartNew(() => Reply.Read(_replies), Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            return Flatten(await read.WaitAsync(Until.Limit, Token));
         }
         catch (IOException)
         {
@@ -48,29 +52,10 @@ internal sealed class RespClient(Stream stream) : IDisposable
 
     /// <summary>Waits until the given number of connections are blocked.</summary>
     public Task WaitForBlockedAsync(int count) => Until.AnswersAsync(
-        $"{count} clients are blocked", async () => (await CallAsync("INFO clients")).Contains($"blocked_clients:{count}\r", StringComparison.Ordinal));
+        $"{count} clients are blocked",
+        async () => (await CallAsync("INFO clients")).Contains($"blocked_clients:{count}\r", StringComparison.Ordinal));
 
-    public void Dispose() => _reader.Dispose();
+    public void Dispose() => _replies.Dispose();
 
-    private async Task<string?> ReadValueAsync()
-    {
-        if (await _reader.ReadLineAsync(Token) is not { } line)
-            return null;
-        if (line[0] is not ('$' or '*'))
-            return line[1..];
-        int length = int.Parse(line[1..]);
-        if (length < 0)
-            return "nil";
-        if (line[0] == '$')
-        {
-            char[] text = new char[length + 2];
-            await _reader.ReadBlockAsync(text, Token);
-            return new string(text, 0, length);
-        }
-
-        List<string?> elements = [];
-        while (elements.Count < length)
-            elements.Add(await ReadValueAsync());
-        return string.Join(' ', elements);
-    }
+    private static string Flatten(Reply reply) => reply.Items is { } items ? string.Join(' ', items.Select(Flatten)) : reply.Text ?? "nil";
 }

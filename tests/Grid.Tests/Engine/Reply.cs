@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Grid.Tests.Engine;
 
-/// <summary>A RESP value, parsed independently of the product's reader. Text is Latin-1.</summary>
+/// <summary>A RESP value, parsed independently of the product's reader, so that the tests can find its bugs. Text is Latin-1.</summary>
 /// <param name="Type">The first byte.</param>
 /// <param name="Text">A scalar's contents, or null for a null or an aggregate.</param>
 /// <param name="Items">An aggregate's elements.</param>

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Grid.Following.Psync;
+using Grid.Tests.Engine;
 
 namespace Grid.Tests.Psync;
 
@@ -37,7 +37,10 @@ internal sealed class ScriptedServer : IDisposable
         try
         {
             while (true)
-                _ = ServeAsync(await _listener.AcceptSocketAsync());
+            {
+                Socket socket = await _listener.AcceptSocketAsync();
+                new Thread(() => Serve(socket)) { IsBackground = true }.Start();
+            }
         }
         catch (Exception stopped) when (stopped is SocketException or InvalidOperationException)
         {
@@ -45,25 +48,22 @@ internal sealed class ScriptedServer : IDisposable
         }
     }
 
-    private async Task ServeAsync(Socket socket)
+    private void Serve(Socket socket)
     {
-        await using NetworkStream stream = new(socket, ownsSocket: true);
-        using StreamReader reader = new(stream);
+        using NetworkStream stream = new(socket, ownsSocket: true);
         try
         {
-            while (await reader.ReadLineAsync() is { } header)
+            while (true)
             {
-                string?[] words = new string[int.Parse(header.AsSpan(1), CultureInfo.InvariantCulture)];
-                for (int i = 0; i < 2 * words.Length; i++)
-                    words[i / 2] = await reader.ReadLineAsync();
+                string[] words = [.. Reply.Read(stream).Texts];
                 Commands.Enqueue(string.Join(' ', words));
                 if (words is not ["REPLCONF", "ACK", _])
-                    await stream.WriteAsync(Encoding.ASCII.GetBytes(_replies.GetValueOrDefault(words[0]!, "+OK\r\n")));
+                    stream.Write(Encoding.ASCII.GetBytes(_replies.GetValueOrDefault(words[0], "+OK\r\n")));
             }
         }
         catch (IOException)
         {
-            // The client has reset the connection.
+            // The client has closed the connection.
         }
     }
 }

@@ -124,8 +124,8 @@ internal sealed record MemoryData(MemoryType Type, int Size, long DataBytes, int
         foreach (string key in (string[])[KeyOf(prefix, 0), KeyOf(prefix, keys - 1)])
         {
             string length = await connection.CallAsync($"{Type.LengthCommand} {key}").WaitAsync(cancellation);
-            if (length != string.Create(CultureInfo.InvariantCulture, $":{size}"))
-                throw new IOException($"{Type.LengthCommand} {key} returned {length.TrimStart(':')} instead of {size}.");
+            if (length != size.ToString(CultureInfo.InvariantCulture))
+                throw new IOException($"{Type.LengthCommand} {key} returned {length} instead of {size}.");
         }
     }
 

@@ -48,7 +48,7 @@ internal static class RestartRedis
             string entries = await connection.CallAsync("DBSIZE");
             rounds.Add(new RestartTimes(first, Stopwatch.GetElapsedTime(began).TotalSeconds));
             progress(string.Create(CultureInfo.InvariantCulture, $"{name}: all data after {first:0.00} s"));
-            if (entries != string.Create(CultureInfo.InvariantCulture, $":{options.Records}"))
+            if (entries != options.Records.ToString(CultureInfo.InvariantCulture))
                 throw new CommandException(ExitCode.Failed, $"{name} has {entries} of {options.Records} records after a restart.");
         }
 

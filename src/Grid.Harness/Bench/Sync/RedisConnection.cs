@@ -1,8 +1,9 @@
 using System.Buffers;
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Grid.Formats.Binary;
+using Grid.Formats.Commands;
 
 namespace Grid.Harness.Bench.Sync;
 
@@ -11,7 +12,6 @@ namespace Grid.Harness.Bench.Sync;
 internal sealed class RedisConnection : IDisposable
 {
     private readonly TcpClient _client;
-    private readonly BufferedStream _replies;
     private readonly NetworkStream _stream;
     private readonly ArrayBufferWriter<byte> _command = new();
     private readonly Queue<TaskCompletionSource<string>> _waiting = new();
@@ -22,7 +22,6 @@ internal sealed class RedisConnection : IDisposable
     {
         _client = client;
         _stream = client.GetStream();
-        _replies = new BufferedStream(_stream, 64 << 10);
         _reader = new Thread(ReadReplies) { IsBackground = true, Name = "redis replies" };
         _reader.Start();
     }
@@ -55,7 +54,7 @@ internal sealed class RedisConnection : IDisposable
     }
 
     /// <summary>Sends a command. The caller can reuse the buffers as soon as the method returns.</summary>
-    /// <returns>The reply line, or the text of a bulk reply.</returns>
+    /// <returns>The text of the reply, which is empty for a null.</returns>
     /// <exception cref="IOException">The server returned an error, or the connection failed.</exception>
     public Task<string> CallAsync(params ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {
@@ -93,7 +92,7 @@ internal sealed class RedisConnection : IDisposable
     {
         _client.Dispose();
         _reader.Join();
-        _replies.Dispose();
+        _stream.Dispose();
     }
 
     private static void Header(IBufferWriter<byte> target, char kind, int number)
@@ -109,26 +108,32 @@ internal sealed class RedisConnection : IDisposable
     {
         try
         {
-            while (ReadReply() is { } reply)
-                End(reply);
+            RespReplyCollector replies = new();
+            byte[] buffer = new byte[64 << 10];
+            for (int count; (count = _stream.Read(buffer)) > 0;)
+            {
+                ReadOnlySpan<byte> input = buffer.AsSpan(0, count);
+                while (replies.Read(ref input) is { } reply)
+                    End(reply);
+            }
+
             FailAll(new IOException("redis-server closed the connection."));
         }
-        catch (Exception broken) when (broken is IOException or ObjectDisposedException or NotSupportedException)
+        catch (Exception broken) when (broken is IOException or ObjectDisposedException or MalformedException)
         {
-            // Reading from a stream that was just disposed can throw NotSupportedException.
             FailAll(new IOException("The connection to redis-server failed.", broken));
         }
     }
 
-    private void End(string reply)
+    private void End(RespReply reply)
     {
         TaskCompletionSource<string> waiting;
         lock (_lock)
             waiting = _waiting.Dequeue();
-        if (reply.StartsWith('-'))
-            waiting.SetException(new IOException($"redis-server returned an error: {reply[1..]}"));
+        if (reply.IsError)
+            waiting.SetException(new IOException($"redis-server returned an error: {reply.Text}"));
         else
-            waiting.SetResult(reply);
+            waiting.SetResult(reply.Text);
     }
 
     private void FailAll(IOException failure)
@@ -138,36 +143,5 @@ internal sealed class RedisConnection : IDisposable
             while (_waiting.TryDequeue(out TaskCompletionSource<string>? waiting))
                 waiting.TrySetException(failure);
         }
-    }
-
-    private string? ReadReply()
-    {
-        if (ReadLine() is not { } line)
-            return null;
-        if (!line.StartsWith('$'))
-            return line.StartsWith('+') ? line[1..] : line;
-        int length = int.Parse(line.AsSpan(1), CultureInfo.InvariantCulture);
-
-        // A null reply, for a missing key, has no payload.
-        if (length < 0)
-            return "";
-        byte[] bytes = new byte[length + 2];
-        _replies.ReadExactly(bytes);
-        return Encoding.UTF8.GetString(bytes.AsSpan(0, length));
-    }
-
-    private string? ReadLine()
-    {
-        StringBuilder line = new();
-        int value;
-        while ((value = _replies.ReadByte()) != '\n')
-        {
-            if (value < 0)
-                return null;
-            if (value != '\r')
-                line.Append((char)value);
-        }
-
-        return line.ToString();
     }
 }

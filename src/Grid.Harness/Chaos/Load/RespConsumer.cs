@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Grid.Formats.Commands;
 
 namespace Grid.Harness.Chaos.Load;
 
@@ -57,12 +58,16 @@ internal static class RespConsumer
     }
 
     /// <summary>Interprets a reply to BLPOP. An incomplete one leaves the outcome unknown.</summary>
-    public static ConsumerResult Parse(string reply) => reply.Split("\r\n") switch
+    public static ConsumerResult Parse(string reply)
     {
-        ["*2", _, _, _, string element, ""] => new ConsumerResult(long.Parse(element, CultureInfo.InvariantCulture)),
-        [['-', .. string error], ""] => new ConsumerResult(null, IsUnknown: error.StartsWith("INDETERMINATE", StringComparison.Ordinal)),
-        _ => new ConsumerResult(null, IsUnknown: true),
-    };
+        ReadOnlySpan<byte> input = Encoding.UTF8.GetBytes(reply);
+        return new RespReplyCollector().Read(ref input) switch
+        {
+            { Items: [_, var element] } => new ConsumerResult(long.Parse(element.Bytes, CultureInfo.InvariantCulture)),
+            { IsError: true } error => new ConsumerResult(null, IsUnknown: error.Bytes.StartsWith("INDETERMINATE"u8)),
+            _ => new ConsumerResult(null, IsUnknown: true),
+        };
+    }
 
     /// <summary>Sends a command, which may be empty, on a new connection, after a PING whose reply shows that the silo has read both.</summary>
     private static async Task<Socket> SendAsync(IPEndPoint silo, string command, CancellationToken cancellation)

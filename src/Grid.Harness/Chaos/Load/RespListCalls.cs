@@ -1,13 +1,14 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Grid.Client;
+using Grid.Formats.Commands;
 using Grid.Histories.Transactions;
 
 namespace Grid.Harness.Chaos.Load;
 
-/// <summary>Runs list transactions on the Redis port. Each method replaces the reads with their results, and fails as a native call does.</summary>
+/// <summary>Runs list transactions on the Redis port.</summary>
+/// <remarks>Each method replaces the reads with their results, and fails as a native call does.</remarks>
 internal static class RespListCalls
 {
     /// <summary>Runs each argument as a command. It declares no keys.</summary>
@@ -46,15 +47,14 @@ internal static class RespListCalls
         try
         {
             await client.ConnectAsync(silo, timeout.Token).ConfigureAwait(false);
-            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Concat(commands.Select(Encode))), timeout.Token).ConfigureAwait(false);
-            using StreamReader replies = new(client.GetStream(), Encoding.ASCII);
-            for (int i = 1; i < commands.Length; i++)
-                await ReadLineAsync(replies, timeout.Token).ConfigureAwait(false);
-            if (await ReadLineAsync(replies, timeout.Token).ConfigureAwait(false) is var header && header != $"*{steps.Length}")
-                throw new InvalidDataException($"{commands[^1][0]} returned {header} for {steps.Length} commands.");
+            byte[] request = Encoding.ASCII.GetBytes(string.Concat(commands.Select(Encode)));
+            await client.GetStream().WriteAsync(request, timeout.Token).ConfigureAwait(false);
+            RespReply last = await ReadLastAsync(client.GetStream(), commands.Length, timeout.Token).ConfigureAwait(false);
+            if (last.Items.Count != steps.Length)
+                throw new InvalidDataException($"{commands[^1][0]} returned {last.Items.Count} results for {steps.Length} commands.");
             for (int i = 0; i < steps.Length; i++)
             {
-                string text = await ReadTextAsync(replies, timeout.Token).ConfigureAwait(false);
+                string text = TextOf(last.Items[i]);
                 steps[i] = steps[i].Element is null ? ListKeys.WithResult(steps[i], text) : steps[i];
             }
         }
@@ -67,27 +67,40 @@ internal static class RespListCalls
     private static string Encode(string[] command) =>
         $"*{command.Length}\r\n{string.Concat(command.Select(static word => $"${word.Length}\r\n{word}\r\n"))}";
 
-    /// <summary>Reads a reply and concatenates its strings, none of which has a line break.</summary>
-    private static async Task<string> ReadTextAsync(StreamReader replies, CancellationToken cancellation)
+    /// <summary>Reads several replies, none of which may be an error, and returns the last one.</summary>
+    private static async Task<RespReply> ReadLastAsync(Stream stream, int count, CancellationToken cancellation)
     {
-        string line = await ReadLineAsync(replies, cancellation).ConfigureAwait(false);
-        if (line[0] != '*')
-            return line is ['$', not '-', ..] ? await ReadLineAsync(replies, cancellation).ConfigureAwait(false) : "";
-        StringBuilder text = new();
-        for (int left = int.Parse(line.AsSpan(1), CultureInfo.InvariantCulture); left > 0; left--)
-            text.Append(await ReadTextAsync(replies, cancellation).ConfigureAwait(false));
-        return text.ToString();
+        RespReplyCollector replies = new();
+        byte[] buffer = new byte[16 << 10];
+        while (true)
+        {
+            int received = await stream.ReadAtLeastAsync(buffer, minimumBytes: 1, cancellationToken: cancellation).ConfigureAwait(false);
+            ReadOnlySpan<byte> input = buffer.AsSpan(0, received);
+            while (replies.Read(ref input) is { } reply)
+            {
+                ThrowIfError(reply);
+                if (--count == 0)
+                    return reply;
+            }
+        }
     }
 
-    private static async Task<string> ReadLineAsync(StreamReader replies, CancellationToken cancellation)
+    /// <summary>Concatenates the strings of a result.</summary>
+    private static string TextOf(RespReply result)
     {
-        string line = await replies.ReadLineAsync(cancellation).ConfigureAwait(false) ?? throw new EndOfStreamException();
-        return line.Split(' ')[0] switch
+        ThrowIfError(result);
+        return result.Type == RespType.Bulk ? result.Text : string.Concat(result.Items.Select(TextOf));
+    }
+
+    private static void ThrowIfError(RespReply reply)
+    {
+        if (!reply.IsError)
+            return;
+        throw reply.Text.Split(' ')[0] switch
         {
-            "-TRYAGAIN" or "-NOREPLICAS" or "-MISCONF" => throw new GridUnavailableException(line),
-            "-INDETERMINATE" => throw new GridIndeterminateException(line),
-            ['-', ..] => throw new InvalidDataException($"The Redis port returned {line}"),
-            _ => line,
+            "TRYAGAIN" or "NOREPLICAS" or "MISCONF" => new GridUnavailableException(reply.Text),
+            "INDETERMINATE" => new GridIndeterminateException(reply.Text),
+            _ => new InvalidDataException($"The Redis port returned {reply.Text}"),
         };
     }
 }
